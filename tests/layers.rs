@@ -1,8 +1,8 @@
 //! Folders are the layers: in every source folder, the imports among its files and subfolders form no cycle.
 //!
-//! A subfolder counts as one node in its parent and is then checked in the same way. A re-exported name belongs to the module that
-//! defines it. A `mod.rs` holds what its folder shares, so it may both use its children and be used by them. Tests,
-//! comments and `compat.rs` are ignored.
+//! A subfolder counts as one node in its parent and is then checked in the same way. A re-exported name
+//! belongs to the module that defines it. A `mod.rs` holds what its folder shares, so it may both use its
+//! children and be used by them. Tests, comments and `compat.rs` are ignored.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;

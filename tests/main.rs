@@ -1,4 +1,5 @@
-//! End-to-end tests with real processes of the built binary. They form one program, so that it is linked once.
+//! End-to-end tests with real processes of the built binary. They form one program, so that it is linked
+//! once.
 
 #![allow(unreachable_pub, reason = "a test is no API")]
 

@@ -22,7 +22,8 @@ fn every_file_of_tests_is_part_of_its_program() {
     }
 }
 
-/// Checks that `parent`, a `main.rs` or `mod.rs`, declares every module beside it, and likewise in subfolders.
+/// Checks that `parent`, a `main.rs` or `mod.rs`, declares every module beside it, and likewise in
+/// subfolders.
 fn check(parent: &Path) {
     let declared = fs::read_to_string(parent).expect("a module");
     for entry in fs::read_dir(parent.with_file_name("")).expect("a directory") {
@@ -41,7 +42,8 @@ fn check(parent: &Path) {
     }
 }
 
-/// `test = false` and `doctest = false` save a compilation where a crate has no such tests, but Cargo would also skip a new one.
+/// `test = false` and `doctest = false` save a compilation where a crate has no such tests, but Cargo would
+/// also skip a new one.
 #[test]
 fn no_library_has_tests_that_its_manifest_turns_off() {
     let output = Command::new(env!("CARGO"))

@@ -1,4 +1,5 @@
-//! Benchmarks that time a cluster under full load, and give up on a node that takes too long. They wait for the other tests to end.
+//! Benchmarks that time a cluster under full load, and give up on a node that takes too long. They wait for
+//! the other tests to end.
 //!
 //! Tests start in alphabetical order, and this module comes last, so it keeps no other test waiting.
 

@@ -1,8 +1,9 @@
-//! Measures the baseline cost of replication: `cargo run --release -p gridseal-raft --example throughput [DIR]`.
+//! Measures the baseline cost of replication:
+//! `cargo run --release -p gridseal-raft --example throughput [DIR]`.
 //!
-//! One replica: 64 KiB proposals, one at a time, each one write and one sync. Three replicas in this process, on one disk:
-//! pipelined payloads of 200 bytes, and of 8,000 records of 20 and of 60 bytes. CPU time is that of the whole process (all
-//! replicas and the proposer), kernel included.
+//! One replica: 64 KiB proposals, one at a time, each one write and one sync. Three replicas in this process,
+//! on one disk: pipelined payloads of 200 bytes, and of 8,000 records of 20 and of 60 bytes. CPU time is that
+//! of the whole process (all replicas and the proposer), kernel included.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

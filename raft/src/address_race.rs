@@ -1,6 +1,7 @@
 //! Connects to the first of a name's addresses that answers.
 //!
-//! Many routers forward a port for IPv4 and drop IPv6 without an answer, so an address can't wait until the one before it has failed.
+//! Many routers forward a port for IPv4 and drop IPv6 without an answer, so an address can't wait until the
+//! one before it has failed.
 
 use std::io;
 use std::net::SocketAddr;
@@ -9,7 +10,8 @@ use std::time::Duration;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::timeout;
 
-/// The head start of each address over the next. Browsers give 250 ms, which is all the time that a request for a vote may have.
+/// The head start of each address over the next. Browsers give 250 ms, which is all the time that a request
+/// for a vote may have.
 const STAGGER: Duration = Duration::from_millis(30);
 
 /// Starts an attempt whenever one has failed or has had its head start, and returns the first connection.
@@ -44,7 +46,8 @@ where
     Err(last_error)
 }
 
-/// Lets IPv4 and IPv6 take turns, and otherwise keeps the resolver's order. A router treats all addresses of a family alike.
+/// Lets IPv4 and IPv6 take turns, and otherwise keeps the resolver's order. A router treats all addresses of
+/// a family alike.
 fn alternate_families(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
     let mut ranked = Vec::new();
     for (at, address) in addresses.iter().enumerate() {

@@ -1,12 +1,15 @@
-//! Adapts the state machine to openraft: applies batches of committed entries, and builds and installs snapshots.
+//! Adapts the state machine to openraft: applies batches of committed entries, and builds and installs
+//! snapshots.
 //!
 //! # Invariants
 //!
-//! - The state machine, the last applied log id and the membership change under one lock, so a snapshot names exactly the
-//!   entries that it contains. A batch may hold that lock for seconds, so other tasks wait for it off the executor.
+//! - The state machine, the last applied log id and the membership change under one lock, so a snapshot names
+//!   exactly the entries that it contains. A batch may hold that lock for seconds, so other tasks wait for it
+//!   off the executor.
 //! - A snapshot is installed only once it is durable.
-//! - A snapshot gets its final name only once the log it covers is on disk and the entries which that log replaced are gone:
-//!   entries are applied as soon as they are queued, and after a crash a snapshot must not contradict the log.
+//! - A snapshot gets its final name only once the log it covers is on disk and the entries which that log
+//!   replaced are gone: entries are applied as soon as they are queued, and after a crash a snapshot must not
+//!   contradict the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -33,8 +36,8 @@ use crate::types::{Entry, LogId, PeerAddr, Snapshot, SnapshotMeta, StoredMembers
 /// Payload bytes from which a batch is applied off the executor, because it outlasts the thread switch.
 const LARGE_BATCH: usize = 16 << 10;
 
-/// Entries since the last snapshot after which the next stops waiting for the state machine to settle. The limit in bytes is
-/// twice the snapshot threshold.
+/// Entries since the last snapshot after which the next stops waiting for the state machine to settle. The
+/// limit in bytes is twice the snapshot threshold.
 const PATIENCE_ENTRIES: u64 = 100_000;
 
 /// The snapshot data type used with openraft.
@@ -69,7 +72,8 @@ impl Applied {
     fn restart_interval(&mut self, due: u64) {
         let since = std::mem::take(&mut self.bytes);
         let extra_work = std::mem::take(&mut self.extra_work);
-        // The next snapshot is urgent if twice the threshold has accumulated, or if it would save a restart much replay work.
+        // The next snapshot is urgent if twice the threshold has accumulated, or if it would save a restart
+        // much replay work.
         self.urgent |= since >= due.saturating_mul(2) || extra_work >= due / 2;
         self.awaited = false;
     }
@@ -328,7 +332,8 @@ impl Applier {
         let mut applied = self.applied.lock();
         block_in_place_if(large, || applied.machine.apply(committed));
         applied.last = Some(last);
-        // Cap the extra work, so that one expensive batch can't make a snapshot overdue. An overdue one ignores `is_settled`.
+        // Cap the extra work, so that one expensive batch can't make a snapshot overdue. An overdue one
+        // ignores `is_settled`.
         let extra_work = applied.machine.take_extra_work();
         applied.bytes += bytes as u64 + extra_work.min(self.due());
         applied.extra_work += extra_work;
@@ -353,7 +358,8 @@ impl Applier {
         Ok(())
     }
 
-    /// Whether enough entries follow the newest checkpoint. openraft counts from its last trigger, which can be much later.
+    /// Whether enough entries follow the newest checkpoint. openraft counts from its last trigger, which can
+    /// be much later.
     fn is_checkpoint_due(&self, applied: &Applied) -> bool {
         let covered = next(self.covered());
         applied.requested_after.is_some_and(|earlier| earlier < covered)
@@ -368,7 +374,8 @@ impl Applier {
             || applied.bytes >= self.due().saturating_mul(2)
     }
 
-    /// The snapshot threshold in log bytes. It is at least half the last snapshot's size, which bounds write amplification.
+    /// The snapshot threshold in log bytes. It is at least half the last snapshot's size, which bounds write
+    /// amplification.
     fn due(&self) -> u64 {
         let newest = self.newest.lock().as_ref().map_or(0, |(_, file)| file.body_bytes);
         self.due_bytes.max(newest / 2)
@@ -478,7 +485,8 @@ impl RaftStateMachine<TypeConfig> for Applier {
             }
         };
         if let Err(fault) = self.restore(meta.clone(), file.clone(), verified, false).await {
-            // Delete a received snapshot that the state machine rejects, so that a restart uses the previous one.
+            // Delete a received snapshot that the state machine rejects, so that a restart uses the previous
+            // one.
             if received.is_some() && fault.kind == FatalErrorKind::Machine {
                 self.store
                     .remove_rejected(&file)

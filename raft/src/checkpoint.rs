@@ -1,8 +1,9 @@
 //! Lets the application certify snapshots, and verify those of its peers.
 //!
-//! Instead of taking snapshots independently, all members capture their state at one log entry, a *checkpoint*. The application
-//! certifies that state, puts the certificate into the snapshot's body and calls [`crate::Replica::save_snapshot`]. Only then is the
-//! snapshot sent to peers, or the log purged. This crate knows neither keys nor the certificate's format.
+//! Instead of taking snapshots independently, all members capture their state at one log entry, a
+//! *checkpoint*. The application certifies that state, puts the certificate into the snapshot's body and
+//! calls [`crate::Replica::save_snapshot`]. Only then is the snapshot sent to peers, or the log purged. This
+//! crate knows neither keys nor the certificate's format.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -16,7 +17,8 @@ use crate::attachments::{Attachment, Attachments};
 use crate::codec;
 use crate::types::{LeaderId, LogId, PeerAddr, SnapshotMeta, StoredMembership};
 
-/// Raft's own part of a snapshot: the id of the last entry, and the membership there. It is equal on all members.
+/// Raft's own part of a snapshot: the id of the last entry, and the membership there. It is equal on all
+/// members.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Position {
     pub(crate) last: LogId,
@@ -63,7 +65,8 @@ impl Position {
         self.membership.membership().get_joint_config()
     }
 
-    /// A digest of the whole position, including learners and addresses. It is signed, so its encoding must not change.
+    /// A digest of the whole position, including learners and addresses. It is signed, so its encoding must
+    /// not change.
     pub fn digest(&self) -> [u8; 32] {
         let mut out = BytesMut::from(&b"gridseal/position/v1\0"[..]);
         codec::put_log_id(&mut out, &self.last);
@@ -82,7 +85,8 @@ pub struct Offer<'a> {
     pub position: &'a Position,
     /// The state machine's bytes.
     pub body: Bytes,
-    /// The files that the sender listed. Those that were transferred get these names once the snapshot is accepted.
+    /// The files that the sender listed. Those that were transferred get these names once the snapshot is
+    /// accepted.
     pub attachments: &'a [Attachment],
     pub(crate) store: &'a Attachments,
 }
@@ -91,7 +95,8 @@ impl Offer<'_> {
     /// Reads a listed file, and checks its length and SHA-256.
     ///
     /// # Errors
-    /// The disk failed, or this node has different bytes under that name. The next transfer then includes the file.
+    /// The disk failed, or this node has different bytes under that name. The next transfer then includes the
+    /// file.
     pub async fn read(&self, attachment: &Attachment) -> io::Result<Bytes> {
         self.store.read_offered(attachment).await
     }
@@ -101,7 +106,8 @@ impl Offer<'_> {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum VerifyError {
-    /// The snapshot is forged or uncertified. The replica reports the sender and asks the other members for theirs.
+    /// The snapshot is forged or uncertified. The replica reports the sender and asks the other members for
+    /// theirs.
     #[error("{0}")]
     Invalid(String),
     /// The snapshot can't be checked now. The sender will retry.
@@ -111,7 +117,8 @@ pub enum VerifyError {
 
 /// Decides whether a peer's snapshot may be installed.
 pub trait SnapshotVerifier: Send + Sync + 'static {
-    /// Checks a snapshot. It must refuse whatever [`crate::StateMachine::restore`] would, because a failure there stops the replica.
+    /// Checks a snapshot. It must refuse whatever [`crate::StateMachine::restore`] would, because a failure
+    /// there stops the replica.
     fn verify<'a>(&'a self, offer: &'a Offer<'a>) -> BoxFuture<'a, Result<(), VerifyError>>;
 
     /// Reports that a peer has sent an invalid snapshot, or a file with the wrong content.

@@ -1,5 +1,5 @@
-//! The binary encoding shared by the log and the wire: big-endian integers, a presence byte before optional values, and
-//! payloads unchanged.
+//! The binary encoding shared by the log and the wire: big-endian integers, a presence byte before optional
+//! values, and payloads unchanged.
 //!
 //! ```text
 //! leader  term u64 · node u64

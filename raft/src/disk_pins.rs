@@ -1,8 +1,10 @@
-//! Pins each peer to the disk id it had at first contact, so that a node that lost its disk can't rejoin under its old id.
+//! Pins each peer to the disk id it had at first contact, so that a node that lost its disk can't rejoin
+//! under its old id.
 //!
-//! A node that forgot its vote can elect a second leader in the same term, and one that forgot acknowledged entries can elect a
-//! leader that lacks them. So connections to and from a peer with a different disk are refused; it must be removed from the group
-//! and added under a new id. Members contact each other early (`transport::greeting`), so that every pair is pinned.
+//! A node that forgot its vote can elect a second leader in the same term, and one that forgot acknowledged
+//! entries can elect a leader that lacks them. So connections to and from a peer with a different disk are
+//! refused; it must be removed from the group and added under a new id. Members contact each other early
+//! (`transport::greeting`), so that every pair is pinned.
 //!
 //! A pin is an empty file named `peers/<id>-<disk>`, in hexadecimal.
 //!
@@ -40,8 +42,8 @@ pub(crate) struct DiskPins {
     faults: FatalReporter,
     /// Each peer's disk id, once its pin is durable.
     known: Arc<Mutex<BTreeMap<u64, u128>>>,
-    /// Held while a pin is written or removed. Known peers never wait for it, because a leader whose disk hangs must still open the
-    /// connections with which it hands over.
+    /// Held while a pin is written or removed. Known peers never wait for it, because a leader whose disk
+    /// hangs must still open the connections with which it hands over.
     writing: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -52,7 +54,8 @@ impl DiskPins {
     /// A disk error, or `InvalidData` if a peer has two pins.
     pub(crate) async fn open(disk: Arc<dyn Disk>, faults: FatalReporter) -> io::Result<DiskPins> {
         disk.create_dir(DIR).await?;
-        // The previous process may have exited before syncing a pin, so make all pins durable before using them.
+        // The previous process may have exited before syncing a pin, so make all pins durable before using
+        // them.
         rewrite_dir(&*disk, DIR, |name| parse(name).is_some()).await?;
         let mut known = BTreeMap::new();
         for name in disk.list(DIR).await? {
@@ -86,7 +89,8 @@ impl DiskPins {
     /// Checks a peer's disk id against the pinned one, or pins it on first contact.
     ///
     /// # Errors
-    /// `PermissionDenied` with a [`WrongDisk`] if the peer has a different disk. Any other error is from the local disk and is fatal.
+    /// `PermissionDenied` with a [`WrongDisk`] if the peer has a different disk. Any other error is from the
+    /// local disk and is fatal.
     pub(crate) async fn check(&self, peer: u64, peer_disk: u128) -> io::Result<()> {
         let pinned = match self.pinned(peer) {
             Some(pinned) => pinned,
@@ -106,8 +110,9 @@ impl DiskPins {
 
     /// Pins a peer, unless another handshake does so first, and returns the pinned disk id.
     ///
-    /// Once begun, it finishes even if the handshake times out. Otherwise a disk that is slower than that timeout would sync again for
-    /// every attempt, and never admit the peer. Also, a later sync wouldn't report this one's failure.
+    /// Once begun, it finishes even if the handshake times out. Otherwise a disk that is slower than that
+    /// timeout would sync again for every attempt, and never admit the peer. Also, a later sync wouldn't
+    /// report this one's failure.
     async fn pin(&self, peer: u64, peer_disk: u128) -> io::Result<u128> {
         let writing = Arc::clone(&self.writing).lock_owned().await;
         if let Some(pinned) = self.pinned(peer) {
@@ -129,7 +134,8 @@ impl DiskPins {
         result
     }
 
-    /// Makes the peer's pin durable, and returns the disk id in it. A pin that a failed operation has left behind is kept.
+    /// Makes the peer's pin durable, and returns the disk id in it. A pin that a failed operation has left
+    /// behind is kept.
     async fn write_pin(&self, peer: u64, peer_disk: u128) -> io::Result<u128> {
         let names = self.disk.list(DIR).await?;
         let mut pins = names.iter().filter_map(|name| parse(name));

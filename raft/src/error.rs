@@ -29,7 +29,8 @@ impl FatalError {
 /// The component that failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FatalErrorKind {
-    /// A write, sync or read failed, the disk is full, or its data is damaged or belongs to another node or cluster.
+    /// A write, sync or read failed, the disk is full, or its data is damaged or belongs to another node or
+    /// cluster.
     Disk,
     /// The state machine could not be restored from a snapshot.
     Machine,
@@ -148,8 +149,8 @@ pub enum ChangeError {
     Stopped,
 }
 
-/// An error returned by [`crate::Replica::call`]. In all cases but `UnknownPeer` and `TooLarge` the peer may have served the
-/// request.
+/// An error returned by [`crate::Replica::call`]. In all cases but `UnknownPeer` and `TooLarge` the peer may
+/// have served the request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// No address is known for this id.

@@ -1,30 +1,34 @@
 //! Replicates a log of opaque payloads with openraft: every node applies the same bytes in the same order.
 //!
-//! A [`Replica`] is one member of a group. It keeps a durable log on a [`Disk`], talks to its peers over a [`Network`], and
-//! applies committed entries to a [`StateMachine`], which knows nothing of Raft. openraft implements the protocol. All I/O goes
-//! through these three traits, so a simulator can replace them and run the same code deterministically.
+//! A [`Replica`] is one member of a group. It keeps a durable log on a [`Disk`], talks to its peers over a
+//! [`Network`], and applies committed entries to a [`StateMachine`], which knows nothing of Raft. openraft
+//! implements the protocol. All I/O goes through these three traits, so a simulator can replace them and run
+//! the same code deterministically.
 //!
 //! # Invariants
 //!
 //! - A vote is on disk before it is sent; an entry is on a majority's disks before it is applied.
-//! - The state machine sees every committed entry once, in log order; after a restart it loads the newest snapshot and
-//!   sees the later entries again.
-//! - Corruption is reported with file and offset, never skipped. A failed sync is never retried: the replica stops, and
-//!   [`Replica::fault`] returns the cause.
-//! - A timeout means *unknown*, not *failed*. [`ProposeError::NotLeader`] guarantees that nothing was proposed.
+//! - The state machine sees every committed entry once, in log order; after a restart it loads the newest
+//!   snapshot and sees the later entries again.
+//! - Corruption is reported with file and offset, never skipped. A failed sync is never retried: the replica
+//!   stops, and [`Replica::fault`] returns the cause.
+//! - A timeout means *unknown*, not *failed*. [`ProposeError::NotLeader`] guarantees that nothing was
+//!   proposed.
 //! - Runs are reproducible: all randomness comes from [`Config::seed`], and all timers are tokio's.
 //!
 //! # Out of scope
 //!
 //! - Interpreting payloads. Clients, retries and signatures are the caller's concern.
-//! - Lease reads, which assume that all clocks run at the same speed. [`Replica::read_barrier`] confirms leadership with a
-//!   majority instead, and shares one round among concurrent readers, so it costs little more.
-//! - Byzantine leaders. Raft assumes honest members; the seals built on top of it and a [`SnapshotVerifier`] don't.
+//! - Lease reads, which assume that all clocks run at the same speed. [`Replica::read_barrier`] confirms
+//!   leadership with a majority instead, and shares one round among concurrent readers, so it costs little
+//!   more.
+//! - Byzantine leaders. Raft assumes honest members; the seals built on top of it and a [`SnapshotVerifier`]
+//!   don't.
 //!
 //! # Where to look
 //!
-//! [`Config`] for the settings, `wal` for the disk format, `transport` for the wire format, [`PeerTls`] for encryption, `replica` for how the components
-//! are connected.
+//! [`Config`] for the settings, `wal` for the disk format, `transport` for the wire format, [`PeerTls`] for
+//! encryption, `replica` for how the components are connected.
 
 mod address_race;
 mod applier;

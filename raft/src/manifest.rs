@@ -1,7 +1,7 @@
 //! Records which durable files must exist, so that a deleted or shortened one is noticed at the next start.
 //!
-//! A record is the name of an empty file, so it changes atomically. It is added after what it describes is durable, and withdrawn
-//! before that is removed. A crash therefore never looks like a loss.
+//! A record is the name of an empty file, so it changes atomically. It is added after what it describes is
+//! durable, and withdrawn before that is removed. A crash therefore never looks like a loss.
 //!
 //! ```text
 //! manifest/log+<oldest>+<newest>+<bytes>    the log's segments, and the length of the newest (see `wal::extent`)
@@ -10,7 +10,8 @@
 //! manifest/incomplete                       data was lost, and the node has not caught up yet; contains the reason
 //! ```
 //!
-//! Snapshots and attachments need no record: the log says which snapshot it needs, and the snapshot lists its attachments.
+//! Snapshots and attachments need no record: the log says which snapshot it needs, and the snapshot lists its
+//! attachments.
 
 use std::io;
 
@@ -59,8 +60,9 @@ pub(crate) fn shortfall(path: &str, found: Option<u64>, expected: u64) -> Option
     }
 }
 
-/// Records that the durable file `dir/name` has at least `bytes` bytes from now on. A replica that later starts with less doesn't
-/// vote until it has caught up. Each length takes a record, so this is for files that rarely grow.
+/// Records that the durable file `dir/name` has at least `bytes` bytes from now on. A replica that later
+/// starts with less doesn't vote until it has caught up. Each length takes a record, so this is for files
+/// that rarely grow.
 ///
 /// # Errors
 /// Returns any I/O error from the disk.
@@ -87,7 +89,8 @@ async fn remove(disk: &dyn Disk, path: &str) -> io::Result<()> {
     }
 }
 
-/// Checks the required files, and returns the reason if the disk is incomplete, now or since an earlier start.
+/// Checks the required files, and returns the reason if the disk is incomplete, now or since an earlier
+/// start.
 pub(crate) async fn check(disk: &dyn Disk) -> io::Result<Option<String>> {
     for name in disk.list(DIR).await? {
         let Some((dir, file, bytes)) = parse(&name) else {

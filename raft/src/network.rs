@@ -18,7 +18,8 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> Stream for T {}
 /// A type-erased connection.
 pub type BoxStream = Box<dyn Stream>;
 
-/// A transport that dials and listens. The caller enforces timeouts on both, so an implementation may wait indefinitely.
+/// A transport that dials and listens. The caller enforces timeouts on both, so an implementation may wait
+/// indefinitely.
 pub trait Network: Send + Sync + 'static {
     /// Connects to a listener. Writes should not be held back to fill packets.
     ///
@@ -35,7 +36,8 @@ pub trait Network: Send + Sync + 'static {
 
 /// Accepts connections until it is dropped.
 pub trait Listener: Send + 'static {
-    /// Accepts the next connection and returns it with the remote address (for logging only). Must be cancel-safe.
+    /// Accepts the next connection and returns it with the remote address (for logging only). Must be
+    /// cancel-safe.
     ///
     /// # Errors
     /// One connection could not be accepted. The listener remains usable.
@@ -48,7 +50,8 @@ pub trait Listener: Send + 'static {
 /// The idle time before TCP keepalive probes start.
 const KEEPALIVE: Duration = Duration::from_secs(60);
 
-/// Disables Nagle's algorithm and enables keepalive, so that a connection to a vanished peer closes within minutes.
+/// Disables Nagle's algorithm and enables keepalive, so that a connection to a vanished peer closes within
+/// minutes.
 fn prepare(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     sockopt::set_socket_keepalive(stream, true)?;

@@ -8,7 +8,8 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-/// The maximum number of concurrent handshakes. Beyond this the oldest is dropped, so stalled ones can't keep a peer out.
+/// The maximum number of concurrent handshakes. Beyond this the oldest is dropped, so stalled ones can't keep
+/// a peer out.
 const HANDSHAKES: usize = 256;
 /// The log rate limit's interval, in which up to `REASONS` distinct reasons are logged once each.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -55,7 +56,8 @@ impl PortGuard {
 
     fn log(&self, addr: &str, error: &io::Error) {
         use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
-        // A closed connection needs no warning: peers give up on slow handshakes, for example while this node starts.
+        // A closed connection needs no warning: peers give up on slow handshakes, for example while this node
+        // starts.
         if matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof) {
             tracing::debug!(%addr, %error, "a connection ended during its handshake");
         } else if let Some(suppressed) = self.log.lock().note(error.to_string()) {

@@ -1,7 +1,7 @@
 //! Caches name lookups, so that a slow or failed resolver doesn't delay elections.
 //!
-//! A dial uses the last known addresses and refreshes them in the background. An outdated address costs one failed attempt; the
-//! handshake makes sure that it never leads to the wrong node.
+//! A dial uses the last known addresses and refreshes them in the background. An outdated address costs one
+//! failed attempt; the handshake makes sure that it never leads to the wrong node.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -24,7 +24,8 @@ type Lookup = fn(String) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>>;
 /// `None` until there is a result. The channel closes when the next lookup is due.
 type Cached = watch::Receiver<Option<Result<Vec<SocketAddr>, String>>>;
 
-/// Whether `host:port` stands for a node without an address. Its domain is reserved for names that never resolve.
+/// Whether `host:port` stands for a node without an address. Its domain is reserved for names that never
+/// resolve.
 pub(crate) fn is_placeholder(name: &str) -> bool {
     name.rsplit_once(':')
         .is_some_and(|(host, _)| host.ends_with(".invalid"))

@@ -1,7 +1,8 @@
 //! Seeded randomness for every task that calls openraft.
 //!
-//! openraft takes its randomness, and the seeds of the tasks it spawns, from a task-local, and panics without one. So this crate
-//! spawns all tasks through [`SeededSpawner`], which gives each its own seed and reports panics.
+//! openraft takes its randomness, and the seeds of the tasks it spawns, from a task-local, and panics without
+//! one. So this crate spawns all tasks through [`SeededSpawner`], which gives each its own seed and reports
+//! panics.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -19,7 +20,8 @@ use tokio_util::task::TaskTracker;
 
 use crate::fatal::FatalReporter;
 
-/// Spawns tasks, each with its own seed. Clones share one seed sequence, so on a single thread the assignment is reproducible.
+/// Spawns tasks, each with its own seed. Clones share one seed sequence, so on a single thread the assignment
+/// is reproducible.
 #[derive(Clone)]
 pub(crate) struct SeededSpawner {
     rng: Arc<Mutex<SplitMix64>>,
@@ -48,7 +50,8 @@ impl SeededSpawner {
         DeterministicRng::<TokioRuntime>::scope(self.draw(), future).await
     }
 
-    /// Spawns a critical task, whose panic stops the replica. The task is cancelled by [`SeededSpawner::stop`].
+    /// Spawns a critical task, whose panic stops the replica. The task is cancelled by
+    /// [`SeededSpawner::stop`].
     pub(crate) fn spawn<F>(&self, future: F) -> JoinHandle<()>
     where
         F: Future<Output = ()> + Send + 'static,
@@ -66,7 +69,8 @@ impl SeededSpawner {
         }))
     }
 
-    /// Spawns a task that serves one peer. A panic breaks only that connection, and the next connection gets a new task.
+    /// Spawns a task that serves one peer. A panic breaks only that connection, and the next connection gets
+    /// a new task.
     pub(crate) fn spawn_for_peer(&self, future: BoxFuture<'static, ()>) -> JoinHandle<()> {
         let stop = self.stop.clone();
         let stoppable = async move {

@@ -5,8 +5,9 @@ use futures::future::BoxFuture;
 
 /// Answers the [`crate::Replica::call`]s of peers.
 pub trait Service: Send + Sync + 'static {
-    /// Serves one request from node `from`. Without TLS the sender has only proved that it knows the peers' secret, so sensitive requests
-    /// need their own authentication. Requests run concurrently, and are cancelled if the connection breaks.
+    /// Serves one request from node `from`. Without TLS the sender has only proved that it knows the peers'
+    /// secret, so sensitive requests need their own authentication. Requests run concurrently, and are
+    /// cancelled if the connection breaks.
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes>;
 }
 

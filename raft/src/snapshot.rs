@@ -2,13 +2,14 @@
 //!
 //! # Invariants
 //!
-//! - A file is written, synced and renamed, and its directory synced, before its existence is reported; the log is purged only
-//!   after that. If that sync didn't succeed, the next start writes the file again (see `disk::rewrite`).
+//! - A file is written, synced and renamed, and its directory synced, before its existence is reported; the
+//!   log is purged only after that. If that sync didn't succeed, the next start writes the file again (see
+//!   `disk::rewrite`).
 //! - The files it refers to ([`crate::attachments`]) are durable before it is.
-//! - Only the newest is kept. Its predecessor is deleted once the newest is durable and, if it came from another node, has been
-//!   restored. Leftovers from a crash are removed on opening.
-//! - A snapshot with a wrong checksum is refused, with its path. There is no fallback to an older state, because the log in
-//!   between is gone.
+//! - Only the newest is kept. Its predecessor is deleted once the newest is durable and, if it came from
+//!   another node, has been restored. Leftovers from a crash are removed on opening.
+//! - A snapshot with a wrong checksum is refused, with its path. There is no fallback to an older state,
+//!   because the log in between is gone.
 //!
 //! # Format, version 2 (integers big-endian)
 //!
@@ -205,19 +206,21 @@ impl SnapshotStore {
                 None => {}
             }
         }
-        // The previous process may have renamed a snapshot without syncing the directory. Make the name durable before the log that the
-        // snapshot covers is purged.
+        // The previous process may have renamed a snapshot without syncing the directory. Make the name
+        // durable before the log that the snapshot covers is purged.
         store.disk.sync_dir(DIR).await?;
         let Some(newest) = newest else {
             return Ok((store, None));
         };
         let found = store.read_head(&path(newest)).await?;
-        // Deleted snapshots can reappear after a power cut, so delete them again. The next directory sync makes that durable.
+        // Deleted snapshots can reappear after a power cut, so delete them again. The next directory sync
+        // makes that durable.
         store.remove_before(newest).await?;
         Ok((store, Some(found)))
     }
 
-    /// Removes the snapshots superseded by the one at `index`. A concurrent build or installation may be removing them too.
+    /// Removes the snapshots superseded by the one at `index`. A concurrent build or installation may be
+    /// removing them too.
     async fn remove_before(&self, index: Option<u64>) -> io::Result<()> {
         for name in self.disk.list(DIR).await? {
             if covered(&name).is_some_and(|older| older < index) {
@@ -352,7 +355,8 @@ impl SnapshotStore {
             .await
     }
 
-    /// Makes a draft durable under its final name. Older snapshots are kept until [`SnapshotStore::replace`] is called.
+    /// Makes a draft durable under its final name. Older snapshots are kept until [`SnapshotStore::replace`]
+    /// is called.
     ///
     /// # Errors
     /// A disk error, or `InvalidData` if the bytes differ from those announced.

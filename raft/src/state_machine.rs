@@ -17,8 +17,8 @@ pub struct Committed {
     pub index: u64,
     /// The term of the leader that appended the entry.
     pub term: u64,
-    /// The id of that leader. Within a term, a leader with a higher id may supersede one that has committed nothing (openraft
-    /// orders leaders by term and id), so only the pair identifies a leadership.
+    /// The id of that leader. Within a term, a leader with a higher id may supersede one that has committed
+    /// nothing (openraft orders leaders by term and id), so only the pair identifies a leadership.
     pub leader: u64,
     /// The entry's content.
     pub payload: Payload,
@@ -41,8 +41,8 @@ pub type Encode = dyn FnOnce(&mut dyn FnMut(Bytes)) + Send;
 
 /// A state captured at one log index, still to be encoded.
 pub struct Capture {
-    /// Encodes the state, passing each chunk to a callback that may block. It runs while entries are applied, so it must own its
-    /// data.
+    /// Encodes the state, passing each chunk to a callback that may block. It runs while entries are applied,
+    /// so it must own its data.
     pub encode: Box<Encode>,
     /// The files that the state refers to, all of them durable.
     pub attachments: Vec<Attachment>,
@@ -68,14 +68,14 @@ pub struct RestoreError(pub String);
 /// The same entries in the same order must give the same state on every node: no clock, no randomness, no
 /// I/O, no panic on any bytes. A refusal is a result like any other; `apply` can't fail.
 pub trait StateMachine: Send + 'static {
-    /// Backpressure: returns a future that resolves when the state machine can take more entries, or `None` if it already can.
-    /// The future must not depend on further entries being applied.
+    /// Backpressure: returns a future that resolves when the state machine can take more entries, or `None`
+    /// if it already can. The future must not depend on further entries being applied.
     fn room(&mut self) -> Option<BoxFuture<'static, ()>> {
         None
     }
 
-    /// Loads the data that the next batch needs from files, since `apply` can't do I/O. Returns `None` if there is nothing to
-    /// load.
+    /// Loads the data that the next batch needs from files, since `apply` can't do I/O. Returns `None` if
+    /// there is nothing to load.
     ///
     /// If the future returns an error, the replica stops.
     fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
@@ -83,23 +83,27 @@ pub trait StateMachine: Send + 'static {
         None
     }
 
-    /// Applies committed entries in log order, each exactly once between two calls of `restore`. After a restart, entries are
-    /// replayed from after the newest snapshot, or from index 0, so side effects outside the state must tolerate repetition.
+    /// Applies committed entries in log order, each exactly once between two calls of `restore`. After a
+    /// restart, entries are replayed from after the newest snapshot, or from index 0, so side effects outside
+    /// the state must tolerate repetition.
     fn apply(&mut self, batch: Vec<Committed>);
 
-    /// Work since the last call that the entries' sizes don't reflect, as bytes of log that take equally long to apply. It counts
-    /// towards the next snapshot, so that short but expensive entries don't make a restart slow. A batch counts for one snapshot at most.
+    /// Work since the last call that the entries' sizes don't reflect, as bytes of log that take equally long
+    /// to apply. It counts towards the next snapshot, so that short but expensive entries don't make a
+    /// restart slow. A batch counts for one snapshot at most.
     fn take_extra_work(&mut self) -> u64 {
         0
     }
 
-    /// Whether a snapshot should end at the last applied entry. A member that installs a snapshot skips its entries, so return
-    /// `false` while every member should still apply them. The snapshot is postponed only up to a limit.
+    /// Whether a snapshot should end at the last applied entry. A member that installs a snapshot skips its
+    /// entries, so return `false` while every member should still apply them. The snapshot is postponed only
+    /// up to a limit.
     fn is_settled(&self) -> bool {
         true
     }
 
-    /// Captures the state after the last applied entry. This call blocks `apply`; the returned encoder runs concurrently with it.
+    /// Captures the state after the last applied entry. This call blocks `apply`; the returned encoder runs
+    /// concurrently with it.
     fn snapshot(&mut self) -> Capture;
 
     /// Replaces the state by that of a snapshot, whose last applied entry has this index. The next entry
@@ -117,13 +121,15 @@ pub trait StateMachine: Send + 'static {
         self.restore(snapshot, position.index())
     }
 
-    /// Called when a snapshot is due. If it returns `true`, the replica takes none: the application has a checkpoint appended to the
-    /// log, and passes the state there to [`crate::Replica::save_snapshot`]. The request is repeated only after another interval.
+    /// Called when a snapshot is due. If it returns `true`, the replica takes none: the application has a
+    /// checkpoint appended to the log, and passes the state there to [`crate::Replica::save_snapshot`]. The
+    /// request is repeated only after another interval.
     fn request_checkpoint(&mut self) -> bool {
         false
     }
 
-    /// Whether an entry is a checkpoint, and therefore ends its batch. Earlier entries may not be applied yet.
+    /// Whether an entry is a checkpoint, and therefore ends its batch. Earlier entries may not be applied
+    /// yet.
     fn is_checkpoint(&self, entry: &Committed) -> bool {
         let _ = entry;
         false
@@ -150,7 +156,8 @@ pub trait StateMachine: Send + 'static {
         None
     }
 
-    /// The names of the files that the state refers to now. Others are removed, once no snapshot refers to them.
+    /// The names of the files that the state refers to now. Others are removed, once no snapshot refers to
+    /// them.
     fn attached(&self) -> BTreeSet<String> {
         BTreeSet::new()
     }

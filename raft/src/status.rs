@@ -14,7 +14,8 @@ pub enum Role {
     Follower,
     /// The node is campaigning to become the leader.
     Candidate,
-    /// The node is the leader. It may have been deposed without knowing; only [`crate::Replica::read_barrier`] confirms it.
+    /// The node is the leader. It may have been deposed without knowing; only
+    /// [`crate::Replica::read_barrier`] confirms it.
     Leader,
     /// The node has shut down or stopped after a fatal error.
     Stopped,
@@ -41,7 +42,8 @@ pub struct Status {
     pub snapshot: Option<u64>,
     /// The index of the last entry purged from the log.
     pub purged: Option<u64>,
-    /// The index of the effective membership, which takes effect when it is appended, not when it is committed.
+    /// The index of the effective membership, which takes effect when it is appended, not when it is
+    /// committed.
     pub membership_at: Option<u64>,
     /// The voters: one set, or two in a joint configuration. Empty before initialization.
     pub voters: Vec<BTreeSet<u64>>,
@@ -54,8 +56,8 @@ pub struct Status {
 }
 
 impl Status {
-    /// On the leader: the most up-to-date other voter. Ties rotate by term, because the previous choice may be able to reach only
-    /// this node.
+    /// On the leader: the most up-to-date other voter. Ties rotate by term, because the previous choice may
+    /// be able to reach only this node.
     pub(crate) fn likely_successor(&self) -> Option<u64> {
         let others = self.voters.iter().flatten().filter(|voter| **voter != self.id);
         // The other voters, sorted by their matched log index.

@@ -9,8 +9,9 @@ use bytes::Bytes;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{mpsc, oneshot};
 
-/// Runs `compute` in place, after moving this worker's other tasks to another thread (about 20 µs), so that votes and heartbeats
-/// don't wait behind a large batch or the encoding of a snapshot. On a single-threaded runtime it just calls `compute`.
+/// Runs `compute` in place, after moving this worker's other tasks to another thread (about 20 µs), so that
+/// votes and heartbeats don't wait behind a large batch or the encoding of a snapshot. On a single-threaded
+/// runtime it just calls `compute`.
 ///
 /// For use in tasks, including [`crate::StateMachine::apply`]; not in a future passed to `block_on`.
 pub fn block_in_place<T>(compute: impl FnOnce() -> T) -> T {
@@ -44,8 +45,8 @@ pub enum Priority {
 /// The nice value of [`Priority::Behind`].
 const LOW_NICENESS: i32 = 10;
 
-/// Runs `compute` on a new thread, or inline on a single-threaded runtime. It must not hold a lock: other threads would wait for it
-/// as long as the machine is busy.
+/// Runs `compute` on a new thread, or inline on a single-threaded runtime. It must not hold a lock: other
+/// threads would wait for it as long as the machine is busy.
 ///
 /// # Errors
 /// The thread can't be started, or `compute` panicked.

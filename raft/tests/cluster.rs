@@ -312,8 +312,8 @@ async fn leadership_is_transferred_to_the_named_voter() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_transfer_without_a_target_picks_the_most_up_to_date_voter() {
-    // Election timeouts are longer than the test, so only the transfer can change the leader. A failed election among
-    // three founders would never be repeated.
+    // Election timeouts are longer than the test, so only the transfer can change the leader. A failed
+    // election among three founders would never be repeated.
     let mut group = Group::grow_to_three(|config| {
         config.timing.election_min = 10 * PATIENCE;
         config.timing.election_max = 20 * PATIENCE;
@@ -436,8 +436,9 @@ async fn nodes_of_another_cluster_are_refused() {
     assert!(strangers.nodes[&4].journal.payloads().is_empty());
 }
 
-/// Repeats a call until it fails because one of the two nodes has lost its disk; it must never succeed. Earlier calls may fail
-/// because the callee is not a known member yet, or because the connection closed before the reason was read.
+/// Repeats a call until it fails because one of the two nodes has lost its disk; it must never succeed.
+/// Earlier calls may fail because the callee is not a known member yet, or because the connection closed
+/// before the reason was read.
 async fn wait_for_disk_refusal(asking: &Replica, asked: u64) {
     let told = async {
         loop {
@@ -455,7 +456,8 @@ async fn wait_for_disk_refusal(asking: &Replica, asked: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_that_lost_its_disk_is_refused_by_another_follower() {
-    // Add the followers later, so that only the greeting pins their disks. Founders would already do so in the first election.
+    // Add the followers later, so that only the greeting pins their disks. Founders would already do so in
+    // the first election.
     let mut group = Group::grow_to_three(|_| {}).await;
     let (leader, lost, other) = (1, 2, 3);
     // Wait until the follower has a pin file for each of its two peers.

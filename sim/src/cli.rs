@@ -12,8 +12,8 @@ use crate::tools::findings::Detail;
 use crate::tools::{bench, shrink};
 use crate::{chaos, commands, community, examples, exhaust, explore_scenario, help, mutants};
 
-/// Stops mimalloc from returning free memory to the system after 10 ms: requesting it again would take a seventh of a run's time.
-/// A process runs only one seed, so its memory doesn't accumulate.
+/// Stops mimalloc from returning free memory to the system after 10 ms: requesting it again would take a
+/// seventh of a run's time. A process runs only one seed, so its memory doesn't accumulate.
 #[expect(
     unsafe_code,
     reason = "there is no other way to set an option, and the environment is read before `main`"
@@ -57,7 +57,8 @@ impl<A: Args> WithHistory<A> {
     }
 }
 
-/// The arguments of a command that runs a scenario file. A new field in their public structs would break struct literals.
+/// The arguments of a command that runs a scenario file. A new field in their public structs would break
+/// struct literals.
 #[derive(Args)]
 struct ForFile<A: Args> {
     #[command(flatten)]
@@ -105,11 +106,14 @@ enum Command {
     Run(WithHistory<ForSeed<commands::RunArgs>>),
     /// Runs one seed on the Raft replicas only, without the ledger.
     Raft(ForSeed<commands::SeedArgs>),
-    /// Runs the product through lost disks, restored copies and recoveries, and checks that its history doesn't fork.
+    /// Runs the product through lost disks, restored copies and recoveries, and checks that its history
+    /// doesn't fork.
     Disaster(WithHistory<ForSeed<commands::DisasterArgs>>),
     /// Runs a scenario file or generated faults with many seeds, on all cores, and reports the failures.
     Explore(explore_scenario::Arguments),
-    /// Holds every small topology of links until the cluster has settled, on all cores, and checks that the nodes agree and make the promised progress. With --steps, injects faults at every step of a seal instead.
+    /// Holds every small topology of links until the cluster has settled, on all cores, and checks that the
+    /// nodes agree and make the promised progress. With --steps, injects faults at every step of a seal
+    /// instead.
     Exhaust(exhaust::Arguments),
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
@@ -121,14 +125,16 @@ enum Command {
         #[arg(long, hide = true, value_name = "EPOCH", require_equals = true)]
         follow_seal: Option<Option<u64>>,
     },
-    /// Runs scenario files or built-in examples, and reports whether the nodes agree and which expectations are met.
+    /// Runs scenario files or built-in examples, and reports whether the nodes agree and which expectations
+    /// are met.
     Scenario {
         #[command(flatten)]
         args: WithHistory<ForFile<commands::ScenarioArgs>>,
         #[command(flatten)]
         options: commands::ScenarioOptions,
     },
-    /// Runs a scenario with several seeds and settings, and compares a trade's latencies and outages, or what the faults cost a community.
+    /// Runs a scenario with several seeds and settings, and compares a trade's latencies and outages, or what
+    /// the faults cost a community.
     Sweep {
         #[command(flatten)]
         args: community::sweep::SweepArgs,
@@ -138,7 +144,8 @@ enum Command {
     /// Measures the speed of the simulation.
     Bench(bench::BenchArgs),
     Chaos(chaos::Options),
-    /// Plants known bugs one at a time and checks that a checker detects each. Needs a checkout of the sources.
+    /// Plants known bugs one at a time and checks that a checker detects each. Needs a checkout of the
+    /// sources.
     Mutants(mutants::Options),
 }
 
@@ -161,7 +168,8 @@ impl Command {
         }
     }
 
-    /// Whether it takes minutes in an unoptimised build. A single run with `--json` doesn't count, because other commands start such runs.
+    /// Whether it takes minutes in an unoptimised build. A single run with `--json` doesn't count, because
+    /// other commands start such runs.
     fn is_long(&self) -> bool {
         match self {
             Self::Run(given) => !given.args.args.seed.output.json,

@@ -1,4 +1,5 @@
-//! The built-in example scenarios, which `--example NAME` writes into the working directory and `scenario NAME` runs.
+//! The built-in example scenarios, which `--example NAME` writes into the working directory and
+//! `scenario NAME` runs.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -168,7 +169,8 @@ impl Source {
         self.folder.is_some()
     }
 
-    /// Warns if this is an example of which the working directory has a copy, because the user may have edited that.
+    /// Warns if this is an example of which the working directory has a copy, because the user may have
+    /// edited that.
     fn warn_of_copy(&self) {
         let copy = self
             .folder
@@ -183,7 +185,8 @@ impl Source {
     }
 }
 
-/// Writes an example's files, or lists the examples if the name is empty. Fails instead of overwriting a file with different content.
+/// Writes an example's files, or lists the examples if the name is empty. Fails instead of overwriting a file
+/// with different content.
 pub fn write(name: &str) -> io::Result<bool> {
     if name.is_empty() {
         outln!("{}", list());

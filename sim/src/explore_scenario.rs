@@ -1,4 +1,5 @@
-//! `sim explore FILE`: runs a scenario with many seeds, one child process each, and counts the seeds that meet each expectation.
+//! `sim explore FILE`: runs a scenario with many seeds, one child process each, and counts the seeds that
+//! meet each expectation.
 
 use std::ffi::OsString;
 use std::fmt;
@@ -155,7 +156,8 @@ fn load(file: &Path, nodes: Option<u64>, parameters: &[(String, String)]) -> io:
     case.map_err(io::Error::other)
 }
 
-/// Runs a scenario with every seed, prints the summary, and returns whether all seeds passed. Progress goes to standard error.
+/// Runs a scenario with every seed, prints the summary, and returns whether all seeds passed. Progress goes
+/// to standard error.
 pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String)]) -> io::Result<bool> {
     let source = Source::open(file)?;
     let case = load(&source.file, args.nodes, parameters)?;

@@ -1,7 +1,9 @@
-//! A deterministic simulator: runs the production node code under faults in virtual time and checks its guarantees.
+//! A deterministic simulator: runs the production node code under faults in virtual time and checks its
+//! guarantees.
 //!
 //! Each module uses only those listed after it:
-//! - [`commands`], [`examples`], `exhaust`, `explore_scenario`, `help`, [`chaos`], [`community`]: the command line, real processes, and scenarios in which a study's community trades.
+//! - [`commands`], [`examples`], `exhaust`, `explore_scenario`, `help`, [`chaos`], [`community`]: the command
+//!   line, real processes, and scenarios in which a study's community trades.
 //! - [`tools`]: seed exploration, shrinking and reports.
 //! - [`harness`]: runs one case and feeds the [`checkers`], which are a separate crate.
 //! - [`case`], [`mutants`]: scenario files, the result of a run, and the planted bugs.
@@ -11,8 +13,9 @@
 //! - [`mod@env`]: simulated hosts, disks, clocks and network.
 //! - [`faults`], [`support`]: the fault plan, seeded randomness and the trace.
 //!
-//! Two runs of a seed have byte-identical traces, in one process or in two. Only a node's disk, network, clock and randomness are
-//! replaced. A run uses one thread (plus the [`support::watchdog`]); seeds run in parallel as separate processes.
+//! Two runs of a seed have byte-identical traces, in one process or in two. Only a node's disk, network,
+//! clock and randomness are replaced. A run uses one thread (plus the [`support::watchdog`]); seeds run in
+//! parallel as separate processes.
 
 #[cfg(not(any(tokio_unstable, doc)))]
 compile_error!(

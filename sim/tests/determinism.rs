@@ -1,4 +1,5 @@
-//! Two runs of a seed give byte-identical traces, in one process and in two, so every failure can be reproduced.
+//! Two runs of a seed give byte-identical traces, in one process and in two, so every failure can be
+//! reproduced.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
@@ -68,15 +69,17 @@ fn planted_bugs_change_no_trace_while_disabled() {
     compare([SIM, with_bugs], 1, 2, QUICK);
 }
 
-/// Asserts that both simulators give the same trace for each seed, and that no two seeds share a trace. It runs `replicas` seeds with
-/// Raft only, and `product` seeds with the whole product, once with one party and once with three.
+/// Asserts that both simulators give the same trace for each seed, and that no two seeds share a trace. It
+/// runs `replicas` seeds with Raft only, and `product` seeds with the whole product, once with one party and
+/// once with three.
 fn compare(sims: [&str; 2], replicas: u64, product: u64, virtual_s: &str) {
     let seeds = (0..replicas).map(|seed| ("raft", seed));
     let seeds = seeds.chain((0..product).map(|seed| ("run", seed)));
     // TLS session keys don't come from the seed, so this checks that they don't affect the trace.
     let seeds = seeds.chain((0..product).map(|seed| ("run --parties", seed)));
     let run = |sim, (command, seed)| ((command, seed), trace(sim, command, seed, virtual_s));
-    // Each simulator has a core. They take the seeds in opposite orders, because runs that start together could hide a use of the real clock.
+    // Each simulator has a core. They take the seeds in opposite orders, because runs that start together
+    // could hide a use of the real clock.
     let (first, second) = std::thread::scope(|scope| {
         let first = scope.spawn(|| BTreeMap::from_iter(seeds.clone().map(|seed| run(sims[0], seed))));
         let second = BTreeMap::from_iter(seeds.clone().rev().map(|seed| run(sims[1], seed)));

@@ -55,7 +55,8 @@ fn faults_that_never_struck_are_reported_and_one_node_agrees_with_nobody() {
     );
 }
 
-/// Asserts that nothing green is drawn in node 1's lane while it is cut off, and that the final checks claim no faults.
+/// Asserts that nothing green is drawn in node 1's lane while it is cut off, and that the final checks claim
+/// no faults.
 fn assert_timeline_agrees(page: &str) {
     let number = |shape: &str, name: &str| -> f64 {
         let (_, rest) = shape.split_once(&format!(" {name}=\"")).expect(name);

@@ -1,4 +1,5 @@
-//! Tests `exhaust` through the built binary, on single topologies. `.ci/run` and `.ci/release sim` run all of them.
+//! Tests `exhaust` through the built binary, on single topologies. `.ci/run` and `.ci/release sim` run all of
+//! them.
 
 use std::path::Path;
 use std::process::Command;

@@ -25,6 +25,7 @@ mod trades;
 mod unsound_nodes;
 mod workload;
 
-/// A test holds this lock while it runs a simulation in this process. Two runs of a seed are only equal if tokio's task ids start at the
-/// same remainder, and a concurrent run would shift those ids (see `sim::env::world`).
+/// A test holds this lock while it runs a simulation in this process. Two runs of a seed are only equal if
+/// tokio's task ids start at the same remainder, and a concurrent run would shift those ids (see
+/// `sim::env::world`).
 static SIMULATING: parking_lot::Mutex<()> = parking_lot::Mutex::new(());

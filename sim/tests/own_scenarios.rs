@@ -1,4 +1,5 @@
-//! Tests what a user's own scenario can say, through the built binary: faults on the leader, aimed crashes and many seeds.
+//! Tests what a user's own scenario can say, through the built binary: faults on the leader, aimed crashes
+//! and many seeds.
 
 use std::process::Command;
 

@@ -1,4 +1,5 @@
-//! Tests the subcommands through the built binary. The bundled scenarios take minutes and run in `.ci/release sim`.
+//! Tests the subcommands through the built binary. The bundled scenarios take minutes and run in
+//! `.ci/release sim`.
 
 use std::path::Path;
 use std::process::{Command, Output};
@@ -45,7 +46,8 @@ fn a_failing_run_is_shrunk_replayed_and_rendered() {
     let path = |name: &str| dir.path().join(name).display().to_string();
     let (minimized, html) = (path("small.toml"), path("small.html"));
     let original = path("lie.toml");
-    // All nodes lose power, and every disk loses data that it claimed to have synced. The cut between two nodes is irrelevant.
+    // All nodes lose power, and every disk loses data that it claimed to have synced. The cut between two
+    // nodes is irrelevant.
     std::fs::write(
         &original,
         "title = \"lies\"\nseed = 3\nnodes = 3\nclients = 2\nduration = \"4s\"\nlying_disks = true\n\

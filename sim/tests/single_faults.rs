@@ -1,4 +1,5 @@
-//! Every single fault of the scenario language, at both ends of its allowed range, keeps every guarantee on three nodes.
+//! Every single fault of the scenario language, at both ends of its allowed range, keeps every guarantee on
+//! three nodes.
 
 use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -6,7 +7,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use serde_json::Value;
 use sim::faults::syntax::names;
 
-/// The longest time that can be written. A fault with a built-in duration accepts it, and ends with the scenario.
+/// The longest time that can be written. A fault with a built-in duration accepts it, and ends with the
+/// scenario.
 const FOREVER: &str = "18446744073709551615ms";
 /// A long fault begins at 1 s. It then outlasts the deadlines for progress and for a hung disk.
 const LONG_S: u64 = 17;
@@ -16,8 +18,8 @@ const LONG_BETWEEN_SITES_S: u64 = 27;
 /// The faults that need `for`, and end by themselves.
 pub(crate) const WITH_DURATION: &str = "pause blink-leader hang-leader stall-followers restart-follower strand-leader corner-leader undiallable-leader";
 
-/// The fields of a fault besides `at` and `for`: one set, or those with the lowest and with the highest value. Faults hit the leader where
-/// they can.
+/// The fields of a fault besides `at` and `for`: one set, or those with the lowest and with the highest
+/// value. Faults hit the leader where they can.
 pub(crate) fn fields(name: &str) -> Vec<String> {
     let on_leader = |field: &str, values: &[&str]| {
         let values = values.iter();
@@ -57,7 +59,8 @@ pub(crate) fn fields(name: &str) -> Vec<String> {
 }
 
 fn scenario(name: &str, fields: &str, duration_s: u64) -> String {
-    // Reads keep the long runs cheap, and the first transfer keeps the leader from being the other node of a pair.
+    // Reads keep the long runs cheap, and the first transfer keeps the leader from being the other node of a
+    // pair.
     format!(
         "title = '{name}'\nseed = 1\nnodes = 3\nclients = 1\nrules = 5\nduration = '{duration_s}s'\n\
          workload = {{ settle = 3, seal = 1, read = 8 }}\n\
@@ -66,7 +69,8 @@ fn scenario(name: &str, fields: &str, duration_s: u64) -> String {
     )
 }
 
-/// The scenarios for a fault: each of its values for no time at all, if it takes `for`, and for as long as the scenario lasts.
+/// The scenarios for a fault: each of its values for no time at all, if it takes `for`, and for as long as
+/// the scenario lasts.
 fn scenarios(name: &str) -> Vec<String> {
     let mut all = Vec::new();
     for fields in fields(name) {

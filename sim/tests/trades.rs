@@ -1,4 +1,5 @@
-//! A scenario's own PPAs and those of the probes trade in merit order, and the reports say whether the nodes agree on those trades.
+//! A scenario's own PPAs and those of the probes trade in merit order, and the reports say whether the nodes
+//! agree on those trades.
 
 use serde_json::{Value, json};
 
@@ -23,7 +24,8 @@ fn the_example_trades_in_merit_order_and_the_cut_off_leader_catches_up() {
         trade["bills"],
         json!({"roof": -1_220_000, "laundry": 860_000, "bakery": 360_000})
     );
-    // In epoch 5, the bakery first got all it needed, because the laundry's value and its new price were waiting at node 1.
+    // In epoch 5, the bakery first got all it needed, because the laundry's value and its new price were
+    // waiting at node 1.
     let correction = &trade["corrections"][1];
     assert_eq!(correction["epoch"], 5);
     assert_eq!(

@@ -18,7 +18,8 @@ fn run(text: &str) -> Report {
     report
 }
 
-/// Like [`run`], but in a child process, so that it needn't wait for the runs in this one. Returns the report as JSON.
+/// Like [`run`], but in a child process, so that it needn't wait for the runs in this one. Returns the report
+/// as JSON.
 fn run_in_child(text: &str) -> Value {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let file = dir.path().join("test.toml");

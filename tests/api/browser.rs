@@ -1,4 +1,5 @@
-//! Browser tests of a node's web page (`tests/browser/browser*.py`) and of a study's report (`tests/browser/report.py`).
+//! Browser tests of a node's web page (`tests/browser/browser*.py`) and of a study's report
+//! (`tests/browser/report.py`).
 
 use std::process::Command;
 

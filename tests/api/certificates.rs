@@ -6,7 +6,8 @@ use crate::common::cluster::SOON;
 use crate::common::{Cluster, Plan, Stopwatch, eventually, gridseal};
 use serde_json::{Value, json};
 
-/// A cluster with a sealed and certified epoch 1, the proof of one of its seals, and the trusted keys in a file.
+/// A cluster with a sealed and certified epoch 1, the proof of one of its seals, and the trusted keys in a
+/// file.
 fn proved() -> (Cluster, Value, String) {
     let cluster = Plan::nodes(3).start();
     cluster.ok(

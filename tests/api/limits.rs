@@ -1,4 +1,5 @@
-//! The cluster file's request limits, over a real connection. The server's own tests cover all other invalid requests.
+//! The cluster file's request limits, over a real connection. The server's own tests cover all other invalid
+//! requests.
 
 use serde_json::json;
 

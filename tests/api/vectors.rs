@@ -1,4 +1,5 @@
-//! Runs the vectors of docs/reference/rules.md (`tests/vectors`) on real nodes: checks each response, then all journals, seals and contracts.
+//! Runs the vectors of docs/reference/rules.md (`tests/vectors`) on real nodes: checks each response, then
+//! all journals, seals and contracts.
 
 use std::collections::BTreeSet;
 use std::path::Path;

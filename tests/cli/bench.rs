@@ -1,4 +1,5 @@
-//! `gridseal bench` runs, verifies its results, and prints the documented JSON. Speed isn't tested. Two more of its tests are in `timing`.
+//! `gridseal bench` runs, verifies its results, and prints the documented JSON. Speed isn't tested. Two more
+//! of its tests are in `timing`.
 
 use std::collections::BTreeSet;
 

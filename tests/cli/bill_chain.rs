@@ -1,4 +1,5 @@
-//! With `--since FOLDER`, the bills that were sent add up to one of the whole time, or the command says by how much they don't.
+//! With `--since FOLDER`, the bills that were sent add up to one of the whole time, or the command says by
+//! how much they don't.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! What keeps incomplete or misread values out of a community's invoices, and what its documents state for the books.
+//! What keeps incomplete or misread values out of a community's invoices, and what its documents state for
+//! the books.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! `gridseal community import` on a development cluster. `parties::community_page` runs it on a jointly founded one.
+//! `gridseal community import` on a development cluster. `parties::community_page` runs it on a jointly
+//! founded one.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,5 @@
-//! No command falls back silently to a default that can't be undone, and what a new user expects to work does.
+//! No command falls back silently to a default that can't be undone, and what a new user expects to work
+//! does.
 
 use std::fs;
 use std::path::Path;

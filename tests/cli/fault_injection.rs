@@ -1,4 +1,5 @@
-//! `gridseal break` and `/api/break`: the cluster survives injected faults, and unauthorized clients can't inject any.
+//! `gridseal break` and `/api/break`: the cluster survives injected faults, and unauthorized clients can't
+//! inject any.
 
 use serde_json::{Value, json};
 

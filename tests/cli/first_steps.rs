@@ -1,4 +1,5 @@
-//! What a newcomer tries first: units, an action's help, a different number of nodes, and the notes on likely mistakes.
+//! What a newcomer tries first: units, an action's help, a different number of nodes, and the notes on likely
+//! mistakes.
 
 use local_cluster::{NodeAddresses, cluster_file};
 use serde_json::{Value, json};

@@ -17,7 +17,8 @@ use crate::common::{Cluster, Plan};
 const NOON: [u64; 3] = [1_613_808, 1_616_784, 1_619_568];
 const ANN: &str = "invoices/2016-01/2016-01-0001-ann";
 
-/// Applies a community that shares at 1.00 per kWh. Its meters have values from each [`NOON`] until this time.
+/// Applies a community that shares at 1.00 per kWh. Its meters have values from each [`NOON`] until this
+/// time.
 fn street(nodes: u64, until: &str) -> Cluster {
     let meter = |id: &str| {
         let span = |month| {
@@ -342,7 +343,8 @@ fn forward(from: &TcpStream, to: &TcpStream) {
     });
 }
 
-/// The address of a proxy to `api` that holds back the requests for `community.ACTION` while the receiver exists.
+/// The address of a proxy to `api` that holds back the requests for `community.ACTION` while the receiver
+/// exists.
 fn intercept(api: String, action: &str) -> (String, Receiver<Held>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("an address").to_string();

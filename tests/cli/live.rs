@@ -1,4 +1,5 @@
-//! `gridseal up --live` and `/api/live`: resuming, faults, the size limit and refusals. Also `gridseal up --market`.
+//! `gridseal up --live` and `/api/live`: resuming, faults, the size limit and refusals. Also
+//! `gridseal up --market`.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,5 @@
-//! `gridseal log` on a development cluster. `parties::consent` and `parties::market` read the log of several parties.
+//! `gridseal log` on a development cluster. `parties::consent` and `parties::market` read the log of several
+//! parties.
 
 use std::fs::{self, File};
 use std::process::Child;

@@ -1,4 +1,5 @@
-//! `gridseal ppa` on a development cluster. The guide has the ordinary life of a PPA, and `ppa_offers` those between two keys.
+//! `gridseal ppa` on a development cluster. The guide has the ordinary life of a PPA, and `ppa_offers` those
+//! between two keys.
 
 use serde_json::json;
 

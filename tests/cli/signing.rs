@@ -147,7 +147,8 @@ fn signed_writes_get_the_responses_of_unsigned_ones() {
     assert!(code == 1 && error.contains("nonce_reused"), "{error}");
 }
 
-/// Forwards to a node. `change` gets each piece of a response and whether it answers an envelope; false drops the connection.
+/// Forwards to a node. `change` gets each piece of a response and whether it answers an envelope; false drops
+/// the connection.
 fn relay(node: String, change: impl Fn(&mut [u8], bool) -> bool + Send + Sync + 'static) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = listener.local_addr().expect("an address").to_string();

@@ -5,8 +5,8 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-/// Runs a scenario in which connections to the first node hang. Returns the trace's digest and the program's output.
-/// The program must exit with 7, which skips the slow final checks.
+/// Runs a scenario in which connections to the first node hang. Returns the trace's digest and the program's
+/// output. The program must exit with 7, which skips the slow final checks.
 fn simulate(command: &[&str]) -> (Value, Vec<String>) {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let file = folder.path().join("test.toml");

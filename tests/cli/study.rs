@@ -3,7 +3,8 @@
 use crate::common::{Plan, gridseal};
 use serde_json::json;
 
-/// Two roofs with the same claim to Anna, whose turns go by the age of their agreements; and Ben, who gets a part of what is left.
+/// Two roofs with the same claim to Anna, whose turns go by the age of their agreements; and Ben, who gets a
+/// part of what is left.
 pub(super) const NEIGHBOURS: &str = r#"
 name = "Neighbours"
 time_zone = "Europe/Vienna"
@@ -135,7 +136,8 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
     let (code, out, said) = certify(&["--day", "2026-06-01"]);
     assert_eq!(code, 0, "{said}");
     assert!(out.contains("would have taken other turns"), "{out}");
-    // Two groups, for scarcity changes prices only: 8 times 4 members' draw and need of sharing, 2 roofs, 2 agreements, and 4 or 3 shares.
+    // Two groups, for scarcity changes prices only: 8 times 4 members' draw and need of sharing, 2 roofs, 2
+    // agreements, and 4 or 3 shares.
     let agreed = "Certified: 1 June 2026 12:00 to 1 June 2026 14:00. The cluster's seals match the study's figures in all 248 quantities";
     assert!(out.contains(agreed), "{out}");
     let command = out

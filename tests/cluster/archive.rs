@@ -1,4 +1,5 @@
-//! Archived epochs can still be read, proved and corrected, survive kill -9, and are transferred to a node that joins.
+//! Archived epochs can still be read, proved and corrected, survive kill -9, and are transferred to a node
+//! that joins.
 
 use std::path::{Path, PathBuf};
 
@@ -226,7 +227,8 @@ fn gate_all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot
     assert_eq!(code, 0, "{out}{error}");
     assert_eq!(names(&backup.join("archive")), expected);
 
-    // A group's file is repaired as a whole. Without the restart, the node would answer from the table that it has just decoded.
+    // A group's file is repaired as a whole. Without the restart, the node would answer from the table that
+    // it has just decoded.
     cluster.kill9(3);
     let damaged = files(&cluster, 3).remove(0);
     let content = std::fs::read(&damaged).expect("the file");
@@ -446,8 +448,8 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
     let log = cluster.log(4);
     assert!(log.contains(&name) && log.contains("corrupt"), "{log}");
 
-    // So it is with one that is gone when the node starts. While nobody has it, what is in it can't be read, and the node
-    // serves everything else.
+    // So it is with one that is gone when the node starts. While nobody has it, what is in it can't be read,
+    // and the node serves everything else.
     cluster.kill9(4);
     let same = |file: &PathBuf| file.file_name() == damaged.file_name();
     let others: Vec<PathBuf> = [1, 2, 3]

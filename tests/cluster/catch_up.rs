@@ -105,7 +105,8 @@ fn three_of_five_compact_uncertified_blocks_and_bring_a_node_back() {
             .status(id)
             .is_some_and(|status| status["checkpoints"]["certified"].is_u64())
     };
-    // The block lacks a fourth signature, so a snapshot is taken only when it is overdue: after eleven of these requests.
+    // The block lacks a fourth signature, so a snapshot is taken only when it is overdue: after eleven of
+    // these requests.
     let assets: Value = (0..50)
         .map(|n| json!({"assetId": format!("a{n}"), "note": "x".repeat(4000)}))
         .collect();

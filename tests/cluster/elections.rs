@@ -1,4 +1,5 @@
-//! `status` and the admin commands during elections. Scripted nodes produce the exact sequences that real ones produce only sometimes.
+//! `status` and the admin commands during elections. Scripted nodes produce the exact sequences that real
+//! ones produce only sometimes.
 
 use std::io::{self, BufRead as _, BufReader, Write as _};
 use std::net::TcpListener;
@@ -60,7 +61,8 @@ impl Script {
         }
     }
 
-    /// Runs a command against three nodes, of which node 1 leads at first. Checks that all scripted responses were used.
+    /// Runs a command against three nodes, of which node 1 leads at first. Checks that all scripted responses
+    /// were used.
     fn run(self, arguments: &[&str]) -> (i32, String, String) {
         let script = Arc::new(Mutex::new(Script { leader: 1, ..self }));
         let nodes = [1, 2, 3].map(|node| format!("--node={}", serve(node, Arc::clone(&script))));

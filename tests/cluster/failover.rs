@@ -30,8 +30,8 @@ fn energies(cluster: &Cluster, node: u64, epoch: u64) -> Vec<u64> {
         .collect()
 }
 
-/// Clients that book 1, 2, 3, … each into an epoch of their own until they are stopped; a write is tried, with one
-/// key, on all nodes in turn until it is answered.
+/// Clients that book 1, 2, 3, … each into an epoch of their own until they are stopped; a write is tried,
+/// with one key, on all nodes in turn until it is answered.
 struct Load {
     stop: AtomicBool,
     acknowledged: AtomicU64,
@@ -96,8 +96,8 @@ impl Load {
     }
 }
 
-/// Everything acknowledged is on every node, once, in order; at most one more write per client, whose answer never
-/// came, may be there too.
+/// Everything acknowledged is on every node, once, in order; at most one more write per client, whose answer
+/// never came, may be there too.
 fn assert_complete(cluster: &Cluster, last: &BTreeMap<u64, u64>) {
     assert!(!last.is_empty(), "nothing was acknowledged");
     for node in cluster.ids() {

@@ -1,4 +1,5 @@
-//! Membership commands: a node joins, is promoted, moves and leaves; mistakes are refused or shown by `status`.
+//! Membership commands: a node joins, is promoted, moves and leaves; mistakes are refused or shown by
+//! `status`.
 
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Plan, eventually, gridseal};

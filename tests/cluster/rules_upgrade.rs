@@ -54,7 +54,8 @@ fn load(apis: &[String], stop: &AtomicBool, last: &AtomicI64) {
     let mut nodes = apis.iter().cycle();
     for drawn in (1i64..).take_while(|_| !stop.load(Ordering::Relaxed)) {
         let total = json!({"meterId": "flat", "epoch": 5, "drawn": drawn, "label": "day"});
-        // Whoever doesn't answer is passed over. The key keeps an abandoned attempt from overwriting a later total.
+        // Whoever doesn't answer is passed over. The key keeps an abandoned attempt from overwriting a later
+        // total.
         eventually("a total is acknowledged", SOON, || {
             let request = Request::post(nodes.next()?, "balancing.setSettlement", &total);
             let request = request

@@ -46,7 +46,8 @@ impl Cluster {
         }
     }
 
-    /// A write that is tried on these nodes until one answers other than 429, 503 or 504, always with one key.
+    /// A write that is tried on these nodes until one answers other than 429, 503 or 504, always with one
+    /// key.
     #[track_caller]
     pub fn persist(&self, ids: &[u64], action: &str, body: &Value, key: &str) -> Response {
         let mut turn = 0;
@@ -62,7 +63,8 @@ impl Cluster {
         })
     }
 
-    /// Waits until all nodes have said in the log which rules they know: the last that they say by themselves.
+    /// Waits until all nodes have said in the log which rules they know: the last that they say by
+    /// themselves.
     #[track_caller]
     pub fn wait_until_rules_are_known(&self) {
         eventually("all nodes have said which rules they know", SOON, || {
@@ -156,8 +158,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until `gridseal status` ends with this code and prints all these parts. On a busy machine a single run may see an
-    /// election, or give up on a slow node.
+    /// Waits until `gridseal status` ends with this code and prints all these parts. On a busy machine a
+    /// single run may see an election, or give up on a slow node.
     #[track_caller]
     pub fn status_shows(&self, expected: i32, parts: &[&str]) -> String {
         eventually(

@@ -185,7 +185,8 @@ impl Cluster {
         self.peer(id)
     }
 
-    /// Makes a node listen at a new peer address from its next start on. The other nodes don't find that address in the cluster file.
+    /// Makes a node listen at a new peer address from its next start on. The other nodes don't find that
+    /// address in the cluster file.
     pub fn move_listener(&mut self, id: u64) -> String {
         let address = free_address().expect("a free port");
         let node = self.nodes.get_mut(&id).expect("a node");
@@ -266,7 +267,8 @@ impl Cluster {
         lines[lines.len().saturating_sub(25)..].join("\n")
     }
 
-    /// Runs the binary on this cluster: `--cluster FILE` is appended, unless a printed command already has it.
+    /// Runs the binary on this cluster: `--cluster FILE` is appended, unless a printed command already has
+    /// it.
     pub fn cli(&self, arguments: &[&str]) -> (i32, String, String) {
         let file = self.file();
         let mut all = arguments.to_vec();

@@ -107,8 +107,8 @@ impl Request {
         }
     }
 
-    /// Sends it until the node has an outcome, be it a refusal. All attempts have one idempotency key, so a write is booked once.
-    /// The node must answer each of them.
+    /// Sends it until the node has an outcome, be it a refusal. All attempts have one idempotency key, so a
+    /// write is booked once. The node must answer each of them.
     #[track_caller]
     pub fn outcome(&self) -> Response {
         let key = self.key.clone().unwrap_or_else(random_key);
@@ -126,7 +126,8 @@ impl Request {
 
     /// Sends it once, on a connection of its own; `None` if no answer came.
     pub fn send(&self) -> Option<Response> {
-        // An unoptimised build fills a new connection's buffers byte by byte, so only long requests get the default size.
+        // An unoptimised build fills a new connection's buffers byte by byte, so only long requests get the
+        // default size.
         let buffer_size = self.body.len().clamp(16 << 10, 128 << 10);
         let agent: ureq::Agent = ureq::Agent::config_builder()
             .proxy(None)

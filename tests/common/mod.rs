@@ -1,10 +1,11 @@
 //! Shared by the end-to-end tests: a cluster of real processes on free ports, an HTTP client, and polling.
 //!
-//! The tests use only the command line, the files it writes, and HTTP. They wait for conditions, never for a fixed time.
-//! Every process they start is killed when they end, also on failure.
+//! The tests use only the command line, the files it writes, and HTTP. They wait for conditions, never for a
+//! fixed time. Every process they start is killed when they end, also on failure.
 //!
-//! Several tests share each core, so a node may stall and lose its leadership at any time. Calls are therefore
-//! [retried](http::Request::outcome), and whatever depends on a timeout in the product is asked for until it holds.
+//! Several tests share each core, so a node may stall and lose its leadership at any time. Calls are
+//! therefore [retried](http::Request::outcome), and whatever depends on a timeout in the product is asked for
+//! until it holds.
 
 mod calls;
 pub mod cluster;
@@ -17,13 +18,14 @@ pub use cluster::{Cluster, Plan};
 pub use http::Response;
 pub use wait::{StopOnDrop, Stopwatch, eventually};
 
-/// The binary that is tested: the one built with the tests, or the one that GRIDSEAL_BINARY names, to see how another
-/// build behaves.
+/// The binary that is tested: the one built with the tests, or the one that GRIDSEAL_BINARY names, to see how
+/// another build behaves.
 pub fn binary() -> std::ffi::OsString {
     std::env::var_os("GRIDSEAL_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_gridseal").into())
 }
 
-/// The variable PATH as if [`binary`] were installed, so that its advice says `gridseal` whatever the clone's path is.
+/// The variable PATH as if [`binary`] were installed, so that its advice says `gridseal` whatever the clone's
+/// path is.
 pub fn installed() -> (String, std::ffi::OsString) {
     let folder = std::path::absolute(binary()).expect("a path").with_file_name("");
     let inherited = std::env::var_os("PATH").unwrap_or_default();
@@ -31,7 +33,8 @@ pub fn installed() -> (String, std::ffi::OsString) {
     ("PATH".to_owned(), std::env::join_paths(folders).expect("a PATH"))
 }
 
-/// A command that runs [`binary`] outside the clone's root, where it would find the cluster and the keys of the README's first command.
+/// A command that runs [`binary`] outside the clone's root, where it would find the cluster and the keys of
+/// the README's first command.
 pub fn program() -> std::process::Command {
     let mut command = std::process::Command::new(std::path::absolute(binary()).expect("a path"));
     command.envs([installed()]).current_dir(ELSEWHERE);
@@ -40,7 +43,8 @@ pub fn program() -> std::process::Command {
 
 const ELSEWHERE: &str = env!("CARGO_TARGET_TMPDIR");
 
-/// The Python that GRIDSEAL_PYTHON names, which `.ci/run` installs with the packages that tests import, or else the one on the PATH.
+/// The Python that GRIDSEAL_PYTHON names, which `.ci/run` installs with the packages that tests import, or
+/// else the one on the PATH.
 pub fn python() -> String {
     std::env::var("GRIDSEAL_PYTHON").unwrap_or_else(|_| "python3".to_owned())
 }

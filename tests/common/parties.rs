@@ -165,7 +165,8 @@ pub struct Parties {
 }
 
 impl Parties {
-    /// Exchanges cards and makes each party's genesis. `options` are further tables of every cluster file. Starts nothing.
+    /// Exchanges cards and makes each party's genesis. `options` are further tables of every cluster file.
+    /// Starts nothing.
     pub fn found(options: &str) -> Parties {
         Parties::found_with(options, &[])
     }
@@ -175,7 +176,8 @@ impl Parties {
         Parties::found_behind(options, flags, |_, address| address.to_owned())
     }
 
-    /// Likewise, with a function from a node's id and listening address to the address at which its peers reach it.
+    /// Likewise, with a function from a node's id and listening address to the address at which its peers
+    /// reach it.
     pub fn found_behind(options: &str, flags: &[&str], expose: impl Fn(u64, &str) -> String) -> Parties {
         Parties::found_from(&[], options, flags, expose)
     }

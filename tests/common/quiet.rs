@@ -23,7 +23,8 @@ impl Drop for Counted {
     }
 }
 
-/// Waits until no test has a cluster. It doesn't hold back tests that start later, so only the module `timing` calls it.
+/// Waits until no test has a cluster. It doesn't hold back tests that start later, so only the module
+/// `timing` calls it.
 pub fn wait_for_other_tests() {
     eventually("the other tests' clusters have ended", 5 * SOON, || {
         (CLUSTERS.load(Ordering::Relaxed) == 0).then_some(())

@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// How long anything may take that should happen soon. It is generous, because several tests share each core, and a node's archiver
-/// gets only a tenth of its share.
+/// How long anything may take that should happen soon. It is generous, because several tests share each core,
+/// and a node's archiver gets only a tenth of its share.
 pub const SOON: Duration = Duration::from_secs(180);
 
 /// Time since it was started.

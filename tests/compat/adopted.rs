@@ -69,7 +69,8 @@ pub(crate) fn archived(cluster: &Cluster, id: u64, epoch: u64) {
     });
 }
 
-/// Adopts the rules and does all that they bring: one node will read it from a snapshot, the other from the log.
+/// Adopts the rules and does all that they bring: one node will read it from a snapshot, the other from the
+/// log.
 pub(crate) fn go_on(cluster: &Cluster) {
     cluster.adopt_rules(2);
     terms(cluster);

@@ -1,5 +1,5 @@
-//! Opens the community that `community.sh` had an earlier build bill. Nodes compute recorded invoices again on demand, so any change
-//! of the billing arithmetic would make them unavailable.
+//! Opens the community that `community.sh` had an earlier build bill. Nodes compute recorded invoices again
+//! on demand, so any change of the billing arithmetic would make them unavailable.
 
 use std::fs;
 

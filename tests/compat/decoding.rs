@@ -79,7 +79,8 @@ fn response(step: &Step) -> Option<(&'static str, Value)> {
     Some((name, body))
 }
 
-/// Decodes the step's response, and checks that a successful one loses nothing. `None` if it is not the JSON response of an action.
+/// Decodes the step's response, and checks that a successful one loses nothing. `None` if it is not the JSON
+/// response of an action.
 fn decode(step: &Step) -> Option<serde_json::Result<()>> {
     let (name, body) = response(step)?;
     let is_kept = |again: Value| match keeps(&again, &body) {
@@ -89,7 +90,8 @@ fn decode(step: &Step) -> Option<serde_json::Result<()>> {
     Some(match step.answer.head.split_once(' ')? {
         _ if step.method == "HEAD" => return None,
         ("200", "application/json") => match name {
-            // A recording masks a bill's encoded statements and terms. `documents` decodes each release's real proofs instead.
+            // A recording masks a bill's encoded statements and terms. `documents` decodes each release's
+            // real proofs instead.
             balancing::Bill::NAME => return None,
             community::Invoice::NAME if body.get("format").is_some() => {
                 billing::Proof::deserialize(&body).map(drop)

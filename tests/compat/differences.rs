@@ -16,7 +16,8 @@ pub(crate) struct Difference {
     is: String,
 }
 
-/// Where the answer differs from the recorded one. Fields may be added; where status or code differ, nothing else counts.
+/// Where the answer differs from the recorded one. Fields may be added; where status or code differ, nothing
+/// else counts.
 pub(crate) fn between(step: &Step, today: &Answer) -> Vec<Difference> {
     let mut found = Vec::new();
     if step.answer.head == today.head {

@@ -1,4 +1,5 @@
-//! What an earlier build handed to its users still verifies offline: cards, proofs, bills and certified study results.
+//! What an earlier build handed to its users still verifies offline: cards, proofs, bills and certified study
+//! results.
 
 use std::fs;
 use std::path::PathBuf;

@@ -1,8 +1,9 @@
 //! Generates a fixture: exercises every feature on a cluster, then stores its data and its API responses.
 //!
-//! Two founders; a third node joins, votes, signs and leaves; one key is replaced. Every kind of log entry is written before
-//! the last snapshot and again after it, so that a later build reads it from snapshots, from archived epochs and from the
-//! log. Finally the cluster adopts newer rules ([`adopted`]), books an import and a study ([`imported`]), and changes a PPA ([`versions`]).
+//! Two founders; a third node joins, votes, signs and leaves; one key is replaced. Every kind of log entry is
+//! written before the last snapshot and again after it, so that a later build reads it from snapshots, from
+//! archived epochs and from the log. Finally the cluster adopts newer rules ([`adopted`]), books an import
+//! and a study ([`imported`]), and changes a PPA ([`versions`]).
 
 use std::path::Path;
 use std::process::Command;
@@ -36,7 +37,8 @@ pub(crate) fn seal(cluster: &Cluster, epoch: u64) {
     cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": epoch}));
 }
 
-/// Assets, rules, contracts of each delivery in each status, an audit rule, a roster. `turn` makes names differ.
+/// Assets, rules, contracts of each delivery in each status, an audit rule, a roster. `turn` makes names
+/// differ.
 fn terms(cluster: &Cluster, turn: &str) {
     for (asset, from, to) in [
         ("roof", "house", "house"),
@@ -85,7 +87,8 @@ fn terms(cluster: &Cluster, turn: &str) {
     );
 }
 
-/// An epoch's values, each way of sending them, and an approval. The audited asset stays open in every third epoch.
+/// An epoch's values, each way of sending them, and an approval. The audited asset stays open in every third
+/// epoch.
 fn values(cluster: &Cluster, epoch: u64, turn: &str) {
     let day = i64::try_from(epoch).expect("a small epoch") - 100;
     settle(cluster, epoch, "roof", 500 + day, 7);

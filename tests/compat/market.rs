@@ -1,4 +1,5 @@
-//! Opens the markets that `market.sh` and `backing.sh` had an earlier build run. In most books of the first, `roof` sells 800 Wh at 0.125.
+//! Opens the markets that `market.sh` and `backing.sh` had an earlier build run. In most books of the first,
+//! `roof` sells 800 Wh at 0.125.
 
 use std::path::Path;
 

@@ -1,43 +1,57 @@
 //! Backward compatibility: the data of earlier builds opens, and their clients get the same responses.
 //!
-//! Each directory in `recordings` is a fixture, named after a release, a build, or after the feature that its format added:
+//! Each directory in `recordings` is a fixture, named after a release, a build, or after the feature that its
+//! format added:
 //!
-//! - `data.tar.gz`: the data directory of a cluster that used every feature, and in `said.jsonl` its nodes' responses for
-//!   every journal, seal and proof. Made by [`generate`].
-//! - `parties.tar.gz`: a jointly founded cluster with grants, a pending action, grouped archives, a kept log and a recovery; its backup;
-//!   a cluster with the defaults of `keys init`; and one that went from rules 2 to rules 3. Since 0.6.0, also a node's keys after
-//!   two renewals, and since 0.7.0 a PPA with signed and pending versions. Since 0.8.0, also the backup's log as JSON, and a host
-//!   with a certificate and its backup. Made by `parties.sh`.
-//! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Since 0.7.0, also bills with versions, their
-//!   invoices, and cards with certificates. Since 0.8.0, also a customer's cluster file with its last accepted card. Made by the same run.
-//! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by `community.sh`.
-//! - `market.tar.gz`: a node with settled, cleared and open books, limits, suspended members and a certified snapshot; its backup and bills. Made by `market.sh`.
-//! - `forward.tar.gz`: a forwarder's configuration and undelivered backlog, and its node with marked totals and empty blocks. Since 0.6.0, also
-//!   a backup with its cluster file, and a proof with endorsements. Made by `forward.sh`.
-//! - `resend.tar.gz`: a recovered node, and its forwarder's folder before and after it has found the lost totals. Made by `resend.sh`.
-//! - `unfinished.tar.gz`: two nodes with contracts that protected orders deferred and with half-booked readings, and a forwarder that awaits consent,
-//!   with its metrics. Made by `unfinished.sh`.
-//! - `cleared.tar.gz`: a node that `gridseal up` founded, with its log and with values that `import --clear` has marked. Made by `cleared.sh`.
-//! - `compact.tar.gz`: a node with compact archive tables, shared blocks and late files. Made by `compact.sh`.
-//! - `invoice.tar.gz`: a seller's invoices with their proofs, and the buyer's packed proofs. Made by `invoice.sh`.
-//! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses. Made by `simulator.sh`.
+//! - `data.tar.gz`: the data directory of a cluster that used every feature, and in `said.jsonl` its nodes'
+//!   responses for every journal, seal and proof. Made by [`generate`].
+//! - `parties.tar.gz`: a jointly founded cluster with grants, a pending action, grouped archives, a kept log
+//!   and a recovery; its backup; a cluster with the defaults of `keys init`; and one that went from rules 2
+//!   to rules 3. Since 0.6.0, also a node's keys after two renewals, and since 0.7.0 a PPA with signed and
+//!   pending versions. Since 0.8.0, also the backup's log as JSON, and a host with a certificate and its
+//!   backup. Made by `parties.sh`.
+//! - `documents.tar.gz`: their cards, genesis, proofs, bills and certified study results. Since 0.7.0, also
+//!   bills with versions, their invoices, and cards with certificates. Since 0.8.0, also a customer's cluster
+//!   file with its last accepted card. Made by the same run.
+//! - `community.tar.gz`: a node with two billing runs, their invoices, and the community file. Made by
+//!   `community.sh`.
+//! - `market.tar.gz`: a node with settled, cleared and open books, limits, suspended members and a certified
+//!   snapshot; its backup and bills. Made by `market.sh`.
+//! - `forward.tar.gz`: a forwarder's configuration and undelivered backlog, and its node with marked totals
+//!   and empty blocks. Since 0.6.0, also a backup with its cluster file, and a proof with endorsements. Made
+//!   by `forward.sh`.
+//! - `resend.tar.gz`: a recovered node, and its forwarder's folder before and after it has found the lost
+//!   totals. Made by `resend.sh`.
+//! - `unfinished.tar.gz`: two nodes with contracts that protected orders deferred and with half-booked
+//!   readings, and a forwarder that awaits consent, with its metrics. Made by `unfinished.sh`.
+//! - `cleared.tar.gz`: a node that `gridseal up` founded, with its log and with values that `import --clear`
+//!   has marked. Made by `cleared.sh`.
+//! - `compact.tar.gz`: a node with compact archive tables, shared blocks and late files. Made by
+//!   `compact.sh`.
+//! - `invoice.tar.gz`: a seller's invoices with their proofs, and the buyer's packed proofs. Made by
+//!   `invoice.sh`.
+//! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses.
+//!   Made by `simulator.sh`.
 //! - `backing.tar.gz`: a node and bills with imbalance that only rules 4 charge. Made once, by `backing.sh`.
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: intended differences from the recorded responses, with reasons.
 //!
-//! `paths/released.rs` lists the public Rust items of all these builds, which must still compile. `paths.py` adds to it.
+//! `paths/released.rs` lists the public Rust items of all these builds, which must still compile. `paths.py`
+//! adds to it.
 //!
-//! Before changing the stored format, extend [`generate`] to cover what no fixture has yet, and add a fixture of the current format:
+//! Before changing the stored format, extend [`generate`] to cover what no fixture has yet, and add a fixture
+//! of the current format:
 //!
 //! ```sh
 //! tests/compat/record.sh NAME
 //! ```
 //!
-//! If there is a `client.txt`, its requests are recorded again: add new ones without responses. It needs only the
-//! requests that are new or get other responses than in the earlier recordings. GRIDSEAL_BINARY selects the binary of another
-//! build. `.ci/upgrade` tests what this can't: two builds in one cluster.
+//! If there is a `client.txt`, its requests are recorded again: add new ones without responses. It needs only
+//! the requests that are new or get other responses than in the earlier recordings. GRIDSEAL_BINARY selects
+//! the binary of another build. `.ci/upgrade` tests what this can't: two builds in one cluster.
 //!
-//! The simulator's flags and scenario words are in `sim/tests/compat`, and the Python calls in `node/clients/python/tests/test_compat.py`.
+//! The simulator's flags and scenario words are in `sim/tests/compat`, and the Python calls in
+//! `node/clients/python/tests/test_compat.py`.
 
 mod adopted;
 mod cleared;
@@ -85,7 +99,8 @@ fn release(file: &Path) -> Option<Vec<u32>> {
     name.split('.').map(|part| part.parse().ok()).collect()
 }
 
-/// Like [`fixtures`], from release `first` on. It goes by the name, so that a fixture that lacks a check's input fails it.
+/// Like [`fixtures`], from release `first` on. It goes by the name, so that a fixture that lacks a check's
+/// input fails it.
 fn fixtures_since(first: [u32; 3], file: &str) -> Vec<PathBuf> {
     let mut files = fixtures(file);
     files.retain(|file| release(file) >= Some(first.to_vec()));
@@ -138,7 +153,8 @@ fn what_was_stored_opens_whole_and_goes_on() {
     });
 }
 
-/// A new cluster under rules 1, as recorded clients expect it. It archives nothing: some answers say what is archived, which depends on timing.
+/// A new cluster under rules 1, as recorded clients expect it. It archives nothing: some answers say what is
+/// archived, which depends on timing.
 fn node_for_clients() -> Cluster {
     let cluster = Plan::nodes(1)
         .rules(1)

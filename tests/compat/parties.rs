@@ -83,7 +83,8 @@ pub(super) fn check_log(party: &Party, line: &str, file: &str) {
     assert_unchanged(line, &recorded, &Value::Array(current));
 }
 
-/// Corrects an archived epoch with the stored roles and contract, bills the difference to the earlier build's bill, and audits the log.
+/// Corrects an archived epoch with the stored roles and contract, bills the difference to the earlier build's
+/// bill, and audits the log.
 fn continue_trading([_, factory, grid]: &[Party; 3], recoveries: u64) {
     let value = format!("meterId=coop/roof epoch={FIRST} drawn=-500 label=day");
     run(
@@ -128,7 +129,8 @@ fn a_jointly_founded_cluster_opens_and_continues() {
     for archive in fixtures("parties.tar.gz") {
         let mut parties = unpack(&archive);
 
-        // Without a majority the ledger's time stands still, so the pending action in this node's snapshot has not expired.
+        // Without a majority the ledger's time stands still, so the pending action in this node's snapshot
+        // has not expired.
         let [coop, factory, _] = &mut parties.all;
         coop.spawn();
         eventually("node 1 has loaded its snapshot", SOON, || {

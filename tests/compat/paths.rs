@@ -1,8 +1,10 @@
-//! Programs that use the libraries of an earlier build still compile. `paths.py` adds each release to the list.
+//! Programs that use the libraries of an earlier build still compile. `paths.py` adds each release to the
+//! list.
 //!
-//! Checked are paths, literals of structs and variants, the types of fields and constants, signatures, implemented traits, and the methods
-//! that a trait requires. Not checked are the members of generic types, the signatures of generic functions, most third-party types
-//! (`_` in the list), and the crates of the simulator and the local cluster. Of the oldest release, only names were recorded.
+//! Checked are paths, literals of structs and variants, the types of fields and constants, signatures,
+//! implemented traits, and the methods that a trait requires. Not checked are the members of generic types,
+//! the signatures of generic functions, most third-party types (`_` in the list), and the crates of the
+//! simulator and the local cluster. Of the oldest release, only names were recorded.
 
 #![allow(
     unused,

@@ -14,9 +14,9 @@
 //! [sixth] EVENTS /api/events           the first event of a stream
 //! ```
 //!
-//! `{api}`, `{data}` and `{cluster}` in a command line stand for the node's address, the data directory and the
-//! cluster file, `{closed}` for an address that refuses connections. `{epoch}` in a request's body is the third epoch from now.
-//! A body `hex …` is sent as those bytes. Bodies are normalized by [`super::shape`].
+//! `{api}`, `{data}` and `{cluster}` in a command line stand for the node's address, the data directory and
+//! the cluster file, `{closed}` for an address that refuses connections. `{epoch}` in a request's body is the
+//! third epoch from now. A body `hex …` is sent as those bytes. Bodies are normalized by [`super::shape`].
 //! If a request has an `x-request-id`, its `=` line ends with that of the response.
 
 use std::fmt::Write as _;

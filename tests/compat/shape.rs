@@ -1,8 +1,8 @@
 //! Normalizes a response for comparison: masks human-readable text and values that differ between runs.
 //!
-//! Keys, digests, signatures, log indices and times become placeholders such as `<digest>`. Error messages and text that
-//! isn't JSON become `<words>`, since programs use codes and fields. Help texts are reduced to their flags, the OpenAPI
-//! document to its names, and metrics to names and types.
+//! Keys, digests, signatures, log indices and times become placeholders such as `<digest>`. Error messages
+//! and text that isn't JSON become `<words>`, since programs use codes and fields. Help texts are reduced to
+//! their flags, the OpenAPI document to its names, and metrics to names and types.
 
 use serde_json::{Map, Value, json};
 
@@ -18,7 +18,8 @@ pub(crate) fn of(text: &str) -> Value {
     }
 }
 
-/// A CSV file without commas in cells, by column: its position and its cells. So columns may be appended, but not moved.
+/// A CSV file without commas in cells, by column: its position and its cells. So columns may be appended, but
+/// not moved.
 pub(crate) fn table(text: &str) -> Value {
     let rows: Vec<Vec<&str>> = text.lines().map(|line| line.split(',').collect()).collect();
     let names = rows.first().into_iter().flatten().enumerate();

@@ -9,7 +9,8 @@ use serde_json::Value;
 use super::differences::assert_unchanged;
 use super::{extract, fixtures, shape};
 
-/// The status and the normalized body of each response. An exchange has the nodes' responses as text, which is parsed too.
+/// The status and the normalized body of each response. An exchange has the nodes' responses as text, which
+/// is parsed too.
 fn responses(dir: &Path) -> Vec<Value> {
     let text = fs::read_to_string(dir.join("responses.jsonl")).expect("the responses");
     let normalize = |line: &str| {

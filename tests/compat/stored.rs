@@ -1,4 +1,5 @@
-//! Opens an earlier build's data directory, compares the responses with that build's, and continues writing to it.
+//! Opens an earlier build's data directory, compares the responses with that build's, and continues writing
+//! to it.
 
 use std::path::Path;
 
@@ -20,7 +21,8 @@ fn ask(cluster: &Cluster, id: u64, action: &str, body: &Value) -> Value {
     answer.expect("an answer").ok()
 }
 
-/// What a node says of every journal, seal and proof, and of what led to them: `[action, parameters, answer]`.
+/// What a node says of every journal, seal and proof, and of what led to them:
+/// `[action, parameters, answer]`.
 pub(crate) fn responses(cluster: &Cluster, id: u64) -> Vec<Value> {
     let mut lines = Vec::new();
     // From here on it has all that was acknowledged.
@@ -121,7 +123,8 @@ pub(crate) fn opens(archive: &Path) {
     let chain = cluster.certified(&[1, 2], blocks + 5);
     assert_eq!(chain.last().expect("a block")["signatures"], 2);
 
-    // Under the newest rules both nodes sign the same digest of the old data, and the old archive files pass a recovery's check.
+    // Under the newest rules both nodes sign the same digest of the old data, and the old archive files pass
+    // a recovery's check.
     cluster.adopt_rules(5);
     // One of two voters has a new key, which the other can't endorse alone.
     super::generate::member(&cluster, &["endorse"]);

@@ -37,7 +37,8 @@ fn bill(node: &Party, asset: &str, first: u64, last: u64) -> Value {
 #[test]
 fn a_deferred_contract_spares_protected_orders_and_applies_after_them() {
     with_nodes(|nodes| {
-        // Without a majority the ledger's time stands still, so the pending actions in the snapshot have not expired.
+        // Without a majority the ledger's time stands still, so the pending actions in the snapshot have not
+        // expired.
         let [node, _] = nodes;
         node.spawn();
         eventually("node 1 has loaded its snapshot", SOON, || {
@@ -183,7 +184,8 @@ fn a_forwarder_remembers_its_request_for_consent() {
                 "{first}"
             );
 
-            // Another total needs a new request. Only the earlier build's record tells the forwarder which one to withdraw.
+            // Another total needs a new request. Only the earlier build's record tells the forwarder which
+            // one to withdraw.
             fs::remove_dir_all(&site).expect("the folder");
             fs::rename(kept, site).expect("the folder");
             forward(

@@ -1,4 +1,5 @@
-//! The reference of the cluster file has exactly the parser's options and defaults, and the two shipped files agree.
+//! The reference of the cluster file has exactly the parser's options and defaults, and the two shipped files
+//! agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +10,8 @@ use super::page::Page;
 
 const ONE_NODE: &str = "[[node]]\nid = 1\napi = 'a:1'\npeer = 'a:2'\n";
 
-/// The reference's options with the cells of their defaults, by table header. The top level has an empty header.
+/// The reference's options with the cells of their defaults, by table header. The top level has an empty
+/// header.
 fn documented() -> BTreeMap<String, BTreeMap<String, String>> {
     let row = Regex::new(r"^\| `(\w+)` \| ([^|]+) \|").expect("an expression");
     let page = Page::read("docs/reference/cluster-file.md");

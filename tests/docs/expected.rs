@@ -2,7 +2,8 @@
 
 use regex::Regex;
 
-/// Whether the output is what the page shows: `…` stands for anything, on a line of its own for any number of lines.
+/// Whether the output is what the page shows: `…` stands for anything, on a line of its own for any number of
+/// lines.
 pub(crate) fn matches(shown: &str, output: &str) -> bool {
     let line = |line: &str| match line {
         "…" => "(.*\n)*?".to_owned(),

@@ -1,10 +1,12 @@
-//! Turns a guide for several hosts into examples for one shell. Each host gets a folder and a loopback address.
+//! Turns a guide for several hosts into examples for one shell. Each host gets a folder and a loopback
+//! address.
 
 use regex::Regex;
 
 use super::page::Page;
 
-/// `on` enters a host's folder, `lose` ends its node, and `healthy` waits until `gridseal status` succeeds there.
+/// `on` enters a host's folder, `lose` ends its node, and `healthy` waits until `gridseal status` succeeds
+/// there.
 const HELPERS: &str = r#"
 top=$PWD/hosts
 declare -A nodes
@@ -28,10 +30,11 @@ healthy() {
 const END_THE_WAIT: &str =
     "until grep -qs 'from a copy' node.log; do sleep 0.1; done; rm -r data/node-2/disk/copy";
 
-/// The page with each line of its examples run on the hosts that the preceding `# on HOST, HOST` names. After an example that has
-/// started a node or added a card as node 1, all hosts must be healthy.
+/// The page with each line of its examples run on the hosts that the preceding `# on HOST, HOST` names. After
+/// an example that has started a node or added a card as node 1, all hosts must be healthy.
 pub(super) fn on_one_machine(page: &Page) -> Page {
-    // A port that is reserved for this process makes the addresses unique, so that the guide's own ports are free there.
+    // A port that is reserved for this process makes the addresses unique, so that the guide's own ports are
+    // free there.
     let reserved = local_cluster::free_address().expect("a free port");
     let port: u16 = reserved
         .rsplit(':')
@@ -42,7 +45,8 @@ pub(super) fn on_one_machine(page: &Page) -> Page {
     translate(page, "", |_, number| format!("127.{high}.{low}.{number}"))
 }
 
-/// Like [`on_one_machine`], with `setup` run first. `address` gives what stands for a host's DNS name, from its name and its number.
+/// Like [`on_one_machine`], with `setup` run first. `address` gives what stands for a host's DNS name, from
+/// its name and its number.
 pub(super) fn translate(page: &Page, setup: &str, address: impl Fn(&str, usize) -> String) -> Page {
     // The files that the hosts send each other are in the folder above theirs.
     let sent = Regex::new(r" (\w+\.(?:card|pub|html)|(?:recovery|generation|bill\.proof)\.json)")

@@ -1,5 +1,6 @@
-//! The README and the pages under `docs/` are correct: every example runs and prints what the page shows, every command
-//! exists with its options, every link resolves, the index lists every page, and every action of the API is listed.
+//! The README and the pages under `docs/` are correct: every example runs and prints what the page shows,
+//! every command exists with its options, every link resolves, the index lists every page, and every action
+//! of the API is listed.
 //!
 //! A code block's info string decides how it is tested:
 //!

@@ -8,8 +8,8 @@ use crate::common::Plan;
 pub(super) const HEADING: &str = "## One server and two homes";
 const WALK: &str = "### From meter files to invoices";
 
-/// Builds the network, and makes `gridseal` run on the host that `on` has entered. Each namespace ends with the job that holds it, and
-/// none is connected to this machine's network.
+/// Builds the network, and makes `gridseal` run on the host that `on` has entered. Each namespace ends with
+/// the job that holds it, and none is connected to this machine's network.
 const NETWORK: &str = r#"
 declare -A holders
 inside() { nsenter --target "${holders[$1]}" --net --mount --wd="$PWD" "${@:2}"; }

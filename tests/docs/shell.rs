@@ -10,8 +10,8 @@ use crate::common::{Cluster, python};
 /// Between the outputs of two blocks.
 const MARK: &str = "--- the next block ---";
 
-/// `settled` waits until what was sealed is certified, for which someone who types is slow enough. `cargo run` means
-/// what the tests have built.
+/// `settled` waits until what was sealed is certified, for which someone who types is slow enough.
+/// `cargo run` means what the tests have built.
 const BEFORE: &str = r#"
 set -euo pipefail
 trap 'kill $(jobs -p) 2>/dev/null || true' EXIT

@@ -100,7 +100,8 @@ fn write_files(folder: &Path) {
     }
 }
 
-/// Reads a cluster's or a forwarder's file, or runs a study with these keys at the top level, in a tariff or in `[sharing]`.
+/// Reads a cluster's or a forwarder's file, or runs a study with these keys at the top level, in a tariff or
+/// in `[sharing]`.
 fn read(text: &str, folder: &Path) -> Result<(), String> {
     let fragment: Table = toml::from_str(text).map_err(|error| error.to_string())?;
     if fragment.contains_key("node") {

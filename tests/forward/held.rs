@@ -8,7 +8,8 @@ use serde_json::json;
 use super::{bill, command, has_estimates, meter, trading, work};
 use crate::common::parties::Party;
 
-/// Forwards readings, each a meter, the epoch at whose start it was taken, and watt-hours. Returns the exit code and the log.
+/// Forwards readings, each a meter, the epoch at whose start it was taken, and watt-hours. Returns the exit
+/// code and the log.
 pub(super) fn run(party: &Party, config: &str, readings: &[(&str, u64, u64)]) -> (Option<i32>, String) {
     let lines: Vec<_> = readings
         .iter()

@@ -1,4 +1,5 @@
-//! `gridseal forward` between three parties: `coop` sells its roofs' power to `factory`, and `grid` meters both.
+//! `gridseal forward` between three parties: `coop` sells its roofs' power to `factory`, and `grid` meters
+//! both.
 
 mod broker;
 mod held;
@@ -45,7 +46,8 @@ impl Network {
     }
 }
 
-/// Starts the parties, with a contract from `coop/NAME` to `factory/NAME` for each name. Each party has a `work.key`.
+/// Starts the parties, with a contract from `coop/NAME` to `factory/NAME` for each name. Each party has a
+/// `work.key`.
 fn trading(epoch_seconds: u64, names: &[&str]) -> (Parties, Network) {
     let network = Network {
         proxy: Proxy::default(),

@@ -71,7 +71,8 @@ fn external_bills_after_an_outage_equal_those_of_an_undisturbed_site() {
     network.cut_off_coop();
     publish(&broker, 3..8);
     forwarder.wait_for("readings_total", 8);
-    // Readings are counted before they are saved, and with QoS 0 none is sent again. Those of waiting totals are on disk.
+    // Readings are counted before they are saved, and with QoS 0 none is sent again. Those of waiting totals
+    // are on disk.
     forwarder.wait_for(UNREACHABLE, 2);
     drop(forwarder);
     publish(&broker, 8..13);

@@ -56,7 +56,8 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
                 "{notes}"
             );
             if heading == "Einspeisung" {
-                // The other direction may have a file of its own, so it stays cleared until the user says otherwise.
+                // The other direction may have a file of its own, so it stays cleared until the user says
+                // otherwise.
                 assert_eq!(node.billed(heading, 3), json!(["2.001", "0.000", true]));
                 node.import(&[&options[..], &["--replace-label", heading]].concat(), &[&right]);
             }

@@ -67,7 +67,8 @@ fn an_estimate_is_billed_as_one_and_replaces_no_measured_value_unless_asked() {
     let (asked, named) = (&["--replace-measured"][..], &["--meter", LOCATION][..]);
     let estimate = |kwh| message(5, true, kwh);
     let measured = |kwh| message(6, false, kwh);
-    // The options and the file; how many values are new, changed and known; the bill's kWh, and whether it names estimates.
+    // The options and the file; how many values are new, changed and known; the bill's kWh, and whether it
+    // names estimates.
     let steps = [
         (&[][..], estimate(4), [2, 0, 0], "8.000", true),
         (&[], estimate(4), [0, 0, 2], "8.000", true),

@@ -209,7 +209,8 @@ fn a_forwarder_resends_what_a_plain_copy_lacks_and_keeps_a_correction() {
     node.0.restart(1);
     assert_eq!(node.forward("drawn", &[(2, 1_300), (3, 1_600)]), Some(0));
 
-    // The first time it has a new total, which must not hide the loss. The second time it has nothing to deliver.
+    // The first time it has a new total, which must not hide the loss. The second time it has nothing to
+    // deliver.
     for readings in [&[(4, 2_000)][..], &[]] {
         node.0.kill9(1);
         std::fs::remove_dir_all(node.0.path("data")).expect("the folder");

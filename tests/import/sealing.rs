@@ -6,7 +6,8 @@ use super::{FIRST, Node};
 use crate::common::cluster::SOON;
 use crate::common::{Plan, eventually};
 
-/// A file in which `seller` feeds in and `buyer` draws so many kWh in each of 200 quarter-hours from [`FIRST`] on.
+/// A file in which `seller` feeds in and `buyer` draws so many kWh in each of 200 quarter-hours from
+/// [`FIRST`] on.
 pub(super) fn two_meters(energy: &str) -> String {
     let row = |quarter: u64| {
         let start = jiff::Timestamp::from_second((FIRST + quarter).cast_signed() * 900).expect("a time");

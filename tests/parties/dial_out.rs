@@ -1,4 +1,5 @@
-//! Parties whose nodes only dial out. The guide's test trades behind real routers; these cover the administration.
+//! Parties whose nodes only dial out. The guide's test trades behind real routers; these cover the
+//! administration.
 
 use std::fs;
 use std::path::Path;

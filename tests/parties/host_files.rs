@@ -1,4 +1,5 @@
-//! The files of a host that was founded with a card: where they make it listen, and which of them a backup has.
+//! The files of a host that was founded with a card: where they make it listen, and which of them a backup
+//! has.
 
 use std::fs;
 

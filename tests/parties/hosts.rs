@@ -1,4 +1,5 @@
-//! Cards that name a host: what founding and joining refuse, and what the operator is told. The guide's test covers the rest.
+//! Cards that name a host: what founding and joining refuse, and what the operator is told. The guide's test
+//! covers the rest.
 
 use std::fs;
 use std::path::Path;
@@ -198,7 +199,8 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
     }
     compares(coop, &[1, 2, 3, 4]);
 
-    // Once the mill's node reaches the factory, it has read its files. Certificates are checked only for a new connection.
+    // Once the mill's node reaches the factory, it has read its files. Certificates are checked only for a
+    // new connection.
     eventually("the mill reaches the factory", SOON, || {
         survey(&mill)?["nodes"][1]["status"].is_object().then_some(())
     });
@@ -350,7 +352,8 @@ fn a_host_is_told_what_is_wrong_with_its_addresses_and_its_card() {
         "{error}"
     );
 
-    // This address is reserved for documentation, so it isn't this machine's. The node only tries to listen on it.
+    // This address is reserved for documentation, so it isn't this machine's. The node only tries to listen
+    // on it.
     let file = party.dir.join("cluster.toml");
     let text = fs::read_to_string(&file).expect("the cluster file");
     for (old, option) in [

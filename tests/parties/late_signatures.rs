@@ -1,4 +1,5 @@
-//! All three admins sign every kind of admin action, although two are enough. That must leave no request open.
+//! All three admins sign every kind of admin action, although two are enough. That must leave no request
+//! open.
 
 use std::collections::BTreeSet;
 use std::thread;

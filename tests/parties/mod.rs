@@ -35,7 +35,8 @@ fn clerk(parties: &Parties) -> SigningKey {
     key
 }
 
-/// Books 100 Wh on each of so many meters, in an old epoch, and waits until the nodes have sealed and certified it.
+/// Books 100 Wh on each of so many meters, in an old epoch, and waits until the nodes have sealed and
+/// certified it.
 fn book_and_await_proof(party: &Party, key: &SigningKey, epoch: u64, meters: usize) -> Value {
     let total = |meter| Settlement {
         meter: format!("coop/{meter}").parse().expect("an id"),

@@ -1,4 +1,5 @@
-//! Each party imports its own file when it has it, so that every later file corrects what the nodes have sealed.
+//! Each party imports its own file when it has it, so that every later file corrects what the nodes have
+//! sealed.
 
 use std::fmt::Write as _;
 

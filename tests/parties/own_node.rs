@@ -1,4 +1,5 @@
-//! A party reaches its own node although nothing answers at its card's address, as behind a router without NAT loopback.
+//! A party reaches its own node although nothing answers at its card's address, as behind a router without
+//! NAT loopback.
 
 use std::fs;
 use std::net::TcpListener;

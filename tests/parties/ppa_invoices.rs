@@ -71,7 +71,8 @@ struct Buyer<'a> {
 }
 
 impl Buyer<'_> {
-    /// Gets an invoice from the seller's bill of this name, verifies it against its own, and returns its total.
+    /// Gets an invoice from the seller's bill of this name, verifies it against its own, and returns its
+    /// total.
     #[track_caller]
     fn receive(&mut self, seller: &Party, month: u32, name: &str) -> String {
         let asset = self.asset;

@@ -1,4 +1,5 @@
-//! Private reads with real nodes: the page in a browser, the nodes' own tokens, and an import with only the role `metering`.
+//! Private reads with real nodes: the page in a browser, the nodes' own tokens, and an import with only the
+//! role `metering`.
 
 use ed25519_dalek::SigningKey;
 use gridseal::keys::{identity, reader_token};
@@ -177,7 +178,8 @@ fn nodes_ask_each_other_with_their_own_tokens() {
     });
 }
 
-/// With this many meters and epochs, an import that may read everything looks its values up in their upstreams' journals.
+/// With this many meters and epochs, an import that may read everything looks its values up in their
+/// upstreams' journals.
 #[test]
 fn an_import_with_the_role_metering_finds_its_own_values() {
     let parties = Parties::start("");

@@ -21,7 +21,8 @@ use crate::common::{eventually, program};
 const UNCHECKED: &str = "Nothing was checked with the cluster or signed";
 const DAY_MS: u64 = 86_400_000;
 
-/// Writes a card of this age into the customer's directory. Its node and admin keys come from `seeds`, and nothing listens at its address.
+/// Writes a card of this age into the customer's directory. Its node and admin keys come from `seeds`, and
+/// nothing listens at its address.
 fn write_card(shop: &Party, file: &str, seeds: [u8; 2], age_days: u64) {
     write_card_for(shop, file, seeds, age_days, &format!("https://{}", shop.api));
 }

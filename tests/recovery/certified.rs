@@ -1,4 +1,5 @@
-//! Snapshots are certified: a changed one is refused, older clusters get there, and `status` says what a checkpoint lacks.
+//! Snapshots are certified: a changed one is refused, older clusters get there, and `status` says what a
+//! checkpoint lacks.
 
 use serde_json::Value;
 

@@ -112,7 +112,8 @@ fn gate_a_survivor_stops_rather_than_give_up_entries_that_a_restored_majority_ha
     copy(&cluster.path("data"), &cluster.path("copy"));
     start(&mut cluster, &[1, 2, 3]);
     let certified = seal(&cluster, &[1, 2, 3], 2, 2000);
-    // Both branches may elect the same leader in the same term. This one is so long that it covers the other's later terms too.
+    // Both branches may elect the same leader in the same term. This one is so long that it covers the
+    // other's later terms too.
     for epoch in 3..15 {
         seal(&cluster, &[1, 2, 3], epoch, 1);
     }

@@ -57,7 +57,8 @@ fn a_node_deletes_its_own_leftovers_and_nothing_else() {
     }
 }
 
-/// Only root can write for another user. Anybody else owns the directory, and must get neither a change of owner nor a notice of one.
+/// Only root can write for another user. Anybody else owns the directory, and must get neither a change of
+/// owner nor a notice of one.
 #[test]
 fn what_commands_write_belongs_to_the_directorys_owner() {
     let user = rustix::process::geteuid();

@@ -1,4 +1,5 @@
-//! A recovered cluster remembers which entry versions its members read, so a node that is still down holds no request back.
+//! A recovered cluster remembers which entry versions its members read, so a node that is still down holds no
+//! request back.
 
 use ledger::log::entry::NEWEST;
 
@@ -32,7 +33,8 @@ fn the_first_price_change_after_recoveries_waits_for_no_dead_node() {
     );
     start(&mut cluster, &[1, 2]);
 
-    // Node 2 has an empty disk and never meets node 3, so it can learn this only from node 1. It is the next recovery's source.
+    // Node 2 has an empty disk and never meets node 3, so it can learn this only from node 1. It is the next
+    // recovery's source.
     await_record(&cluster, 2);
     cluster.kill9(1);
     cluster.kill9(2);

@@ -12,7 +12,8 @@ use crate::common::{Plan, binary, gridseal_in};
 const RENAMES: &str = "/^rename";
 const SYNCS: &str = "fsync";
 
-/// Runs a command, and kills it when its main thread begins the `nth` of these calls. Returns false if it succeeded before that.
+/// Runs a command, and kills it when its main thread begins the `nth` of these calls. Returns false if it
+/// succeeded before that.
 fn is_killed_at(calls: &str, nth: usize, directory: &Path, arguments: &[&str]) -> bool {
     let output = Command::new("strace")
         .args(["-e", &format!("trace={calls}")])
@@ -33,8 +34,8 @@ fn run_here(cluster: &Cluster, arguments: &[&str]) -> (i32, String) {
     (code, out + &error)
 }
 
-/// A stopped cluster with one seal in its snapshots and another in its logs, and their proofs. `saved` is a copy of its data, and
-/// `early` is a backup without the second seal.
+/// A stopped cluster with one seal in its snapshots and another in its logs, and their proofs. `saved` is a
+/// copy of its data, and `early` is a backup without the second seal.
 fn with_two_seals(nodes: u64) -> (Cluster, [Value; 2]) {
     let mut cluster = Plan::nodes(nodes).start();
     let all = cluster.ids();

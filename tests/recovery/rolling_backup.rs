@@ -1,5 +1,5 @@
-//! Plain copies as backups: each node in turn is stopped, copied and restarted. The cluster restored from the copies has
-//! every write that was acknowledged before the last copy.
+//! Plain copies as backups: each node in turn is stopped, copied and restarted. The cluster restored from the
+//! copies has every write that was acknowledged before the last copy.
 
 use crate::common::{Cluster, Plan, copy};
 use serde_json::json;

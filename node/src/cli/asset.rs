@@ -30,7 +30,8 @@ enum Verb {
 
 /// Create an asset, so that another party can offer it a PPA. An existing asset is never changed.
 ///
-/// Where keys have roles, this needs the role `operator` on the asset, and `operator` or `member` on its upstream.
+/// Where keys have roles, this needs the role `operator` on the asset, and `operator` or `member` on its
+/// upstream.
 #[derive(Debug, Args)]
 struct Add {
     /// The asset's id, such as barn/house.

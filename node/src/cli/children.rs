@@ -1,9 +1,10 @@
 //! Starts, supervises and stops the node processes of `gridseal up`.
 //!
-//! No child outlives its parent (see [`NodeSpec::supervised`]). A child that exits is reported and restarted with
-//! exponential backoff; the others are left alone. Injected faults can stop, kill or restart a child.
+//! No child outlives its parent (see [`NodeSpec::supervised`]). A child that exits is reported and restarted
+//! with exponential backoff; the others are left alone. Injected faults can stop, kill or restart a child.
 //!
-//! A child logs to `DATA/node-<id>/log`. Each `up` renames the previous log to `log.old`, so at most two runs' logs exist.
+//! A child logs to `DATA/node-<id>/log`. Each `up` renames the previous log to `log.old`, so at most two
+//! runs' logs exist.
 
 use std::ffi::OsString;
 use std::os::unix::process::ExitStatusExt as _;
@@ -73,8 +74,8 @@ impl Children {
         })
     }
 
-    /// Completes with the last error if every node is in a crash loop and has never run. Otherwise the failing nodes
-    /// are restarted indefinitely.
+    /// Completes with the last error if every node is in a crash loop and has never run. Otherwise the
+    /// failing nodes are restarted indefinitely.
     pub(super) async fn none_starts(&mut self) -> Failure {
         let mut last = String::new();
         for _ in 0..self.watchers.len() {
@@ -254,7 +255,8 @@ fn describe_exit(ended: ExitStatus) -> String {
 
 /// How a node ended, with the cause if its log has one.
 fn explain_exit(ended: ExitStatus, log: &Path) -> String {
-    // A node that fails or aborts logs the reason last. After a signal from outside, the last line is an unrelated one.
+    // A node that fails or aborts logs the reason last. After a signal from outside, the last line is an
+    // unrelated one.
     let has_failed = ended.code().is_some_and(|code| code != 0);
     let has_aborted = ended.signal() == Some(Signal::ABORT.as_raw());
     if has_failed || has_aborted {

@@ -1,6 +1,7 @@
 //! `gridseal member endorse`: an admin signs the sets of voters that a verifier can't link to the genesis.
 //!
-//! The signature would make a forged set trusted even if the ledger refused it, so no single node decides what is signed.
+//! The signature would make a forged set trusted even if the ledger refused it, so no single node decides
+//! what is signed.
 
 use std::time::Duration;
 

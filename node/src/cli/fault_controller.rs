@@ -1,4 +1,5 @@
-//! Injected-fault state for `gridseal up`; each child's supervisor reads it, and nodes forward fault requests to it.
+//! Injected-fault state for `gridseal up`; each child's supervisor reads it, and nodes forward fault requests
+//! to it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -201,7 +202,8 @@ impl FaultController {
             ParentRequest::Live(command) => return ParentMessage::Live(self.live.answer(command)),
         };
 
-        // `gridseal break` takes a node's answer as proof that it has restarted, so an outgoing process gets none.
+        // `gridseal break` takes a node's answer as proof that it has restarted, so an outgoing process gets
+        // none.
         if Process::of(node, &self.broken.borrow()) != process {
             return ParentMessage::Answer(Err(format!("node {node} is stopping; ask another one")));
         }

@@ -11,10 +11,11 @@ use tracing_subscriber::EnvFilter;
 use super::Failure;
 use super::support::client::Connection;
 
-/// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be reached.
+/// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be
+/// reached.
 ///
-/// The key needs only the role `metering`. Without a broker, it reads lines of `TOPIC PAYLOAD` until standard input ends, and then
-/// succeeds only if every total is delivered.
+/// The key needs only the role `metering`. Without a broker, it reads lines of `TOPIC PAYLOAD` until standard
+/// input ends, and then succeeds only if every total is delivered.
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLE)]
 pub(super) struct Forward {

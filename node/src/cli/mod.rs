@@ -1,7 +1,8 @@
 //! The `gridseal` command: one file or folder per subcommand, and shared code in `support`.
 //!
-//! Data goes to standard output and everything else to standard error. An error is one line, and the exit code gives its kind
-//! (`--help` lists them). Subcommands reach a running cluster only over HTTP, like any other client.
+//! Data goes to standard output and everything else to standard error. An error is one line, and the exit
+//! code gives its kind (`--help` lists them). Subcommands reach a running cluster only over HTTP, like any
+//! other client.
 
 mod asset;
 mod audit;
@@ -101,8 +102,8 @@ enum Command {
 /// The paths of the cluster file and the data directory.
 #[derive(Debug, Clone, Args)]
 struct ClusterPaths {
-    /// The cluster file; by default the data directory's from `up --nodes`, else ./cluster.toml, else the built-in one (three
-    /// nodes, ports 3000-3002 and 4000-4002).
+    /// The cluster file; by default the data directory's from `up --nodes`, else ./cluster.toml, else the
+    /// built-in one (three nodes, ports 3000-3002 and 4000-4002).
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
     /// The directory of keys, logs and ledgers.
@@ -202,7 +203,8 @@ fn parse() -> Result<Cli, clap::Error> {
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
 }
 
-/// The command that describes an action, if the arguments are `call ACTION --help`. clap would print the general help of `call`.
+/// The command that describes an action, if the arguments are `call ACTION --help`. clap would print the
+/// general help of `call`.
 fn action_help(error: &clap::Error) -> Option<Cli> {
     if error.kind() != clap::error::ErrorKind::DisplayHelp {
         return None;
@@ -235,8 +237,9 @@ fn print(help: &clap::Error) -> ExitCode {
 }
 
 /// The number of async worker threads: one for every two cores. The log writer and the actors have their own
-/// threads, and long computations use `raft::block_in_place`. With a second worker on two cores, nearly
-/// every wake-up of a task wakes that thread too: a single settlement cost twice the CPU and took 1.7 times as long.
+/// threads, and long computations use `raft::block_in_place`. With a second worker on two cores, nearly every
+/// wake-up of a task wakes that thread too: a single settlement cost twice the CPU and took 1.7 times as
+/// long.
 fn workers() -> usize {
     std::thread::available_parallelism().map_or(1, |cores| (cores.get() / 2).max(1))
 }
@@ -257,8 +260,8 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     support::ownership::preserving(written, dispatch(command)).await
 }
 
-/// Boxes each command's future. Unboxed, all of them would be inlined into one function, which every code generation unit that
-/// polls it compiles again.
+/// Boxes each command's future. Unboxed, all of them would be inlined into one function, which every code
+/// generation unit that polls it compiles again.
 #[inline(never)]
 fn dispatch(command: Command) -> LocalBoxFuture<'static, Result<(), Failure>> {
     match command {

@@ -29,8 +29,9 @@ const KEY_HELP: &str = "Your key file; by default data/admin.key, or $GRIDSEAL_K
 
 /// Grant, revoke and list roles, which say what a key may do with which assets.
 ///
-/// These commands sign with data/admin.key, unless --key names another key. In a jointly founded cluster, a change is in force once a
-/// majority of the admins has run the same command. An operator grants `member` and `reader` on its own assets alone.
+/// These commands sign with data/admin.key, unless --key names another key. In a jointly founded cluster, a
+/// change is in force once a majority of the admins has run the same command. An operator grants `member` and
+/// `reader` on its own assets alone.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -114,7 +115,8 @@ fn public_key(argument: &str) -> Result<String, String> {
     })
 }
 
-/// Makes the admin's key the connection's, unless it names another or there is none. $GRIDSEAL_KEY is usually a key for daily work.
+/// Makes the admin's key the connection's, unless it names another or there is none. $GRIDSEAL_KEY is usually
+/// a key for daily work.
 fn prefer_admin_key(connection: &mut Connection) {
     let data = cluster_file::running_up().map(|up| up.data);
     let admin_key = identity::admin_key_path(data.as_deref().unwrap_or(Path::new(cluster_file::DATA)));

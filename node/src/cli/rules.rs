@@ -26,8 +26,9 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// Show which version of the rules the cluster uses, or adopt a newer one.
 ///
-/// The rules define how balances are closed and what contracts deliver (docs/reference/rules.md). Once adopted, a newer version applies to
-/// every epoch that has no seal yet; this can't be undone. All voters must run a build that supports it.
+/// The rules define how balances are closed and what contracts deliver (docs/reference/rules.md). Once
+/// adopted, a newer version applies to every epoch that has no seal yet; this can't be undone. All voters
+/// must run a build that supports it.
 #[derive(Debug, Args)]
 pub(super) struct Rules {
     #[command(subcommand)]
@@ -50,7 +51,8 @@ enum Action {
 /// The option of the commands that make a genesis.
 #[derive(Debug, Args)]
 pub(super) struct FirstRules {
-    /// The rules of a new cluster, by default the newest. An existing one keeps its own until `gridseal rules adopt`.
+    /// The rules of a new cluster, by default the newest. An existing one keeps its own until
+    /// `gridseal rules adopt`.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
     rules: Option<u32>,
 }
@@ -197,7 +199,8 @@ pub(super) fn hint(rules: &RulesStatus) -> String {
     }
 }
 
-/// Adopts these rules in a new cluster whose genesis, made by an earlier release, names none. If a voter is down, it returns advice instead.
+/// Adopts these rules in a new cluster whose genesis, made by an earlier release, names none. If a voter is
+/// down, it returns advice instead.
 pub(super) async fn begin_with(client: &Client, data: &Path, rules: u32) -> Result<String, Failure> {
     let poll = Poll::new(PAUSE, KNOWN);
     loop {

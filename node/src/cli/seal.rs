@@ -20,8 +20,8 @@ const BATCH: usize = 64;
 
 /// Seal a month or any other period: new and late values, backdated terms and firm contracts.
 ///
-/// Epochs that need no seal stay as they are, so it is safe to repeat or interrupt. Epochs that haven't ended are left out. The exit
-/// code is 1 if an asset can't be sealed; all others still are.
+/// Epochs that need no seal stay as they are, so it is safe to repeat or interrupt. Epochs that haven't ended
+/// are left out. The exit code is 1 if an asset can't be sealed; all others still are.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     #[command(flatten)]
@@ -96,7 +96,8 @@ impl Command {
                 "the node reported no epoch length or no time".to_owned(),
             ));
         };
-        // An idle ledger's time lags behind the nodes' clocks. If the status is refused, the ledger's time is a safe lower bound.
+        // An idle ledger's time lags behind the nodes' clocks. If the status is refused, the ledger's time is
+        // a safe lower bound.
         let lag_ms = match response.status {
             200 => response.decode::<Status>()?.time.and_then(|time| time.lag_ms),
             _ => None,
@@ -120,7 +121,8 @@ impl Command {
     }
 }
 
-/// Leaves out the epochs that need no seal. Every node would load them from its archive, and a capped pool's shares could move.
+/// Leaves out the epochs that need no seal. Every node would load them from its archive, and a capped pool's
+/// shares could move.
 async fn without_up_to_date(client: &Client, epochs: &[u64]) -> Result<Vec<u64>, Failure> {
     let up_to_date = match sealing::needing_no_seal(client, epochs).await {
         // Sealing doesn't depend on this read, and has its own refusals, which say more.

@@ -6,12 +6,14 @@ use std::fmt::Write as _;
 use super::Failure;
 use super::printed_commands::as_called;
 
-/// Characters that a terminal acts on instead of showing them: control codes, zero-width spaces, and overrides of the writing direction.
+/// Characters that a terminal acts on instead of showing them: control codes, zero-width spaces, and
+/// overrides of the writing direction.
 fn is_command(c: char) -> bool {
     c.is_control() || matches!(c, '\u{200b}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}')
 }
 
-/// One line that a terminal only displays. Escapes look like `\u001b`, which JSON and TOML read as the original character.
+/// One line that a terminal only displays. Escapes look like `\u001b`, which JSON and TOML read as the
+/// original character.
 pub(in crate::cli) fn printable(text: &str) -> Cow<'_, str> {
     if !text.contains(is_command) {
         return text.into();

@@ -1,4 +1,5 @@
-//! Reads, writes and removes many small files at once. One by one, thread switches and directory syncs would cost more than the files.
+//! Reads, writes and removes many small files at once. One by one, thread switches and directory syncs would
+//! cost more than the files.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -10,8 +11,8 @@ use tokio::sync::oneshot;
 
 use super::{Attachment, AttachmentError, AttachmentGuard, AttachmentReader, Attachments, DIR, PIECE};
 
-/// The number of files that are written before any is synced, which saves the file system a third of its work. More would gain
-/// little, and use up the node's spare file descriptors.
+/// The number of files that are written before any is synced, which saves the file system a third of its
+/// work. More would gain little, and use up the node's spare file descriptors.
 const MAX_OPEN_FILES: usize = 8;
 
 /// A range of a file, with the range's SHA-256.
@@ -53,8 +54,8 @@ impl Attachments {
         Ok(guards)
     }
 
-    /// Like [`Attachments::read_range`] for each part, but opens each file only once. Nothing is kept for a later call, which
-    /// therefore notices any damage since this one.
+    /// Like [`Attachments::read_range`] for each part, but opens each file only once. Nothing is kept for a
+    /// later call, which therefore notices any damage since this one.
     #[doc(hidden)]
     pub async fn read_all(
         &self,

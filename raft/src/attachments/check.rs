@@ -1,4 +1,5 @@
-//! Checks whole files that no reader is waiting for: those that a backup has found damaged, and those that an operator may have put back.
+//! Checks whole files that no reader is waiting for: those that a backup has found damaged, and those that an
+//! operator may have put back.
 
 use super::{Attachment, AttachmentError, Attachments, DIR, MISSING, UNREADABLE, read_checked, unreadable};
 
@@ -42,7 +43,8 @@ impl Attachments {
         true
     }
 
-    /// What is wrong with the local file. No error stops the replica, because an operator may be copying the file right now.
+    /// What is wrong with the local file. No error stops the replica, because an operator may be copying the
+    /// file right now.
     async fn defect(&self, attachment: &Attachment) -> Option<&'static str> {
         let reading = async {
             match self.open_local(&attachment.path()?).await? {

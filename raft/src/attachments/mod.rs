@@ -1,15 +1,16 @@
 //! Attachments: immutable files that snapshots refer to instead of copying.
 //!
-//! The state machine writes data that will never change into separate files, and its snapshots only name them. A follower that
-//! needs a snapshot first receives the files it lacks.
+//! The state machine writes data that will never change into separate files, and its snapshots only name
+//! them. A follower that needs a snapshot first receives the files it lacks.
 //!
 //! # Invariants
 //!
-//! - A file is written, synced and renamed, and its directory synced, before its existence is reported: anything that refers to
-//!   it may become durable at any time.
-//! - What is read, a file or a range of it, is checked against its SHA-256. A corrupt or missing file is fetched from another member,
-//!   with unlimited retries; until then reads fail with an error that names it.
-//! - A file is deleted only when neither the newest durable snapshot, the state machine nor a running operation refers to it.
+//! - A file is written, synced and renamed, and its directory synced, before its existence is reported:
+//!   anything that refers to it may become durable at any time.
+//! - What is read, a file or a range of it, is checked against its SHA-256. A corrupt or missing file is
+//!   fetched from another member, with unlimited retries; until then reads fail with an error that names it.
+//! - A file is deleted only when neither the newest durable snapshot, the state machine nor a running
+//!   operation refers to it.
 //!
 //! A name identifies its content: different bytes must get a different name.
 
@@ -103,9 +104,11 @@ struct Inner {
     held: Mutex<BTreeMap<String, usize>>,
     /// The temporary paths of received files whose snapshot is not accepted yet.
     staged: Mutex<BTreeMap<Attachment, String>>,
-    /// Offered files that differ from the local file of that name and length. They are transferred until the next sweep.
+    /// Offered files that differ from the local file of that name and length. They are transferred until the
+    /// next sweep.
     differing: Mutex<BTreeSet<Attachment>>,
-    /// Held during a sweep, while staged files are renamed or removed, and while taking a reference to a file that may already exist.
+    /// Held during a sweep, while staged files are renamed or removed, and while taking a reference to a file
+    /// that may already exist.
     sweeping: tokio::sync::Mutex<()>,
     faults: OnceLock<FatalReporter>,
 }
@@ -136,15 +139,16 @@ const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
 pub enum AttachmentReader {
     /// A client, which can retry. It waits only a few seconds for a corrupt file.
     Guest,
-    /// The state machine, which needs the file to apply an entry. A corrupt file is then fetched first, and the read waits until it
-    /// arrives or every member has been tried.
+    /// The state machine, which needs the file to apply an entry. A corrupt file is then fetched first, and
+    /// the read waits until it arrives or every member has been tried.
     Machine,
 }
 
 /// An error reading an attachment.
 #[derive(Debug, thiserror::Error)]
 pub enum AttachmentError {
-    /// The file is corrupt or missing, and no member has supplied it yet. The replica keeps trying; retry later.
+    /// The file is corrupt or missing, and no member has supplied it yet. The replica keeps trying; retry
+    /// later.
     #[error("{DIR}/{name} is {what}")]
     Damaged {
         /// The attachment's name.
@@ -157,7 +161,8 @@ pub enum AttachmentError {
     Disk(#[from] io::Error),
 }
 
-/// The content of a file differs from its length or digest. Senders check what they send, so an honest one never causes this.
+/// The content of a file differs from its length or digest. Senders check what they send, so an honest one
+/// never causes this.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}: the bytes don't match the announced length or checksum")]
 pub(crate) struct WrongContent(String);
@@ -206,7 +211,8 @@ impl Attachments {
         }))
     }
 
-    /// Creates the directory, removes partial files left by a crash, and returns the names of the existing files.
+    /// Creates the directory, removes partial files left by a crash, and returns the names of the existing
+    /// files.
     ///
     /// # Errors
     /// Returns any I/O error from the disk.
@@ -222,7 +228,8 @@ impl Attachments {
                 names.insert(name);
             }
         }
-        // Sync the directory before reporting its files: the previous process may have renamed one without syncing.
+        // Sync the directory before reporting its files: the previous process may have renamed one without
+        // syncing.
         disk.sync_dir(DIR).await?;
         Ok(names)
     }
@@ -235,7 +242,8 @@ impl Attachments {
         error
     }
 
-    /// Protects these files from being swept. The state machine or the newest snapshot must currently refer to them.
+    /// Protects these files from being swept. The state machine or the newest snapshot must currently refer
+    /// to them.
     pub fn hold(&self, names: impl IntoIterator<Item = String>) -> AttachmentGuard {
         let names: Vec<String> = names.into_iter().collect();
         let mut held = self.0.held.lock();
@@ -266,8 +274,8 @@ impl Attachments {
         Ok(guards.remove(0))
     }
 
-    /// Reads and verifies a whole file. If it is damaged or missing, waits until the other members have been asked for it; the
-    /// timeout depends on the [`AttachmentReader`].
+    /// Reads and verifies a whole file. If it is damaged or missing, waits until the other members have been
+    /// asked for it; the timeout depends on the [`AttachmentReader`].
     pub async fn read(
         &self,
         attachment: &Attachment,
@@ -277,8 +285,8 @@ impl Attachments {
             .await
     }
 
-    /// Like [`Attachments::read`], for a range of the file whose SHA-256 is `digest`. Damage outside the range isn't noticed, unless
-    /// it changed the file's length.
+    /// Like [`Attachments::read`], for a range of the file whose SHA-256 is `digest`. Damage outside the
+    /// range isn't noticed, unless it changed the file's length.
     pub async fn read_range(
         &self,
         attachment: &Attachment,
@@ -293,7 +301,8 @@ impl Attachments {
         };
         self.report(attachment, what);
         let wait = match reader {
-            // The state machine waits for a repair without a timeout, but only once the replica, which runs the repair task, has started.
+            // The state machine waits for a repair without a timeout, but only once the replica, which runs
+            // the repair task, has started.
             AttachmentReader::Machine if self.0.faults.get().is_some() => Duration::MAX,
             _ => REPAIR_TIMEOUT,
         };
@@ -375,8 +384,8 @@ impl Attachments {
         }
     }
 
-    /// The next file to repair: untried files first, preferring those the state machine needs, then the least recently tried
-    /// after a delay.
+    /// The next file to repair: untried files first, preferring those the state machine needs, then the least
+    /// recently tried after a delay.
     pub(crate) async fn next_damaged(&self, again: Duration) -> Attachment {
         let mut changed = self.0.changed.subscribe();
         loop {
@@ -455,7 +464,8 @@ impl Attachments {
         let mut markers = Vec::new();
         for (attachment, draft) in drafts {
             let path = attachment.path()?;
-            // Only a repaired file is marked as unsynced. No snapshot refers to a new file yet, so a restart deletes it anyway.
+            // Only a repaired file is marked as unsynced. No snapshot refers to a new file yet, so a restart
+            // deletes it anyway.
             let is_repair = self.0.damaged.lock().contains_key(&attachment.name);
             if is_repair {
                 markers.push(mark_unsynced(&**disk, &draft, &path).await?);
@@ -504,7 +514,8 @@ impl Attachments {
         })
     }
 
-    /// Handles a snapshot's missing file. If the snapshot still exists, the file was lost, not swept, and is fetched again.
+    /// Handles a snapshot's missing file. If the snapshot still exists, the file was lost, not swept, and is
+    /// fetched again.
     ///
     /// # Errors
     /// Returns any I/O error from the disk.
@@ -518,7 +529,8 @@ impl Attachments {
         Ok(())
     }
 
-    /// Removes the files that are neither held nor returned by `keep`, which is called after the directory is listed.
+    /// Removes the files that are neither held nor returned by `keep`, which is called after the directory is
+    /// listed.
     ///
     /// # Errors
     /// Returns any I/O error from the disk.
@@ -527,7 +539,8 @@ impl Attachments {
         self.discard_staged().await?;
         let _alone = self.0.sweeping.lock().await;
         let mut names = self.0.disk.list(DIR).await?;
-        // Read the guards before calling `keep`. A guard is dropped only after the file is referenced, so one of the two sets has it.
+        // Read the guards before calling `keep`. A guard is dropped only after the file is referenced, so one
+        // of the two sets has it.
         let held: BTreeSet<String> = self.0.held.lock().keys().cloned().collect();
         let kept = keep();
         self.0

@@ -1,7 +1,8 @@
-//! Keeps the files of a received snapshot under temporary names until it is accepted, so that a refused one replaces nothing.
+//! Keeps the files of a received snapshot under temporary names until it is accepted, so that a refused one
+//! replaces nothing.
 //!
-//! A staged file is identified by name, length and digest. It outlasts an interrupted transfer until the next sweep, so a retry
-//! doesn't send it again.
+//! A staged file is identified by name, length and digest. It outlasts an interrupted transfer until the next
+//! sweep, so a retry doesn't send it again.
 
 use std::io;
 
@@ -23,7 +24,8 @@ impl Draft {
 }
 
 impl Attachments {
-    /// Reads a staged or local file that a peer has named. The peer may be wrong, so a mismatch starts no repair.
+    /// Reads a staged or local file that a peer has named. The peer may be wrong, so a mismatch starts no
+    /// repair.
     pub(crate) async fn read_offered(&self, attachment: &Attachment) -> io::Result<Bytes> {
         let staged = self.0.staged.lock().get(attachment).cloned();
         let path = staged.unwrap_or(attachment.path()?);

@@ -1,8 +1,9 @@
-//! [`Disk`] on real files. Each call runs on tokio's blocking pool (10–20 µs of overhead, against 170 µs or more for a sync),
-//! so segments, snapshots and reads of several replicas reach the disk concurrently.
+//! [`Disk`] on real files. Each call runs on tokio's blocking pool (10–20 µs of overhead, against 170 µs or
+//! more for a sync), so segments, snapshots and reads of several replicas reach the disk concurrently.
 //!
-//! The log writer instead has its own thread and blocks there: apart from the disk, these thread switches were the largest
-//! part of a single record's latency. For the same reason, a [batch](Disk::run_batch) stays on one thread of the pool.
+//! The log writer instead has its own thread and blocks there: apart from the disk, these thread switches
+//! were the largest part of a single record's latency. For the same reason, a [batch](Disk::run_batch) stays
+//! on one thread of the pool.
 
 use std::cell::Cell;
 use std::fs::{self, File, OpenOptions, TryLockError};
@@ -120,8 +121,9 @@ fn create_private(path: &Path) -> io::Result<()> {
     fs::DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
-/// Creates a directory and its ancestors durably. Each parent must be synced, or a power failure can lose the directory and all
-/// synced files in it. If that fails, they are removed again, or the next attempt would take them for durable.
+/// Creates a directory and its ancestors durably. Each parent must be synced, or a power failure can lose the
+/// directory and all synced files in it. If that fails, they are removed again, or the next attempt would
+/// take them for durable.
 fn create_durably(path: &Path) -> io::Result<()> {
     let missing = |dir: &&Path| !dir.as_os_str().is_empty() && !dir.exists();
     let made: Vec<&Path> = path.ancestors().take_while(missing).collect();
@@ -137,8 +139,8 @@ fn create_durably(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Runs an operation, retrying for a while if file descriptors are exhausted. Only opening fails that way, so a failed sync is
-/// never retried.
+/// Runs an operation, retrying for a while if file descriptors are exhausted. Only opening fails that way, so
+/// a failed sync is never retried.
 async fn with_descriptor_retry<T: Send + 'static>(
     path: PathBuf,
     op: impl Fn(&Path) -> io::Result<T> + Copy + Send + 'static,
@@ -205,7 +207,8 @@ impl Disk for FileDisk {
             if !path.is_dir() {
                 return create_durably(&path);
             }
-            // Sync the parent although the directory exists: the process that created it may have been killed before its sync.
+            // Sync the parent although the directory exists: the process that created it may have been killed
+            // before its sync.
             sync_dir(&root).map_err(at(&root))
         }))
     }
@@ -254,7 +257,8 @@ impl Disk for FileDisk {
 
             let runtime = Handle::current();
             let run = move || drop(runtime.block_on(IN_BATCH.scope((), until_cancelled)));
-            // After a panic or the runtime's shutdown, the caller notices that the batch has delivered no result.
+            // After a panic or the runtime's shutdown, the caller notices that the batch has delivered no
+            // result.
             let _ = spawn_blocking(run).await;
         })
     }
@@ -263,7 +267,8 @@ impl Disk for FileDisk {
         let runtime = Handle::current();
         let run = move || {
             MAY_BLOCK.set(true);
-            // Only the writer runs on this thread. Its timers and the tasks that it spawns run on the shared runtime.
+            // Only the writer runs on this thread. Its timers and the tasks that it spawns run on the shared
+            // runtime.
             runtime.block_on(writer);
         };
         // The thread is detached; it exits when the writer's queue is closed.
@@ -346,8 +351,8 @@ impl DiskFile for OpenFile {
     }
 
     fn allocate(&self, len: u64) -> BoxFuture<'_, io::Result<()>> {
-        // Write zeros instead of only reserving the space. After the first write into a reserved extent, a sync must also commit file
-        // system metadata (260 µs instead of 170 µs for 64 KiB on ext4).
+        // Write zeros instead of only reserving the space. After the first write into a reserved extent, a
+        // sync must also commit file system metadata (260 µs instead of 170 µs for 64 KiB on ext4).
         let counted = Arc::clone(&self.counted);
         self.run(move |file| {
             let zeros = vec![0; ZEROS];
@@ -371,7 +376,8 @@ impl DiskFile for OpenFile {
 mod tests {
     use super::*;
 
-    /// Uses targets that fail to sync: short of a power failure, only that error shows that a sync was requested.
+    /// Uses targets that fail to sync: short of a power failure, only that error shows that a sync was
+    /// requested.
     #[cfg(target_os = "linux")]
     #[tokio::test]
     async fn every_sync_method_calls_the_operating_system() {

@@ -1,14 +1,15 @@
 //! The storage interface: files in one directory, and their durability.
 //!
-//! The contract is that of a POSIX file system. It is spelled out because the simulated disk guarantees nothing more:
+//! The contract is that of a POSIX file system. It is spelled out because the simulated disk guarantees
+//! nothing more:
 //!
-//! - Until [`DiskFile::sync`] returns, a crash may lose written bytes, wholly or partly and in any order. A length set by
-//!   [`DiskFile::allocate`] or by an extending write becomes durable at the same time.
-//! - Created, renamed and removed *names* are durable only once [`Disk::sync_dir`] has returned for their directory; a synced
-//!   file whose name isn't synced may disappear.
+//! - Until [`DiskFile::sync`] returns, a crash may lose written bytes, wholly or partly and in any order. A
+//!   length set by [`DiskFile::allocate`] or by an extending write becomes durable at the same time.
+//! - Created, renamed and removed *names* are durable only once [`Disk::sync_dir`] has returned for their
+//!   directory; a synced file whose name isn't synced may disappear.
 //! - A rename replaces its target atomically.
-//! - After a failed sync the state of the affected bytes or names is unknown, even if a retry succeeds, and even in the next
-//!   process; see [`rewrite_dir`].
+//! - After a failed sync the state of the affected bytes or names is unknown, even if a retry succeeds, and
+//!   even in the next process; see [`rewrite_dir`].
 
 mod file;
 mod monitored;
@@ -25,7 +26,8 @@ pub use monitored::MonitoredDisk;
 pub use rewrite::rewrite_dir;
 pub(crate) use rewrite::{mark_unsynced, rewrite_file, rewrite_marked};
 
-/// File storage within one directory. Paths are relative, with `/` between parts; directories are one level deep.
+/// File storage within one directory. Paths are relative, with `/` between parts; directories are one level
+/// deep.
 ///
 /// An operation whose future is dropped may or may not take effect, but it must not corrupt anything else.
 pub trait Disk: Send + Sync + 'static {
@@ -76,8 +78,8 @@ pub trait Disk: Send + Sync + 'static {
         DiskWork::default()
     }
 
-    /// Runs a series of operations on this disk. An implementation whose calls block may switch threads once for all of them.
-    /// Dropping the returned future cancels the operations that haven't begun.
+    /// Runs a series of operations on this disk. An implementation whose calls block may switch threads once
+    /// for all of them. Dropping the returned future cancels the operations that haven't begun.
     #[doc(hidden)]
     fn run_batch(&self, batch: BoxFuture<'static, ()>) -> BoxFuture<'_, ()> {
         batch
@@ -99,9 +101,9 @@ pub trait Disk: Send + Sync + 'static {
 pub struct DiskWork {
     /// The number of file and directory syncs.
     pub syncs: u64,
-    /// Bytes written, in whole blocks of 4 KiB, as the device has to write them. The file system's own bookkeeping is not included.
-    /// (Linux's `/proc/PID/io` counts whole folios instead: up to a mebibyte for a synced write of a hundred bytes into a
-    /// preallocated file.)
+    /// Bytes written, in whole blocks of 4 KiB, as the device has to write them. The file system's own
+    /// bookkeeping is not included. (Linux's `/proc/PID/io` counts whole folios instead: up to a mebibyte for
+    /// a synced write of a hundred bytes into a preallocated file.)
     pub bytes: u64,
 }
 
@@ -131,7 +133,8 @@ pub trait DiskFile: Send + Sync + 'static {
     /// Returns any file system error; see the module documentation on failed syncs.
     fn sync(&self) -> BoxFuture<'_, io::Result<()>>;
 
-    /// Calls [`DiskFile::write_at`], then [`DiskFile::sync`]. This is the log's hot path, which an implementation may optimize.
+    /// Calls [`DiskFile::write_at`], then [`DiskFile::sync`]. This is the log's hot path, which an
+    /// implementation may optimize.
     ///
     /// # Errors
     /// Returns any error from the write or the sync.
@@ -142,8 +145,8 @@ pub trait DiskFile: Send + Sync + 'static {
         })
     }
 
-    /// Extends the file with zeros to `len` bytes, so that later writes below `len` change no metadata, which halves the work of a
-    /// sync. Does nothing if the file is already that long.
+    /// Extends the file with zeros to `len` bytes, so that later writes below `len` change no metadata, which
+    /// halves the work of a sync. Does nothing if the file is already that long.
     ///
     /// # Errors
     /// `StorageFull` or another file system error.

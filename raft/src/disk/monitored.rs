@@ -14,8 +14,8 @@ use super::{Disk, DiskFile, DiskLock, DiskWork};
 
 /// Wraps the disk that all components of a node share.
 ///
-/// A failed directory sync can lose the changes of every task, but only one task gets the error. So the syncs of a directory run
-/// one at a time here, and after one has failed, all later ones fail too.
+/// A failed directory sync can lose the changes of every task, but only one task gets the error. So the syncs
+/// of a directory run one at a time here, and after one has failed, all later ones fail too.
 pub struct MonitoredDisk {
     inner: Arc<dyn Disk>,
     unfinished: Unfinished,

@@ -1,7 +1,8 @@
 //! Makes files durable whose last sync may have failed in an earlier process.
 //!
-//! After a failed sync, the page cache shows bytes and names that no later sync writes. Only a new change is written. So a file in
-//! doubt is replaced by a copy of itself, which is atomic: a crash at any point leaves whatever was durable before.
+//! After a failed sync, the page cache shows bytes and names that no later sync writes. Only a new change is
+//! written. So a file in doubt is replaced by a copy of itself, which is atomic: a crash at any point leaves
+//! whatever was durable before.
 
 use std::io;
 
@@ -35,8 +36,8 @@ pub(crate) async fn rewrite_file(disk: &dyn Disk, dir: &str, name: &str) -> io::
     disk.rename(&draft, &path).await
 }
 
-/// Makes the files of a directory durable, even if an earlier sync of them failed. It copies those whose names `is_own` accepts, so
-/// they should be small, and must not be open for writing.
+/// Makes the files of a directory durable, even if an earlier sync of them failed. It copies those whose
+/// names `is_own` accepts, so they should be small, and must not be open for writing.
 ///
 /// # Errors
 /// Returns any I/O error from the disk.
@@ -49,8 +50,9 @@ pub async fn rewrite_dir(disk: &dyn Disk, dir: &str, is_own: fn(&str) -> bool) -
     disk.sync_dir(dir).await
 }
 
-/// Marks a large file as in doubt, before `draft` is renamed to `path`. Returns the marker's path, to be removed once the directory is
-/// synced. The marker needs no sync: it lasts as long as the page cache, and so does the doubt.
+/// Marks a large file as in doubt, before `draft` is renamed to `path`. Returns the marker's path, to be
+/// removed once the directory is synced. The marker needs no sync: it lasts as long as the page cache, and so
+/// does the doubt.
 pub(crate) async fn mark_unsynced(disk: &dyn Disk, draft: &str, path: &str) -> io::Result<String> {
     let marker = format!("{path}+{}", draft.rsplit('/').next().unwrap_or(draft));
     disk.open(&marker, true).await?;

@@ -133,7 +133,8 @@ impl Index {
         self.purged = Some(upto);
     }
 
-    /// The last index to purge so that about `bytes` remain up to `last`; `None` if the log is within that size.
+    /// The last index to purge so that about `bytes` remain up to `last`; `None` if the log is within that
+    /// size.
     pub(super) fn beyond(&self, last: u64, bytes: usize) -> Option<u64> {
         let mut kept = 0usize;
         let slots = self.slots.range(..self.position(last.saturating_add(1)));
@@ -146,7 +147,8 @@ impl Index {
     /// Records the disk locations of entries, which may then be evicted from the cache.
     pub(super) fn written(&mut self, places: Vec<(LogId, FrameLocation)>) {
         for (log_id, place) in places {
-            // Compare the log id, because the entry may have been purged, or truncated and replaced, while it was being written.
+            // Compare the log id, because the entry may have been purged, or truncated and replaced, while it
+            // was being written.
             let position = self.position(log_id.index());
             if log_id.index() >= self.first()
                 && let Some(slot) = self.slots.get_mut(position)
@@ -174,8 +176,8 @@ impl Index {
         }
     }
 
-    /// Placeholders for the entries of `start..end` that exist. A membership change that a caller may be waiting for is returned whole,
-    /// because openraft builds its response from the entry.
+    /// Placeholders for the entries of `start..end` that exist. A membership change that a caller may be
+    /// waiting for is returned whole, because openraft builds its response from the entry.
     pub(super) fn placeholders(&self, start: u64, end: u64) -> Vec<Entry> {
         let slots = self
             .slots

@@ -1,14 +1,16 @@
-//! Adapts the write-ahead log to openraft: entries are readable once appended, and durable once the writer confirms them.
+//! Adapts the write-ahead log to openraft: entries are readable once appended, and durable once the writer
+//! confirms them.
 //!
 //! # Invariants
 //!
-//! - Changes enter the single queue of `wal::Writer` in the order in which openraft requested them, while the in-memory index
-//!   changes immediately. An entry is never evicted from the cache before it is on disk.
-//! - A vote is on disk before `save_vote` returns. `append` returns immediately, and its callback runs after the sync.
-//!   Truncations and purges return immediately too: anything reported durable later follows them in the queue.
-//! - `save_committed` doesn't wake the writer: the commit mark is written with the next batch, or after 100 ms of idleness. After
-//!   a crash the state machine is replayed to the last saved mark; for newer state a node must query the leader
-//!   ([`crate::Replica::read_barrier`]).
+//! - Changes enter the single queue of `wal::Writer` in the order in which openraft requested them, while the
+//!   in-memory index changes immediately. An entry is never evicted from the cache before it is on disk.
+//! - A vote is on disk before `save_vote` returns. `append` returns immediately, and its callback runs after
+//!   the sync. Truncations and purges return immediately too: anything reported durable later follows them in
+//!   the queue.
+//! - `save_committed` doesn't wake the writer: the commit mark is written with the next batch, or after 100
+//!   ms of idleness. After a crash the state machine is replayed to the last saved mark; for newer state a
+//!   node must query the leader ([`crate::Replica::read_barrier`]).
 
 mod index;
 mod placeholder;
@@ -104,7 +106,8 @@ impl LogStore {
         *self.vote_write.lock()
     }
 
-    /// The last index to purge so that about `bytes` remain up to `last`; `None` if the log is within that size.
+    /// The last index to purge so that about `bytes` remain up to `last`; `None` if the log is within that
+    /// size.
     pub(crate) fn beyond(&self, last: u64, bytes: usize) -> Option<u64> {
         self.index.lock().beyond(last, bytes)
     }
@@ -178,7 +181,8 @@ impl LogStore {
         self.writer.end_file.sync().await
     }
 
-    /// The first of these consecutive entries, up to about `max_bytes` but at least one. [Placeholders](placeholder) are read from the log.
+    /// The first of these consecutive entries, up to about `max_bytes` but at least one.
+    /// [Placeholders](placeholder) are read from the log.
     ///
     /// # Errors
     /// A disk error, or the log no longer has an entry.

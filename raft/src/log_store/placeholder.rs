@@ -1,7 +1,8 @@
 //! Entries without their content, which stand for committed entries until these are applied.
 //!
-//! openraft reads a thousand entries or more ahead of the state machine, whatever their size. A node that receives entries faster than it
-//! applies them would hold gigabytes in memory. So openraft gets placeholders, and the applier reads one batch at a time.
+//! openraft reads a thousand entries or more ahead of the state machine, whatever their size. A node that
+//! receives entries faster than it applies them would hold gigabytes in memory. So openraft gets
+//! placeholders, and the applier reads one batch at a time.
 
 use bytes::Bytes;
 use openraft::EntryPayload as Kind;

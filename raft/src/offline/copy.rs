@@ -1,8 +1,8 @@
 //! A consistent copy of the disk of a running replica.
 //!
-//! The log is copied before the snapshot, so the snapshot covers everything that the copied log no longer has. The replica may
-//! write, replace or remove a file meanwhile; then the copy doesn't open, and the attempt is repeated. Attachments never change, so a
-//! later attempt copies only new ones.
+//! The log is copied before the snapshot, so the snapshot covers everything that the copied log no longer
+//! has. The replica may write, replace or remove a file meanwhile; then the copy doesn't open, and the
+//! attempt is repeated. Attachments never change, so a later attempt copies only new ones.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -19,11 +19,12 @@ const ATTEMPTS: u32 = 8;
 /// The chunk size for copying a snapshot, in bytes.
 const PIECE: usize = 4 << 20;
 
-/// Copies a replica's log, newest snapshot and attachments, and verifies the copy. `to` must be empty, or hold an earlier copy of the
-/// same disk.
+/// Copies a replica's log, newest snapshot and attachments, and verifies the copy. `to` must be empty, or
+/// hold an earlier copy of the same disk.
 ///
 /// # Errors
-/// `InvalidData` with the file if the source is damaged, `NotFound` if it has no data, or an I/O error from either disk.
+/// `InvalidData` with the file if the source is damaged, `NotFound` if it has no data, or an I/O error from
+/// either disk.
 pub async fn copy(from: Arc<dyn Disk>, to: Arc<dyn Disk>) -> io::Result<Image> {
     let from = ReadOnly(from);
     let mut attempts = 1..ATTEMPTS;
@@ -37,7 +38,8 @@ pub async fn copy(from: Arc<dyn Disk>, to: Arc<dyn Disk>) -> io::Result<Image> {
     }
 }
 
-/// After a failed [`copy`], the attachments that the copy lacks because they are corrupt, missing or unreadable in `from`.
+/// After a failed [`copy`], the attachments that the copy lacks because they are corrupt, missing or
+/// unreadable in `from`.
 ///
 /// # Errors
 /// The copy didn't get as far as the attachments, or this user may not read one.
@@ -67,7 +69,8 @@ async fn attempt(from: &dyn Disk, to: &Arc<dyn Disk>) -> io::Result<Image> {
             to.remove(&format!("{dir}/{name}")).await?;
         }
     }
-    // Open all segments before copying any: an open file stays readable even if the running replica deletes it.
+    // Open all segments before copying any: an open file stays readable even if the running replica deletes
+    // it.
     let mut segments = Vec::new();
     for path in super::files(from, wal::DIR).await? {
         segments.push((from.open(&path, false).await?, path));
@@ -75,7 +78,8 @@ async fn attempt(from: &dyn Disk, to: &Arc<dyn Disk>) -> io::Result<Image> {
     for (segment, path) in segments {
         let size = usize::try_from(segment.size().await?).map_err(io::Error::other)?;
         let mut bytes = segment.read_at(0, size).await?;
-        // Drop the preallocated zeros at the end. This cuts no frame, because a frame's last byte is never zero.
+        // Drop the preallocated zeros at the end. This cuts no frame, because a frame's last byte is never
+        // zero.
         bytes.truncate(
             bytes
                 .iter()

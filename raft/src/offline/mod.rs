@@ -1,4 +1,5 @@
-//! Reading a replica's disk without running it, for backups and recovery. Nothing here changes the disk that is read.
+//! Reading a replica's disk without running it, for backups and recovery. Nothing here changes the disk that
+//! is read.
 
 mod copy;
 mod read_only;
@@ -74,7 +75,8 @@ impl Image {
     /// Opens and verifies the log, and the header of the snapshot.
     ///
     /// # Errors
-    /// `NotFound` if the disk has no data, `InvalidData` with file and offset if it is damaged, or another I/O error.
+    /// `NotFound` if the disk has no data, `InvalidData` with file and offset if it is damaged, or another
+    /// I/O error.
     pub async fn open(disk: Arc<dyn Disk>) -> io::Result<Image> {
         let owner = Owner::of(Arc::clone(&disk)).await?;
         let owner = owner.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "no log and no snapshot"))?;
@@ -95,7 +97,8 @@ impl Image {
                 purged.index()
             )));
         }
-        // Keep only entries that follow the snapshot. Those with a later index but from an earlier leader were never committed.
+        // Keep only entries that follow the snapshot. Those with a later index but from an earlier leader
+        // were never committed.
         let follows = |id: &LogId| covered.is_none_or(|last| id.index() > last.index() && *id > last);
         let entries: Vec<_> = log.entries.into_iter().filter(|(id, _)| follows(id)).collect();
         let marked = log
@@ -127,7 +130,8 @@ impl Image {
         self.committed
     }
 
-    /// The term and index of the last entry. Of two disks of one group, the one with the greater pair is more up to date.
+    /// The term and index of the last entry. Of two disks of one group, the one with the greater pair is more
+    /// up to date.
     pub fn last(&self) -> Option<(u64, u64)> {
         let last = self.entries.last().map(|(id, _)| id);
         let last = last.or(self.position().map(|position| &position.last))?;
@@ -191,8 +195,9 @@ impl Image {
         read_attachment(&*self.disk, attachment).await
     }
 
-    /// Writes the first disk of a new group to the empty disk `to`: a snapshot of `state` at `index`, with its attachments from this
-    /// image. The other voters start with empty disks, elect this node and receive the snapshot from it.
+    /// Writes the first disk of a new group to the empty disk `to`: a snapshot of `state` at `index`, with
+    /// its attachments from this image. The other voters start with empty disks, elect this node and receive
+    /// the snapshot from it.
     ///
     /// # Errors
     /// An I/O error from either disk, or `InvalidData` if an attachment is damaged.

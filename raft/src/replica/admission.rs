@@ -15,8 +15,8 @@ use crate::manifest;
 use crate::transport::{self, Rejection, Stage};
 use crate::types::TypeConfig;
 
-/// Awaits the end of the quarantine, and then allows elections. `incomplete` is the disk if it is marked as having lost a file,
-/// and that mark is then cleared.
+/// Awaits the end of the quarantine, and then allows elections. `incomplete` is the disk if it is marked as
+/// having lost a file, and that mark is then cleared.
 pub(super) async fn rejoin(
     quarantine: impl Future<Output = io::Result<()>>,
     raft: &Raft<TypeConfig, Applier>,
@@ -62,15 +62,16 @@ impl Replica {
         self.0.context.stage() != Stage::Trusted
     }
 
-    /// Ends the quarantine at once. Only safe if the disk has everything that the node ever wrote, so it has no effect
-    /// after a [loss](Replica::data_loss).
+    /// Ends the quarantine at once. Only safe if the disk has everything that the node ever wrote, so it has
+    /// no effect after a [loss](Replica::data_loss).
     pub fn end_quarantine(&self) {
         if self.0.context.loss.is_none() {
             self.0.context.advance(Stage::Trusted);
         }
     }
 
-    /// Describes the file that was missing or too short at the start, until the node has caught up and votes again.
+    /// Describes the file that was missing or too short at the start, until the node has caught up and votes
+    /// again.
     pub fn data_loss(&self) -> Option<&str> {
         let loss = self.0.context.loss.as_deref()?;
         self.is_quarantined().then_some(loss)

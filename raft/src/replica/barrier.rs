@@ -1,5 +1,5 @@
-//! Batched read barriers. Requests that arrive during a round share the next one, so every round starts after the requests
-//! that it serves.
+//! Batched read barriers. Requests that arrive during a round share the next one, so every round starts after
+//! the requests that it serves.
 
 use std::time::Duration;
 

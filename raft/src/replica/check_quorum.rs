@@ -1,8 +1,9 @@
 //! Suspends the heartbeats of a leader that gets no responses from a majority.
 //!
-//! A follower that receives heartbeats votes for no other node. So a leader whose heartbeats arrive while responses are lost could neither
-//! commit nor be replaced. The Raft dissertation (section 6.2) makes such a leader step down. openraft doesn't, and its alternative
-//! (`quorum_loss_probe_interval`) would depose a leader after every stall of `election_max`.
+//! A follower that receives heartbeats votes for no other node. So a leader whose heartbeats arrive while
+//! responses are lost could neither commit nor be replaced. The Raft dissertation (section 6.2) makes such a
+//! leader step down. openraft doesn't, and its alternative (`quorum_loss_probe_interval`) would depose a
+//! leader after every stall of `election_max`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,7 +17,8 @@ use crate::applier::Applier;
 use crate::runtime::SeededSpawner;
 use crate::types::TypeConfig;
 
-/// After this many consecutive checks without a majority's response, heartbeats are suspended; after as many more they resume.
+/// After this many consecutive checks without a majority's response, heartbeats are suspended; after as many
+/// more they resume.
 const CHECKS_PER_PHASE: u32 = 3;
 
 /// The handle of the check. Clones share it.
@@ -28,7 +30,8 @@ pub(super) struct CheckQuorum {
     ignores_responses: Arc<AtomicBool>,
 }
 
-/// A leader's latest response from a majority. It changes between two checks if a majority has responded, or a new term has begun.
+/// A leader's latest response from a majority. It changes between two checks if a majority has responded, or
+/// a new term has begun.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Contact {
     term: u64,
@@ -51,8 +54,8 @@ impl Contact {
 }
 
 impl CheckQuorum {
-    /// Checks every `election_max`. It counts checks rather than elapsed time, so that a process pause isn't taken for a lost
-    /// quorum.
+    /// Checks every `election_max`. It counts checks rather than elapsed time, so that a process pause isn't
+    /// taken for a lost quorum.
     pub(super) fn watch(
         seeds: &SeededSpawner,
         raft: Raft<TypeConfig, Applier>,
@@ -85,7 +88,8 @@ impl CheckQuorum {
             last_contact = contact;
             failed_checks = if has_passed { 0 } else { failed_checks + 1 };
 
-            // Every second phase is silent. In the others, the heartbeats find out whether the majority is back.
+            // Every second phase is silent. In the others, the heartbeats find out whether the majority is
+            // back.
             let phase = failed_checks / CHECKS_PER_PHASE;
             let is_silent = phase % 2 == 1;
             let was_silent = self.is_silent.swap(is_silent, Ordering::Relaxed);

@@ -1,7 +1,7 @@
 //! Transfers leadership, but only to a voter that can win the election.
 //!
-//! During a transfer the leader sends no heartbeats and refuses proposals, and a failed one costs an election timeout and an election.
-//! So the successor is checked first.
+//! During a transfer the leader sends no heartbeats and refuses proposals, and a failed one costs an election
+//! timeout and an election. So the successor is checked first.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -21,8 +21,9 @@ const SHUTDOWN_SEARCH: Duration = Duration::from_secs(2);
 /// The maximum time that it then waits for the successor to take over.
 const SHUTDOWN_HANDOVER: Duration = Duration::from_secs(3);
 
-/// A leader that can't replicate delays its own campaigns for this many append timeouts. That is enough for an election among slow
-/// disks. It must not be for ever, because the others may yet fail, and its log may then be the only one that can win.
+/// A leader that can't replicate delays its own campaigns for this many append timeouts. That is enough for
+/// an election among slow disks. It must not be for ever, because the others may yet fail, and its log may
+/// then be the only one that can win.
 const GIVE_WAY_APPENDS: u32 = 5;
 /// Stands for the leader in a set of voters whose majority must be reached without it.
 const NOBODY: u64 = u64::MAX;
@@ -34,16 +35,19 @@ enum Reach {
     Outbound,
     /// They can also dial it, and so forward their clients' requests.
     TwoWay,
-    /// It can dial a majority that doesn't include the leader. It then needs neither the leader's newest entries nor its vote.
+    /// It can dial a majority that doesn't include the leader. It then needs neither the leader's newest
+    /// entries nor its vote.
     WithoutLeader,
 }
 
 impl Replica {
-    /// On the leader: transfers leadership to `to`, or to any voter, and returns the new leader. The successor must have all
-    /// committed entries and be able to dial a majority. During its election, proposals fail with `NotLeader`.
+    /// On the leader: transfers leadership to `to`, or to any voter, and returns the new leader. The
+    /// successor must have all committed entries and be able to dial a majority. During its election,
+    /// proposals fail with `NotLeader`.
     ///
     /// # Errors
-    /// `Refused` if there is no such voter, in which case this node keeps leading; `Unknown` if no other leader was elected in time.
+    /// `Refused` if there is no such voter, in which case this node keeps leading; `Unknown` if no other
+    /// leader was elected in time.
     pub fn transfer_leader(&self, to: Option<u64>) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.leader_status()?;
@@ -60,8 +64,9 @@ impl Replica {
         })
     }
 
-    /// Like [`Replica::transfer_leader`], to any voter that has two-way links with a majority. Such a successor has no reason to hand
-    /// back, whatever links this node has. It refuses if it finds that a majority can dial this node.
+    /// Like [`Replica::transfer_leader`], to any voter that has two-way links with a majority. Such a
+    /// successor has no reason to hand back, whatever links this node has. It refuses if it finds that a
+    /// majority can dial this node.
     #[doc(hidden)]
     pub fn transfer_to_diallable_voter(&self) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
@@ -72,8 +77,8 @@ impl Replica {
         })
     }
 
-    /// On a leader whose entries don't arrive: stops leading, if the other voters can elect one of them. The entries that only this
-    /// node has are lost then; none of them was committed.
+    /// On a leader whose entries don't arrive: stops leading, if the other voters can elect one of them. The
+    /// entries that only this node has are lost then; none of them was committed.
     ///
     /// # Errors
     /// As [`Replica::transfer_leader`].
@@ -91,14 +96,15 @@ impl Replica {
                 ));
             }
 
-            // A successor that lacks entries ignores the transfer. But the heartbeats stop, so an ordinary election follows.
+            // A successor that lacks entries ignores the transfer. But the heartbeats stop, so an ordinary
+            // election follows.
             self.resign(successor, GIVE_WAY_APPENDS * self.timing().append)
                 .await
         })
     }
 
-    /// On a slow leader: like [`Replica::transfer_leader`], but the successor must be able to win without this node, whose vote may
-    /// come too late.
+    /// On a slow leader: like [`Replica::transfer_leader`], but the successor must be able to win without
+    /// this node, whose vote may come too late.
     #[doc(hidden)]
     pub fn give_way_to(&self, to: u64) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
@@ -113,7 +119,8 @@ impl Replica {
         })
     }
 
-    /// Reports whether this node's disk hangs. While it does, a transfer neither chooses this node nor counts on its vote.
+    /// Reports whether this node's disk hangs. While it does, a transfer neither chooses this node nor counts
+    /// on its vote.
     pub fn set_disk_hung(&self, is_hung: bool) {
         self.0.context.disk_hung.store(is_hung, Ordering::Relaxed);
     }
@@ -175,7 +182,8 @@ impl Replica {
         Err(reasons.join("; "))
     }
 
-    /// Checks that `node` can take over. Here and in the checks below, the error continues a sentence that begins with the node's name.
+    /// Checks that `node` can take over. Here and in the checks below, the error continues a sentence that
+    /// begins with the node's name.
     async fn check_successor(&self, status: &Status, node: u64, reach: Reach) -> Result<(), String> {
         if reach == Reach::WithoutLeader {
             return self.check_links(&voters_without_leader(status), node).await;
@@ -254,9 +262,11 @@ impl Replica {
         Err("lacks committed entries: it is still catching up, or its disk is slow".into())
     }
 
-    /// Hands over, and stays out of the election for `hold`. It would otherwise win again whenever the others' disks are slower.
+    /// Hands over, and stays out of the election for `hold`. It would otherwise win again whenever the
+    /// others' disks are slower.
     async fn resign(&self, to: u64, hold: Duration) -> Result<u64, ChangeError> {
-        // The search for a successor took time. A node that has been deposed meanwhile must remain free to campaign.
+        // The search for a successor took time. A node that has been deposed meanwhile must remain free to
+        // campaign.
         self.leader_status()?;
 
         self.0.context.pacing.hold(hold);
@@ -289,7 +299,8 @@ impl Replica {
     }
 }
 
-/// The sets of voters with [`NOBODY`] in the leader's place. Removing the leader instead would make a majority smaller.
+/// The sets of voters with [`NOBODY`] in the leader's place. Removing the leader instead would make a
+/// majority smaller.
 fn voters_without_leader(status: &Status) -> Vec<BTreeSet<u64>> {
     let replace = |voter: &u64| if *voter == status.id { NOBODY } else { *voter };
     status

@@ -17,7 +17,8 @@ pub(super) async fn run(context: Arc<Context>, mut status: watch::Receiver<Statu
         };
         let previous = known.replace(current).map(|previous| previous.node);
 
-        // Take the cause even for the first leader, whose line has none, so that it isn't blamed for the next change.
+        // Take the cause even for the first leader, whose line has none, so that it isn't blamed for the next
+        // change.
         let cause = context.vacancy.take();
         let reason = previous.and(cause).map(Cause::text);
 

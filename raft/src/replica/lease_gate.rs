@@ -1,8 +1,8 @@
 //! Queues proposals in FIFO order while the leader's lease has lapsed.
 //!
-//! openraft immediately rejects proposals if no majority has responded for `election_max`. Responses wait for syncs, so with slow disks
-//! the lease lapses briefly but often. A proposer that retried periodically would almost always be rejected, and could be overtaken by
-//! later ones.
+//! openraft immediately rejects proposals if no majority has responded for `election_max`. Responses wait for
+//! syncs, so with slow disks the lease lapses briefly but often. A proposer that retried periodically would
+//! almost always be rejected, and could be overtaken by later ones.
 
 use std::time::Duration;
 
@@ -44,8 +44,8 @@ impl LeaseGate {
         }
     }
 
-    /// Waits until openraft accepts proposals. Other callers wait until the guard is dropped. Returns `None` if no majority responds by
-    /// the deadline.
+    /// Waits until openraft accepts proposals. Other callers wait until the guard is dropped. Returns `None`
+    /// if no majority responds by the deadline.
     pub(super) async fn pass(&self, deadline: Instant) -> Option<MutexGuard<'_, ()>> {
         let turn = timeout_at(deadline, self.turn.lock()).await.ok()?;
 

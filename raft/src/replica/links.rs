@@ -27,8 +27,8 @@ impl Replica {
         }
     }
 
-    /// The leader that this node has heard from within twice `election_max`; itself, if it leads and a majority has responded in that
-    /// time. Unlike [`Status::leader`](crate::Status::leader), it expires.
+    /// The leader that this node has heard from within twice `election_max`; itself, if it leads and a
+    /// majority has responded in that time. Unlike [`Status::leader`](crate::Status::leader), it expires.
     pub fn live_leader(&self) -> Option<u64> {
         self.survey().live_leader().map(|leader| leader.node)
     }
@@ -39,8 +39,8 @@ impl Replica {
         self.0.context.call_backs.only_dials_out(peer)
     }
 
-    /// Asks all members for the leader, and tests the link to it. `None` if none that responds knows of a working leader other than
-    /// this node.
+    /// Asks all members for the leader, and tests the link to it. `None` if none that responds knows of a
+    /// working leader other than this node.
     pub fn leader_link(&self) -> BoxFuture<'_, Option<LeaderLink>> {
         Box::pin(async move {
             let reports = self.survey().ask_all(&Query::State).await;
@@ -52,7 +52,8 @@ impl Replica {
                 .chain(heard)
                 .max()?;
 
-            // If the supposed leader reports that it doesn't lead, believe it: only it knows whether a majority still responds.
+            // If the supposed leader reports that it doesn't lead, believe it: only it knows whether a
+            // majority still responds.
             let denies =
                 matches!(reports.get(&leader.node), Some(Some(report)) if report.leader != Some(leader));
             if leader.node == self.0.config.node_id || denies {
@@ -68,8 +69,9 @@ impl Replica {
         })
     }
 
-    /// A neighbour that has two-way links with more voters than this node, or that is a step towards such a voter. Leadership that only
-    /// moves to such a node can't move in a cycle. Beside a member of release 0.5.0, it must have all of this node's links and more.
+    /// A neighbour that has two-way links with more voters than this node, or that is a step towards such a
+    /// voter. Leadership that only moves to such a node can't move in a cycle. Beside a member of release
+    /// 0.5.0, it must have all of this node's links and more.
     pub fn better_connected_voter(&self) -> BoxFuture<'_, Option<u64>> {
         Box::pin(async move {
             let known = self.survey().nearby_links().await?;
@@ -79,7 +81,8 @@ impl Replica {
             let best = successor::best(status.id, &status.voters, &known).into_iter();
             let chosen = best.max_by_key(|node| status.matched.get(node).copied())?;
 
-            // A member that has started or stopped during the survey would make the others look better connected.
+            // A member that has started or stopped during the survey would make the others look better
+            // connected.
             let own = self.survey().own_links().await;
             (known.get(&status.id) == Some(&own)).then_some(chosen)
         })

@@ -1,7 +1,8 @@
 //! Changes the members, always by joint consensus.
 //!
-//! openraft's own voter change skips the joint configuration where it can, and may otherwise join three sets. Applications derive
-//! their own quorums from the membership entries, so this module writes the configurations itself.
+//! openraft's own voter change skips the joint configuration where it can, and may otherwise join three sets.
+//! Applications derive their own quorums from the membership entries, so this module writes the
+//! configurations itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -66,7 +67,8 @@ impl Replica {
             change.await
         };
 
-        // A membership change commits two entries (the joint and the final configuration), so allow two proposal timeouts.
+        // A membership change commits two entries (the joint and the final configuration), so allow two
+        // proposal timeouts.
         match timeout(2 * self.timing().propose, self.0.seeds.scope(change)).await {
             Ok(changed) => changed.map(|last| last.index()),
             Err(_) => Err(ChangeError::Unknown("not committed before the deadline".into())),

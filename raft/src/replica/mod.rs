@@ -8,11 +8,11 @@
 //!    └────── applier ──► StateMachine, snapshot ──► Disk
 //! ```
 //!
-//! A supervisor task holds the directory lock, which is released last, and stops the components in order: openraft, this
-//! crate's tasks, then the log writer.
+//! A supervisor task holds the directory lock, which is released last, and stops the components in order:
+//! openraft, this crate's tasks, then the log writer.
 //!
-//! Futures that call openraft are boxed here. The body of an `async fn` is compiled in the crate that awaits it, so without the
-//! boxes every dependent crate would compile all of openraft again.
+//! Futures that call openraft are boxed here. The body of an `async fn` is compiled in the crate that awaits
+//! it, so without the boxes every dependent crate would compile all of openraft again.
 
 mod admission;
 mod barrier;
@@ -62,8 +62,8 @@ use crate::types::{AppData, PeerAddr, TypeConfig};
 
 /// One member of a group. Cheap to clone; all clones are the same replica.
 ///
-/// The replica runs until [`Replica::shutdown`] or a fault. Dropping every handle is not a graceful shutdown: tasks end as in a
-/// crash, which the log is designed to survive.
+/// The replica runs until [`Replica::shutdown`] or a fault. Dropping every handle is not a graceful shutdown:
+/// tasks end as in a crash, which the log is designed to survive.
 #[derive(Clone)]
 pub struct Replica(Arc<Inner>);
 
@@ -102,8 +102,9 @@ impl Replica {
         })
     }
 
-    /// Appends payloads consecutively and in order, and returns their indexes once all are committed and applied locally. Calls may run
-    /// concurrently. While the leader's majority is slow to respond they wait, and then proceed in arrival order.
+    /// Appends payloads consecutively and in order, and returns their indexes once all are committed and
+    /// applied locally. Calls may run concurrently. While the leader's majority is slow to respond they wait,
+    /// and then proceed in arrival order.
     ///
     /// # Errors
     /// See [`ProposeError`]; dropping the future leaves the outcome unknown too.
@@ -127,7 +128,8 @@ impl Replica {
                 let writing = self.0.seeds.scope(self.write(&payloads, turn));
                 match timeout_at(deadline, writing).await {
                     Ok(Some(result)) => return result,
-                    // The lease expired just after the gate was passed. Nothing was appended, so wait for the renewal and retry.
+                    // The lease expired just after the gate was passed. Nothing was appended, so wait for the
+                    // renewal and retry.
                     Ok(None) => {}
                     Err(_) => return Err(ProposeError::Unknown("not applied before the deadline".into())),
                 }
@@ -135,8 +137,8 @@ impl Replica {
         })
     }
 
-    /// Submits payloads to openraft, and waits until they are applied. `None` if the leader's lease has lapsed, in which case nothing
-    /// was appended.
+    /// Submits payloads to openraft, and waits until they are applied. `None` if the leader's lease has
+    /// lapsed, in which case nothing was appended.
     async fn write(
         &self,
         payloads: &[Bytes],
@@ -179,11 +181,11 @@ impl Replica {
         Some(Ok(indexes))
     }
 
-    /// On the leader: returns an index that, once applied, reflects every write acknowledged by any node before this call. Does not
-    /// wait for it to be applied; see [`Replica::wait_applied`].
+    /// On the leader: returns an index that, once applied, reflects every write acknowledged by any node
+    /// before this call. Does not wait for it to be applied; see [`Replica::wait_applied`].
     ///
-    /// This is ReadIndex: a majority confirms, after the call, that this node still leads. Calls made during a round share the next
-    /// one.
+    /// This is ReadIndex: a majority confirms, after the call, that this node still leads. Calls made during
+    /// a round share the next one.
     pub async fn read_barrier(&self) -> Result<u64, ReadError> {
         self.0.barrier.pass().await
     }
@@ -222,21 +224,22 @@ impl Replica {
         self.0.caller.call(peer, &addr.0, request, deadline).await
     }
 
-    /// Sets the members' current addresses, overriding those they were added with and those of the last call. An address in
-    /// [`Config::addresses`] is tried as well. Open connections are kept.
+    /// Sets the members' current addresses, overriding those they were added with and those of the last call.
+    /// An address in [`Config::addresses`] is tried as well. Open connections are kept.
     pub fn register_addresses(&self, addresses: BTreeMap<u64, String>) {
         self.0.context.addresses.register(addresses);
     }
 
-    /// Adds or replaces an entry of [`Config::addresses`]. A node that only dials out can't learn from the log where its peers have
-    /// moved, because it gets the log from them.
+    /// Adds or replaces an entry of [`Config::addresses`]. A node that only dials out can't learn from the
+    /// log where its peers have moved, because it gets the log from them.
     #[doc(hidden)]
     pub fn configure_address(&self, peer: u64, addr: String) {
         self.0.context.addresses.configure(peer, addr);
     }
 
-    /// Stops sending snapshots to peers and aborts any transfer in progress, for a node that no longer trusts its own state. The
-    /// replica still votes and replicates the log, but leadership is not transferred to it.
+    /// Stops sending snapshots to peers and aborts any transfer in progress, for a node that no longer trusts
+    /// its own state. The replica still votes and replicates the log, but leadership is not transferred to
+    /// it.
     pub fn withhold_snapshots(&self) {
         self.0.context.withheld.send_replace(true);
     }
@@ -246,8 +249,9 @@ impl Replica {
         self.0.context.withheld.subscribe()
     }
 
-    /// Takes a snapshot of everything applied so far, once [`is_settled`](crate::StateMachine::is_settled) allows it. Returns the
-    /// last index of the newest snapshot when it is durable, or `None` if nothing was applied yet.
+    /// Takes a snapshot of everything applied so far, once [`is_settled`](crate::StateMachine::is_settled)
+    /// allows it. Returns the last index of the newest snapshot when it is durable, or `None` if nothing was
+    /// applied yet.
     pub fn trigger_snapshot(&self, deadline: Duration) -> BoxFuture<'_, Result<Option<u64>, WaitError>> {
         Box::pin(async move {
             let Some(applied) = *self.0.applied.borrow() else {
@@ -268,7 +272,8 @@ impl Replica {
                         .await
                         .map_err(|_| WaitError::Stopped)?;
 
-                    // openraft ignores the trigger while it builds a snapshot. If that one covers too little, the loop triggers another.
+                    // openraft ignores the trigger while it builds a snapshot. If that one covers too little,
+                    // the loop triggers another.
                     let taken =
                         status.wait_for(|status| status.snapshot > before || status.role == Role::Stopped);
                     let role = taken.await.map_err(|_| WaitError::Stopped)?.role;
@@ -284,13 +289,14 @@ impl Replica {
         })
     }
 
-    /// Makes the state captured at a checkpoint the newest snapshot, unless there is a newer one. Its files must still be held or
-    /// referred to. Returns immediately; see [`Status::snapshot`].
+    /// Makes the state captured at a checkpoint the newest snapshot, unless there is a newer one. Its files
+    /// must still be held or referred to. Returns immediately; see [`Status::snapshot`].
     pub fn save_snapshot(&self, position: Position, capture: Capture) {
         self.0.applier.queue_certified(position, capture);
     }
 
-    /// Purges the log up to `index`, as far as a durable snapshot covers it. Returns immediately; see [`Status::purged`].
+    /// Purges the log up to `index`, as far as a durable snapshot covers it. Returns immediately; see
+    /// [`Status::purged`].
     ///
     /// # Errors
     /// `Stopped` if the replica has stopped.
@@ -304,7 +310,8 @@ impl Replica {
         })
     }
 
-    /// Checks the newest snapshot's file that has this SHA-256, if there is one, and fetches it again if it is damaged.
+    /// Checks the newest snapshot's file that has this SHA-256, if there is one, and fetches it again if it
+    /// is damaged.
     ///
     /// # Errors
     /// The file is damaged, and no member has supplied it.
@@ -335,12 +342,14 @@ impl Replica {
         supervisor::to_status(&metrics, *self.0.applied.borrow())
     }
 
-    /// Watches the status. Leader and membership changes appear immediately, progress within tens of milliseconds.
+    /// Watches the status. Leader and membership changes appear immediately, progress within tens of
+    /// milliseconds.
     pub fn watch_status(&self) -> watch::Receiver<Status> {
         self.0.status.clone()
     }
 
-    /// Watches the last applied index. Only the latest value is kept; it changes after the state machine's `apply` returns.
+    /// Watches the last applied index. Only the latest value is kept; it changes after the state machine's
+    /// `apply` returns.
     pub fn watch_applied(&self) -> watch::Receiver<Option<u64>> {
         self.0.applied.clone()
     }
@@ -350,7 +359,8 @@ impl Replica {
         self.0.faults.watch()
     }
 
-    /// Stops the replica as if its log had failed. For callers that keep other essential data on the same disk.
+    /// Stops the replica as if its log had failed. For callers that keep other essential data on the same
+    /// disk.
     pub fn disk_failed(&self, error: &io::Error) {
         self.0.faults.disk(error);
     }
@@ -378,8 +388,8 @@ impl Replica {
         &self.0.listen
     }
 
-    /// Transfers leadership if this node leads, stops accepting requests, flushes, closes, and releases the directory. Idempotent;
-    /// all callers wait for the same shutdown.
+    /// Transfers leadership if this node leads, stops accepting requests, flushes, closes, and releases the
+    /// directory. Idempotent; all callers wait for the same shutdown.
     ///
     /// # Errors
     /// Returns the fatal error that stopped the replica, if any.
@@ -392,7 +402,8 @@ impl Replica {
             // Sending fails only if a stop was already requested or the supervisor has exited.
             let _ = self.0.supervisor.stop.try_send(());
             let mut stopped = self.0.supervisor.stopped.clone();
-            // An error means that the supervisor has exited and released its resources, which is what we wait for.
+            // An error means that the supervisor has exited and released its resources, which is what we wait
+            // for.
             let _ = stopped.wait_for(|stopped| *stopped).await;
 
             match &*self.0.faults.watch().borrow() {

@@ -1,4 +1,5 @@
-//! What the application needs to replace a leader that makes no progress. The application decides when that is so.
+//! What the application needs to replace a leader that makes no progress. The application decides when that
+//! is so.
 
 use std::collections::BTreeSet;
 
@@ -13,9 +14,11 @@ use crate::transport::{Candidacy, Query};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FailingVoters {
-    /// The last attempt to connect to these has failed. Older connections, such as that of the heartbeats, may still work.
+    /// The last attempt to connect to these has failed. Older connections, such as that of the heartbeats,
+    /// may still work.
     pub undiallable: BTreeSet<u64>,
-    /// These accept connections, but entries or snapshots have repeatedly timed out or broken off, without any arriving since.
+    /// These accept connections, but entries or snapshots have repeatedly timed out or broken off, without
+    /// any arriving since.
     pub losing_entries: BTreeSet<u64>,
 }
 
@@ -43,15 +46,15 @@ impl Replica {
         self.0.context.pacing.set_candidacy(candidacy);
     }
 
-    /// While this is set, a leader suspends and resumes its heartbeats as if no majority answered them. That lets the others elect a
-    /// leader although this node can't ask them to.
+    /// While this is set, a leader suspends and resumes its heartbeats as if no majority answered them. That
+    /// lets the others elect a leader although this node can't ask them to.
     #[doc(hidden)]
     pub fn interrupt_heartbeats(&self, interrupts: bool) {
         self.0.check_quorum.ignore_responses(interrupts);
     }
 
-    /// Whether only connections have failed, and one of them works now. Voters that return after an outage become possible successors
-    /// before replication has retried.
+    /// Whether only connections have failed, and one of them works now. Voters that return after an outage
+    /// become possible successors before replication has retried.
     pub(super) async fn is_outage_over(&self, failing: &FailingVoters) -> bool {
         if !failing.losing_entries.is_empty() {
             return false;

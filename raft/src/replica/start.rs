@@ -2,7 +2,8 @@
 //!
 //! - The directory is locked before anything in it is read.
 //! - No peer is served until the committed entries are replayed.
-//! - A node whose disk is a copy, or has lost a file, is in quarantine before it makes or accepts its first connection.
+//! - A node whose disk is a copy, or has lost a file, is in quarantine before it makes or accepts its first
+//!   connection.
 //! - Each spawned task draws its seed from one sequence, so changing their order changes every simulated run.
 
 use std::io;
@@ -52,8 +53,8 @@ pub struct StartOptions {
 }
 
 impl Replica {
-    /// Opens the disk, restores the state machine from the newest snapshot, replays the entries known to be committed, starts
-    /// listening, and joins in the protocol.
+    /// Opens the disk, restores the state machine from the newest snapshot, replays the entries known to be
+    /// committed, starts listening, and joins in the protocol.
     pub fn start(
         config: Config,
         disk: Arc<dyn Disk>,
@@ -64,8 +65,9 @@ impl Replica {
         Self::start_in(None, config, disk, network, machine, service)
     }
 
-    /// [`Replica::start`], with a quarantine if the disk is a copy that may have forgotten votes and entries. The replica then takes no
-    /// part in Raft until a leader confirms its leadership without it, or at least half of the voters turn out to be copies.
+    /// [`Replica::start`], with a quarantine if the disk is a copy that may have forgotten votes and entries.
+    /// The replica then takes no part in Raft until a leader confirms its leadership without it, or at least
+    /// half of the voters turn out to be copies.
     pub fn start_in(
         quarantine: Option<Quarantine>,
         config: Config,
@@ -132,7 +134,8 @@ impl Replica {
                 Stage::Trusted
             };
 
-            // Disable elections after a data loss. The quarantine only blocks vote requests, and a sole voter wins without sending any.
+            // Disable elections after a data loss. The quarantine only blocks vote requests, and a sole voter
+            // wins without sending any.
             openraft_config.enable_elect = loss.is_none();
 
             let pins = DiskPins::open(Arc::clone(&disk), faults.clone())
@@ -210,7 +213,8 @@ impl Replica {
                 faults: faults.clone(),
             });
 
-            // Start the repair task before the log is replayed, because the replay may need a damaged attachment.
+            // Start the repair task before the log is replayed, because the replay may need a damaged
+            // attachment.
             let members = applier.clone();
             seeds.spawn(transport::repair_attachments(Arc::clone(&context), move || {
                 members.members()
@@ -341,7 +345,8 @@ async fn start_openraft(
         applier.clone(),
     );
 
-    // Replay in a spawned task: large batches use `block_in_place`, which isn't allowed if the caller runs on a `LocalSet`.
+    // Replay in a spawned task: large batches use `block_in_place`, which isn't allowed if the caller runs on
+    // a `LocalSet`.
     let seeds = context.seeds.clone();
     let replay = tokio::spawn(async move { seeds.scope(starting).await });
 
@@ -390,7 +395,8 @@ fn serve_peers(
     server
 }
 
-/// Spawns the tasks that greet the other members, keep standing connections to them, and keep their TLS keys current.
+/// Spawns the tasks that greet the other members, keep standing connections to them, and keep their TLS keys
+/// current.
 fn contact_members(
     context: &Arc<Context>,
     server: Arc<Server>,

@@ -1,15 +1,17 @@
 //! Decides whether a leader that lacks links should hand over, and to whom.
 //!
-//! Nodes don't relay, so a leader collects signatures only from the voters that it has two-way links with. Leadership therefore climbs
-//! towards the voter with the most such links, if necessary through a neighbour that is no better than the leader itself.
+//! Nodes don't relay, so a leader collects signatures only from the voters that it has two-way links with.
+//! Leadership therefore climbs towards the voter with the most such links, if necessary through a neighbour
+//! that is no better than the leader itself.
 //!
 //! A node is *fit* if it could lead, and so can be counted on to sign; see [`Links::fit`].
 //!
 //! # Leadership never moves in a cycle
 //!
-//! A node's [`Rank`] depends only on the links and on which nodes are fit, not on who asks, and every handover raises it. That includes
-//! the handovers of releases up to 0.5.0, which choose a node with all of the leader's links and more. A leader that can't compute its own
-//! rank, because a neighbour runs such a release, follows their rule.
+//! A node's [`Rank`] depends only on the links and on which nodes are fit, not on who asks, and every
+//! handover raises it. That includes the handovers of releases up to 0.5.0, which choose a node with all of
+//! the leader's links and more. A leader that can't compute its own rank, because a neighbour runs such a
+//! release, follows their rule.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -151,7 +153,8 @@ mod tests {
             self.unfit != Some(node) && is_quorum(std::slice::from_ref(&self.voters), &self.fit(node))
         }
 
-        /// What a survey tells `leader`. An old member reports only to a neighbour, and passes on no question.
+        /// What a survey tells `leader`. An old member reports only to a neighbour, and passes on no
+        /// question.
         fn survey(&self, leader: u64) -> BTreeMap<u64, Links> {
             let is_new = |node: &u64| *node < self.first_old;
             let near = &self.stars[&leader];
@@ -188,7 +191,8 @@ mod tests {
             })
         }
 
-        /// Whether `leader` reaches a signing quorum after at most this many handovers, whichever successors are chosen.
+        /// Whether `leader` reaches a signing quorum after at most this many handovers, whichever successors
+        /// are chosen.
         fn certifies(&self, leader: u64, quorum: usize, handovers: usize) -> bool {
             let successors = self.successors(leader);
             let certifies = |next: &u64| self.can_win(*next) && self.certifies(*next, quorum, handovers - 1);

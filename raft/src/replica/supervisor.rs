@@ -28,7 +28,8 @@ use crate::status::{Role, Status};
 use crate::transport::Context;
 use crate::types::TypeConfig;
 
-/// The interval at which a certified snapshot is triggered again. openraft ignores a trigger while it handles another.
+/// The interval at which a certified snapshot is triggered again. openraft ignores a trigger while it handles
+/// another.
 const RETRIGGER_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Triggers a snapshot whenever enough bytes were applied, or a checkpoint was certified.
@@ -75,8 +76,8 @@ impl Purge {
         self.raft.trigger().purge_log(index).await
     }
 
-    /// Completes a deferred purge. openraft forgets it when the node loses leadership and ignores repeated requests, so this asks
-    /// for one more entry.
+    /// Completes a deferred purge. openraft forgets it when the node loses leadership and ignores repeated
+    /// requests, so this asks for one more entry.
     async fn finish_deferred(&self) -> Result<(), Fatal<TypeConfig>> {
         match self.asked.load(Ordering::Relaxed) {
             // No purge was ever requested.
@@ -86,7 +87,8 @@ impl Purge {
     }
 }
 
-/// The maximum number of entries retained for peers that lag or are receiving an older snapshot. Each costs memory.
+/// The maximum number of entries retained for peers that lag or are receiving an older snapshot. Each costs
+/// memory.
 const MAX_RETAINED_ENTRIES: u64 = 500_000;
 /// The maximum bytes retained for such peers, as a multiple of `keep_bytes`.
 const MAX_RETAINED_BYTES_FACTOR: usize = 4;
@@ -133,11 +135,12 @@ struct PurgeInputs {
     oldest_in_transit: Option<u64>,
 }
 
-/// Purges the log after each new snapshot. Keeps the entries retained by count and size, and those needed by peers that are receiving
-/// an older snapshot.
+/// Purges the log after each new snapshot. Keeps the entries retained by count and size, and those needed by
+/// peers that are receiving an older snapshot.
 ///
-/// On a leader, openraft purges the whole requested range, or nothing while a follower lacks part of it. The range is therefore extended
-/// only after it is purged; otherwise a constantly lagging follower would retain the whole log.
+/// On a leader, openraft purges the whole requested range, or nothing while a follower lacks part of it. The
+/// range is therefore extended only after it is purged; otherwise a constantly lagging follower would retain
+/// the whole log.
 pub(super) fn purge_behind_snapshots(
     seeds: &SeededSpawner,
     purge: Purge,
@@ -215,8 +218,8 @@ pub(super) fn purge_behind_snapshots(
 /// The minimum interval between status updates that only report progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Updates the status, and reports if openraft stops. Leader and membership changes are published immediately; progress is
-/// throttled, because each update wakes all watchers.
+/// Updates the status, and reports if openraft stops. Leader and membership changes are published
+/// immediately; progress is throttled, because each update wakes all watchers.
 pub(super) fn mirror_status(
     seeds: &SeededSpawner,
     raft: &Raft<TypeConfig, Applier>,
@@ -237,7 +240,8 @@ pub(super) fn mirror_status(
             }
 
             if is_closed {
-                // openraft publishes a reason for every orderly stop. A channel that closed without one means a panic.
+                // openraft publishes a reason for every orderly stop. A channel that closed without one means
+                // a panic.
                 faults.report(FatalError {
                     kind: FatalErrorKind::Core,
                     message: "openraft panicked".to_owned(),
@@ -259,7 +263,8 @@ pub(super) fn mirror_status(
 type MetricsReceiver = WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>;
 type ServerMetricsReceiver = WatchReceiverOf<TypeConfig, RaftServerMetrics<TypeConfig>>;
 
-/// Publishes the current status, and reports openraft's fatal error if it has one. Returns whether openraft still runs.
+/// Publishes the current status, and reports openraft's fatal error if it has one. Returns whether openraft
+/// still runs.
 fn publish_status(
     metrics: &mut MetricsReceiver,
     applied: &mut watch::Receiver<Option<u64>>,
@@ -286,7 +291,8 @@ fn publish_status(
     stop_reason.is_none()
 }
 
-/// Waits until the role, the vote, the leader or the membership differs from `shown`. Returns `false` if the channel has closed.
+/// Waits until the role, the vote, the leader or the membership differs from `shown`. Returns `false` if the
+/// channel has closed.
 async fn wait_for_server_change(
     server: &mut ServerMetricsReceiver,
     shown: &RaftServerMetrics<TypeConfig>,
@@ -299,8 +305,8 @@ async fn wait_for_server_change(
     false
 }
 
-/// Waits for any change, and then for [`PROGRESS_INTERVAL`], so that further changes share its update. Returns `false` if a channel
-/// has closed.
+/// Waits for any change, and then for [`PROGRESS_INTERVAL`], so that further changes share its update.
+/// Returns `false` if a channel has closed.
 async fn wait_for_progress(
     metrics: &mut MetricsReceiver,
     applied: &mut watch::Receiver<Option<u64>>,
@@ -321,8 +327,8 @@ fn without_contact(metrics: &RaftServerMetrics<TypeConfig>) -> RaftServerMetrics
     metrics
 }
 
-/// Replaces the known members, and returns those that were removed. An empty membership removes nobody: a founder has none while a
-/// leader replaces its first entry.
+/// Replaces the known members, and returns those that were removed. An empty membership removes nobody: a
+/// founder has none while a leader replaces its first entry.
 fn update_members(known: &mut BTreeSet<u64>, now: BTreeSet<u64>) -> BTreeSet<u64> {
     if now.is_empty() {
         return BTreeSet::new();
@@ -398,7 +404,8 @@ pub(super) struct Handle {
     pub(super) stopped: watch::Receiver<bool>,
 }
 
-/// Starts the task that holds the directory lock and shuts the replica down on request or after a fatal error.
+/// Starts the task that holds the directory lock and shuts the replica down on request or after a fatal
+/// error.
 pub(super) fn start(
     raft: Raft<TypeConfig, Applier>,
     seeds: SeededSpawner,
@@ -414,7 +421,8 @@ pub(super) fn start(
     tokio::spawn(async move {
         tokio::select! {
             biased;
-            // If all handles are dropped, this branch is disabled, and the replica runs until a fault or the end of the process.
+            // If all handles are dropped, this branch is disabled, and the replica runs until a fault or the
+            // end of the process.
             Some(()) = stop.recv() => {}
             () = faults.any() => {}
             // If the task of its state machine has panicked, openraft stops as if it had been asked to.

@@ -99,8 +99,8 @@ async fn an_idle_leader_keeps_its_leadership_over_slow_links() {
     }
 }
 
-/// A heartbeat is awaited for two intervals. A leader that gets no responses by then accepts no more writes, so it must step down
-/// although every node hears it.
+/// A heartbeat is awaited for two intervals. A leader that gets no responses by then accepts no more writes,
+/// so it must step down although every node hears it.
 #[tokio::test(start_paused = true)]
 async fn writes_succeed_when_the_round_trip_exceeds_the_heartbeat_interval() {
     for way_ms in [26, 52] {
@@ -118,7 +118,8 @@ async fn writes_succeed_when_the_round_trip_exceeds_the_heartbeat_interval() {
     }
 }
 
-/// Three of five nodes are healthy, but one still hears a leader without a majority and would vote for nobody else.
+/// Three of five nodes are healthy, but one still hears a leader without a majority and would vote for nobody
+/// else.
 #[tokio::test(start_paused = true)]
 async fn a_leader_without_a_majority_lets_its_remaining_follower_elect_another() {
     let links = Links::default();
@@ -138,8 +139,8 @@ async fn a_leader_without_a_majority_lets_its_remaining_follower_elect_another()
     write(&well, "three of five").await;
 }
 
-/// Entries are applied before they are on disk. If a snapshot of them survived a crash and they didn't, the log would end before the
-/// snapshot or conflict with it.
+/// Entries are applied before they are on disk. If a snapshot of them survived a crash and they didn't, the
+/// log would end before the snapshot or conflict with it.
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_is_not_saved_before_the_entries_it_covers_are_synced() {
     let network = MemoryNetwork::default();
@@ -174,7 +175,8 @@ async fn a_snapshot_is_not_saved_before_the_entries_it_covers_are_synced() {
     );
 }
 
-/// The leader may have replicated entries that it had not synced, and would reuse their indexes for other entries.
+/// The leader may have replicated entries that it had not synced, and would reuse their indexes for other
+/// entries.
 #[tokio::test(start_paused = true)]
 async fn a_leader_that_restarts_after_a_crash_leads_only_in_a_new_term() {
     let disk = MemoryDisk::default();
@@ -364,7 +366,8 @@ async fn a_snapshot_transfer_may_last_longer_than_the_chunk_timeout() {
     join(&leader, Arc::new(links.of("node2"))).await;
 }
 
-/// A newer snapshot exists by the time the member has one. It needs no second one if the log after the first is kept.
+/// A newer snapshot exists by the time the member has one. It needs no second one if the log after the first
+/// is kept.
 #[tokio::test(start_paused = true)]
 async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() {
     let links = Links::slow(Duration::from_millis(10));
@@ -520,7 +523,8 @@ async fn a_member_that_accepts_a_connection_but_never_responds_is_dialled_again(
     caught_up.expect("it is reached in the end");
 }
 
-/// Under a steady load there is always a request that waits for its answer, and never one that waits for long.
+/// Under a steady load there is always a request that waits for its answer, and never one that waits for
+/// long.
 #[tokio::test(start_paused = true)]
 async fn a_busy_connection_does_not_time_out_while_responses_arrive() {
     let links = Links::slow(Duration::from_millis(5));

@@ -1,5 +1,5 @@
-//! An in-memory disk that guarantees only the contract in `disk`: a crash may lose unsynced sectors and names, and any
-//! operation can be made to fail.
+//! An in-memory disk that guarantees only the contract in `disk`: a crash may lose unsynced sectors and
+//! names, and any operation can be made to fail.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

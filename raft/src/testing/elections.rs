@@ -19,7 +19,8 @@ fn isolate(links: &Links, node: u64, size: u64) {
     }
 }
 
-/// How long writes take to resume after node 1 has led and is isolated. The other nodes' syncs take these milliseconds.
+/// How long writes take to resume after node 1 has led and is isolated. The other nodes' syncs take these
+/// milliseconds.
 async fn failover(sync_ms: &[u64]) -> Duration {
     let (links, size) = (Links::default(), sync_ms.len() as u64 + 1);
     let disks = Vec::from_iter((0..size).map(|_| MemoryDisk::default()));
@@ -141,7 +142,8 @@ async fn broken_connections_count_like_timeouts() {
     assert_eq!(failing.losing_entries, [2, 3].into());
 }
 
-/// Breaks the connections for node 1's entries, and refuses new ones in both directions. Those of its heartbeats go on working.
+/// Breaks the connections for node 1's entries, and refuses new ones in both directions. Those of its
+/// heartbeats go on working.
 async fn stall_without_dials(links: &Links, leader: &Replica) {
     sleep(Duration::from_secs(1)).await;
     for follower in [2, 3] {

@@ -12,7 +12,8 @@ use crate::disk_pins::DiskPins;
 use crate::fatal::FatalReporter;
 use crate::{Attachment, Attachments, Disk, MonitoredDisk, Role};
 
-/// Runs a sole voter that fills segments and purges them. Returns its last acknowledged index, unless it fails.
+/// Runs a sole voter that fills segments and purges them. Returns its last acknowledged index, unless it
+/// fails.
 async fn run(disk: &MemoryDisk, takes_snapshot: bool) -> Option<u64> {
     let replica = restart(disk).await.ok()?;
     let work = async {

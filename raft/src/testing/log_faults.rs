@@ -1,5 +1,5 @@
-//! The log under every injectable disk fault: it recovers exactly what was acknowledged, or refuses to open and reports the
-//! position.
+//! The log under every injectable disk fault: it recovers exactly what was acknowledged, or refuses to open
+//! and reports the position.
 
 use std::io;
 use std::sync::Arc;
@@ -269,7 +269,8 @@ async fn the_log_has_the_same_content_after_reopening() {
     }
 }
 
-/// Each process starts a segment. In short segments, an entry's offset may follow that of its predecessor in another one.
+/// Each process starts a segment. In short segments, an entry's offset may follow that of its predecessor in
+/// another one.
 #[tokio::test(start_paused = true)]
 async fn entries_of_many_short_segments_are_read_back() {
     let (disk, mut run) = fresh().await;
@@ -424,7 +425,8 @@ async fn a_failed_sync_of_the_spare_segment_is_reported_at_once_and_no_vote_foll
     assert!(Run::new(log, Content::default()).vote().await.is_err());
 }
 
-/// The next segment is prepared long before it is needed, and space may be free by then. A failed sync, however, is fatal.
+/// The next segment is prepared long before it is needed, and space may be free by then. A failed sync,
+/// however, is fatal.
 #[tokio::test(start_paused = true)]
 async fn a_failed_preallocation_is_retried_when_the_segment_is_needed() {
     for (nth, step, goes_on) in [(1, "open", true), (2, "allocate", true), (3, "sync", false)] {
@@ -454,7 +456,8 @@ fn last_frame(disk: &MemoryDisk) -> (String, usize, usize) {
         bytes.iter().rposition(|byte| *byte != 0).expect("frames") + 1
     });
     let start = disk.with(&path, |bytes| {
-        // Search backwards for a frame header: its 29th byte is the marker, and its length reaches exactly to the end of the data.
+        // Search backwards for a frame header: its 29th byte is the marker, and its length reaches exactly to
+        // the end of the data.
         (0..end - 30)
             .rfind(|at| {
                 let len = u32::from_be_bytes(bytes[*at..at + 4].try_into().expect("four bytes")) as usize;

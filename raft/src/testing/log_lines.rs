@@ -32,8 +32,9 @@ impl io::Write for Lines {
 impl Lines {
     /// Collects this thread's lines until the guard is dropped.
     pub(super) fn capture() -> (Lines, DefaultGuard) {
-        // With only one subscriber in the process, `tracing` lets the first thread that reaches a log statement decide for all
-        // threads whether it is enabled. That thread may belong to a test that captures nothing.
+        // With only one subscriber in the process, `tracing` lets the first thread that reaches a log
+        // statement decide for all threads whether it is enabled. That thread may belong to a test that
+        // captures nothing.
         static SECOND: OnceLock<Dispatch> = OnceLock::new();
         SECOND.get_or_init(|| tracing_subscriber::fmt().with_max_level(LevelFilter::OFF).into());
         let lines = Lines::default();

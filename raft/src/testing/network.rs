@@ -85,7 +85,8 @@ impl Listener for Pipe {
     }
 }
 
-/// One-way links between the members of a [`MemoryNetwork`], by name. Data sent on a closed link is delayed until it reopens.
+/// One-way links between the members of a [`MemoryNetwork`], by name. Data sent on a closed link is delayed
+/// until it reopens.
 #[derive(Clone, Default)]
 pub(crate) struct Links {
     pub(super) network: MemoryNetwork,
@@ -100,7 +101,8 @@ pub(crate) struct Links {
     dials: Arc<AtomicU64>,
     /// The connections below this number deliver nothing any more.
     forgotten_below: Arc<AtomicU64>,
-    /// Whether a request for a standing connection ends its connection, as it does at a node of release 0.9.0.
+    /// Whether a request for a standing connection ends its connection, as it does at a node of release
+    /// 0.9.0.
     lacks_call_backs: Arc<AtomicBool>,
     /// The latency of each chunk.
     delay: Duration,
@@ -177,7 +179,8 @@ impl Links {
         chunk.len() > MTU && self.resetting.lock().contains(from)
     }
 
-    /// Forwards bytes until either end closes. Chunks travel concurrently, so latency doesn't limit bandwidth.
+    /// Forwards bytes until either end closes. Chunks travel concurrently, so latency doesn't limit
+    /// bandwidth.
     async fn carry(
         self,
         connection: u64,
@@ -214,7 +217,8 @@ impl Links {
                 if self.ends_connection(&way.0, &bytes) {
                     break;
                 }
-                // Hold the bytes back while this direction is closed. The wait can't fail, because this task owns a sender.
+                // Hold the bytes back while this direction is closed. The wait can't fail, because this task
+                // owns a sender.
                 let _ = closed.wait_for(|closed| !closed.contains(&way)).await;
                 to.write_all(&bytes).await?;
             }

@@ -214,8 +214,8 @@ async fn a_damaged_snapshot_is_refused_with_its_name() {
     }
 }
 
-/// A leader's purge is pending because it is still sending those entries to an unresponsive member. It then takes another snapshot,
-/// which would retain more of the log.
+/// A leader's purge is pending because it is still sending those entries to an unresponsive member. It then
+/// takes another snapshot, which would retain more of the log.
 #[tokio::test(start_paused = true)]
 async fn a_deferred_purge_survives_a_later_snapshot_and_a_change_of_leader() {
     let network = MemoryNetwork::default();
@@ -464,8 +464,8 @@ async fn a_partitioned_follower_does_not_raise_its_term() {
     }
 }
 
-/// When a partition heals, the old leader receives responses sent before the others elected a new leader. These must not confirm
-/// its leadership for a read.
+/// When a partition heals, the old leader receives responses sent before the others elected a new leader.
+/// These must not confirm its leadership for a read.
 #[tokio::test(start_paused = true)]
 async fn delayed_responses_do_not_confirm_a_deposed_leaders_read() {
     let links = Links::default();

@@ -98,7 +98,8 @@ async fn replaced_snapshots_do_not_accumulate_across_power_cuts() {
     }
 }
 
-/// A node may write its own snapshot while it receives one from a peer, or while a sender restarts a transfer.
+/// A node may write its own snapshot while it receives one from a peer, or while a sender restarts a
+/// transfer.
 #[tokio::test]
 async fn concurrently_written_snapshots_keep_their_own_contents() {
     let disk = MemoryDisk::default();
@@ -118,7 +119,8 @@ async fn concurrently_written_snapshots_keep_their_own_contents() {
     }
 }
 
-/// A slow local snapshot may finish after a newer one from the leader is installed and the log is purged up to it.
+/// A slow local snapshot may finish after a newer one from the leader is installed and the log is purged up
+/// to it.
 #[tokio::test]
 async fn an_older_snapshot_that_finishes_late_does_not_replace_a_newer_one() {
     let disk = MemoryDisk::default();
@@ -245,7 +247,8 @@ async fn a_snapshot_that_ends_during_a_long_batch_blocks_no_other_task() {
         {
             tokio::task::yield_now().await;
         }
-        // Let the builder reach its next step, in which it waits for the state machine's lock to list the attachments.
+        // Let the builder reach its next step, in which it waits for the state machine's lock to list the
+        // attachments.
         for _ in 0..100 {
             tokio::task::yield_now().await;
         }

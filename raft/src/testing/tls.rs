@@ -234,7 +234,8 @@ async fn a_node_that_is_behind_learns_the_key_of_its_leader_from_a_peer_or_a_pin
         let network = MemoryNetwork::default();
         let keys = [11, 2].map(|seed| tls(seed, &[11, 2, 3]));
         let mut replicas = group(&keys.each_ref().map(Some), &network).await;
-        // In the pinned case, node 3 has a wrong key for node 2 too, so it can't learn the leader's key from there.
+        // In the pinned case, node 3 has a wrong key for node 2 too, so it can't learn the leader's key from
+        // there.
         let behind = tls(3, if pinned { &[1, 22] } else { &[1, 2] });
         behind.pin(BTreeMap::from_iter(pinned.then_some((1, key(11)))));
         replicas.push(start(3, Some(&behind), network).await);
@@ -309,7 +310,8 @@ async fn an_election_between_distant_nodes_takes_no_more_round_trips_with_tls() 
         for other in ["node2", "node3"] {
             links.close("node1", other);
         }
-        // Time only the vote. The pre-vote opens the connection, which does take one more round trip with TLS.
+        // Time only the vote. The pre-vote opens the connection, which does take one more round trip with
+        // TLS.
         let term = replicas[1].status().term;
         let elected = replicas[1..].iter().map(|replica| {
             Box::pin(async move {

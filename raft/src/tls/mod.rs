@@ -1,10 +1,12 @@
-//! TLS between peers: this node's keys, the keys it accepts, and the handshake on a stream of the [`crate::Network`].
+//! TLS between peers: this node's keys, the keys it accepts, and the handshake on a stream of the
+//! [`crate::Network`].
 //!
-//! A node may hold several keys while its key is being replaced. Before the handshake each side names the keys it accepts for the other,
-//! which then presents a matching one, so two nodes connect even if only one of them has applied the replacement.
+//! A node may hold several keys while its key is being replaced. Before the handshake each side names the
+//! keys it accepts for the other, which then presents a matching one, so two nodes connect even if only one
+//! of them has applied the replacement.
 //!
-//! The handshake's randomness comes from the operating system, not from [`crate::Config::seed`]. It changes the bytes on the wire, but not
-//! their number or timing.
+//! The handshake's randomness comes from the operating system, not from [`crate::Config::seed`]. It changes
+//! the bytes on the wire, but not their number or timing.
 
 mod raw_keys;
 mod stream;
@@ -38,7 +40,8 @@ const HINTS: usize = 8;
 /// The maximum number of unknown keys that are remembered. Anybody can present one.
 const MAX_UNKNOWN: usize = 64;
 
-/// A replica's TLS settings and keys. Clones share them, so the application can update the keys while the replica runs.
+/// A replica's TLS settings and keys. Clones share them, so the application can update the keys while the
+/// replica runs.
 #[derive(Clone)]
 pub struct PeerTls(Arc<Shared>);
 
@@ -82,8 +85,9 @@ pub(crate) struct Connecting {
 }
 
 impl PeerTls {
-    /// Creates TLS settings from an Ed25519 seed. Unless TLS is `required`, peers without TLS connect in plain text, authenticated by
-    /// [`crate::Config::secret`]. No key is accepted before [`PeerTls::set_registry`] or [`PeerTls::pin`].
+    /// Creates TLS settings from an Ed25519 seed. Unless TLS is `required`, peers without TLS connect in
+    /// plain text, authenticated by [`crate::Config::secret`]. No key is accepted before
+    /// [`PeerTls::set_registry`] or [`PeerTls::pin`].
     ///
     /// # Errors
     /// The TLS library refuses the key.
@@ -96,7 +100,8 @@ impl PeerTls {
         })))
     }
 
-    /// Sets further keys of this node, such as its previous and its next one. They are presented to peers that don't accept the main key.
+    /// Sets further keys of this node, such as its previous and its next one. They are presented to peers
+    /// that don't accept the main key.
     ///
     /// # Errors
     /// The TLS library refuses a key.
@@ -175,7 +180,8 @@ impl PeerTls {
         hints.take(HINTS).collect()
     }
 
-    /// The first own key that a peer accepts. If there is none, the main key, which the peer will refuse with a reason.
+    /// The first own key that a peer accepts. If there is none, the main key, which the peer will refuse with
+    /// a reason.
     fn own_key(&self, hints: &[KeyHint]) -> OwnKey {
         let state = self.0.state.lock();
         let mut keys = std::iter::once(&self.0.key).chain(&state.spare_keys);
@@ -191,7 +197,8 @@ impl PeerTls {
             stream: Box::new(tokio::io::empty()),
             unread: BytesMut::new(),
         };
-        // rustls requires a server name, but this one is neither sent nor checked: peers are identified by their keys.
+        // rustls requires a server name, but this one is neither sent nor checked: peers are identified by
+        // their keys.
         let name = ServerName::from(Ipv4Addr::UNSPECIFIED);
         let mut client_hello = Vec::new();
         let mut written = Ok(0);
@@ -202,7 +209,8 @@ impl PeerTls {
         Ok((Connecting { handshake, key }, client_hello))
     }
 
-    /// Completes an outgoing handshake on a stream of which `unread` has already arrived. `hints` are the peer's.
+    /// Completes an outgoing handshake on a stream of which `unread` has already arrived. `hints` are the
+    /// peer's.
     pub(crate) async fn connect(
         &self,
         Connecting { mut handshake, key }: Connecting,
@@ -217,7 +225,8 @@ impl PeerTls {
         self.session(peer, handshake.await.map_err(failed)?.into())
     }
 
-    /// Performs an incoming handshake with a node that claims to be `peer`. `unread` starts with its ClientHello.
+    /// Performs an incoming handshake with a node that claims to be `peer`. `unread` starts with its
+    /// ClientHello.
     pub(crate) async fn accept(
         &self,
         (stream, unread): (BoxStream, BytesMut),
@@ -233,7 +242,8 @@ impl PeerTls {
         let presented = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
         let presented = presented.ok_or_else(|| io::Error::other("the peer presented no key"))?;
         let key = raw_keys::public_key(presented).map_err(io::Error::other)?;
-        // Check the key and register the connection under one lock, so that a concurrent revocation can't miss it.
+        // Check the key and register the connection under one lock, so that a concurrent revocation can't
+        // miss it.
         let mut state = self.0.state.lock();
         let verdict = state.trust.check(peer, &key);
         let revoked = match verdict {

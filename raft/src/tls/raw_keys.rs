@@ -1,7 +1,8 @@
 //! rustls configurations for TLS 1.3 with raw Ed25519 public keys (RFC 7250) on both sides.
 //!
-//! The handshake proves only that the peer holds the key it presents. Whether that key is accepted is checked right after it, before
-//! anything is sent, so that the refusal can give a reason. Sessions are never resumed, and all messages have fixed sizes.
+//! The handshake proves only that the peer holds the key it presents. Whether that key is accepted is checked
+//! right after it, before anything is sent, so that the refusal can give a reason. Sessions are never
+//! resumed, and all messages have fixed sizes.
 
 use std::io;
 use std::sync::{Arc, OnceLock};

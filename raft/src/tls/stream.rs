@@ -11,7 +11,8 @@ use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
 use crate::network::BoxStream;
 
-/// The size of one network read, in bytes. rustls asks for 4 KiB at a time, which would each be a system call.
+/// The size of one network read, in bytes. rustls asks for 4 KiB at a time, which would each be a system
+/// call.
 const READ_BYTES: usize = 64 << 10;
 
 /// The connection below TLS, with a read buffer.
@@ -94,7 +95,8 @@ impl AsyncRead for Revocable {
             return revoked();
         }
         match ready!(Pin::new(&mut self.stream).poll_read(cx, buf)) {
-            // Peers close without TLS's close_notify. Frames carry their lengths, so a truncation is still noticed.
+            // Peers close without TLS's close_notify. Frames carry their lengths, so a truncation is still
+            // noticed.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Poll::Ready(Ok(())),
             read => Poll::Ready(read),
         }

@@ -1,8 +1,8 @@
 //! Decides which key a peer may authenticate with.
 //!
-//! The registry comes from the log, so a node that is behind doesn't know the newest keys, and can't get the log from a leader that has
-//! one. It therefore also accepts keys that the operator has pinned, and keys in the registry of a peer that it trusts. Neither overrides
-//! a revocation in its own registry.
+//! The registry comes from the log, so a node that is behind doesn't know the newest keys, and can't get the
+//! log from a leader that has one. It therefore also accepts keys that the operator has pinned, and keys in
+//! the registry of a peer that it trusts. Neither overrides a revocation in its own registry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,8 +19,8 @@ pub struct KeyRegistry {
     pub keys: BTreeMap<u64, NodeKey>,
     /// Keys that are never accepted again.
     pub revoked: BTreeSet<NodeKey>,
-    /// Nodes that were removed. Each is accepted with its last key until it has left Raft's membership, because that change may need
-    /// its vote.
+    /// Nodes that were removed. Each is accepted with its last key until it has left Raft's membership,
+    /// because that change may need its vote.
     pub removed: BTreeSet<u64>,
 }
 
@@ -74,7 +74,8 @@ impl Trust {
         self.registry = registry;
     }
 
-    /// Records a peer's registry. It counts as long as that peer's key is accepted without relying on other peers.
+    /// Records a peer's registry. It counts as long as that peer's key is accepted without relying on other
+    /// peers.
     pub(super) fn report(&mut self, peer: u64, peer_key: NodeKey, keys: BTreeMap<u64, NodeKey>) {
         self.reported.insert(peer, (peer_key, keys));
     }

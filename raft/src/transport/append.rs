@@ -1,7 +1,7 @@
 //! The append lane: pipelined `AppendEntries` requests, with responses in the same order.
 //!
-//! A response names no request, so it always belongs to the oldest one in flight. A connection is therefore reused only after a
-//! session in which every request was answered, and is closed after any other.
+//! A response names no request, so it always belongs to the oldest one in flight. A connection is therefore
+//! reused only after a session in which every request was answered, and is closed after any other.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::poll_fn;
@@ -30,14 +30,16 @@ use crate::codec;
 use crate::network::BoxStream;
 use crate::types::{LogId, PeerAddr, TypeConfig};
 
-/// The maximum number of requests in flight to one peer. Two full batches fill the pipeline; small ones need more.
+/// The maximum number of requests in flight to one peer. Two full batches fill the pipeline; small ones need
+/// more.
 const WINDOW: usize = 32;
 /// The maximum payload bytes in flight to one peer, unless a single request is larger.
 const WINDOW_BYTES: usize = 8 << 20;
 
 type Answer = Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
-/// By peer: how often entries or a snapshot have timed out or broken off since the peer last acknowledged any.
+/// By peer: how often entries or a snapshot have timed out or broken off since the peer last acknowledged
+/// any.
 #[derive(Default)]
 pub(crate) struct AppendFailures(Mutex<BTreeMap<u64, Failures>>);
 
@@ -65,7 +67,8 @@ impl AppendFailures {
         self.0.lock().remove(&peer);
     }
 
-    /// The peers with more than one failure in this term. A single one may be due to a lost connection, or to a pause of this process.
+    /// The peers with more than one failure in this term. A single one may be due to a lost connection, or to
+    /// a pause of this process.
     pub(crate) fn repeated(&self, term: u64) -> BTreeSet<u64> {
         let all = self.0.lock();
         let repeated = all
@@ -132,7 +135,8 @@ enum Event {
 
 enum SessionError {
     TimedOut,
-    /// The peer lags beyond the log's retention limit. With no request in flight, openraft purges the log and sends a snapshot.
+    /// The peer lags beyond the log's retention limit. With no request in flight, openraft purges the log and
+    /// sends a snapshot.
     Behind,
     Io(io::Error),
 }
@@ -272,7 +276,8 @@ where
 
     fn restart_deadline(&mut self) {
         let timing = &self.lane.context.config.timing;
-        // Allow for the transfer time too: the whole request may still be in the buffers of the kernel or a proxy.
+        // Allow for the transfer time too: the whole request may still be in the buffers of the kernel or a
+        // proxy.
         let transfer = timing.transfer(self.open.front().map_or(0, |oldest| oldest.bytes));
         self.deadline
             .as_mut()
@@ -308,14 +313,15 @@ where
             return Poll::Ready(Ok(Event::Done));
         }
 
-        // A large request on a slow link may outlast the timeout, so progress extends it. Only a previously blocked write counts as
-        // progress, because the kernel buffers the others even if the peer is dead.
+        // A large request on a slow link may outlast the timeout, so progress extends it. Only a previously
+        // blocked write counts as progress, because the kernel buffers the others even if the peer is dead.
         let has_progressed = blocked_at.is_some_and(|at| frames.written() > at);
         if has_progressed {
             self.restart_deadline();
         }
 
-        // Read before checking the deadline, so that a response that has arrived counts even if this task runs late.
+        // Read before checking the deadline, so that a response that has arrived counts even if this task
+        // runs late.
         if let Some(Poll::Ready(frame)) = self.frames.as_mut().map(|frames| frames.poll_next(cx)) {
             let frame = frame?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
             let answer = self.accept_response(frame)?;
@@ -361,8 +367,8 @@ where
 
 /// Serves appends until the leader closes, or openraft ends the stream because it refused one.
 ///
-/// openraft reads the requests from the connection in its own task, which bounds the number in flight; this task only writes
-/// responses. An intermediate task would cost one more wake-up per record.
+/// openraft reads the requests from the connection in its own task, which bounds the number in flight; this
+/// task only writes responses. An intermediate task would cost one more wake-up per record.
 ///
 /// # Errors
 /// Returns the error that broke the connection.
@@ -395,7 +401,8 @@ where
 
         let flushed = writing.poll_flush(cx)?;
         if is_finished {
-            // Close the write half after the last response. The leader then closes too, which ends the read half.
+            // Close the write half after the last response. The leader then closes too, which ends the read
+            // half.
             std::task::ready!(flushed);
             return writing.poll_shutdown(cx);
         }

@@ -1,8 +1,8 @@
 //! The call lane: concurrent requests on one connection, numbered from 1.
 //!
-//! A slow response looks the same as a connection that was silently dropped (by a restarted firewall, for example). So the server sends
-//! a keep-alive, an empty response with number 0, every half second while it is receiving or handling a request. A response that is
-//! being transmitted counts as a sign of life too.
+//! A slow response looks the same as a connection that was silently dropped (by a restarted firewall, for
+//! example). So the server sends a keep-alive, an empty response with number 0, every half second while it is
+//! receiving or handling a request. A response that is being transmitted counts as a sign of life too.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;
@@ -41,7 +41,8 @@ const KEEP_ALIVE_NUMBER: u64 = 0;
 const OVERHEAD_BYTES: usize = 64;
 /// The minimum time without incoming data after which a connection with outstanding requests is closed.
 const SILENCE: Duration = Duration::from_secs(2);
-/// The size in bytes above which requests use a second connection, so that they don't delay probes and reads on a slow link.
+/// The size in bytes above which requests use a second connection, so that they don't delay probes and reads
+/// on a slow link.
 const BULK_BYTES: usize = 64 << 10;
 /// If the second connection couldn't be dialled, it is tried again after this long without a large request.
 const DIVERSION_IDLE: Duration = Duration::from_secs(10);
@@ -165,9 +166,11 @@ impl CallClient {
     }
 }
 
-/// Runs one connection until it breaks. All pending callers then get an error, and the next caller reconnects.
+/// Runs one connection until it breaks. All pending callers then get an error, and the next caller
+/// reconnects.
 ///
-/// A router that has lost a port forwarding keeps established connections. So if the dial fails, `fallback` carries the requests.
+/// A router that has lost a port forwarding keeps established connections. So if the dial fails, `fallback`
+/// carries the requests.
 async fn run_connection(
     context: &Context,
     peer: u64,
@@ -219,8 +222,8 @@ struct SentRequest {
 }
 
 impl SentRequest {
-    /// Whether this request shows that the connection is dead: nothing has arrived for `silence` while it was waiting, or nothing at all
-    /// between its sending and its deadline.
+    /// Whether this request shows that the connection is dead: nothing has arrived for `silence` while it was
+    /// waiting, or nothing at all between its sending and its deadline.
     fn shows_dead_connection(&self, last_heard: Instant, silence: Duration, now: Instant) -> bool {
         // A request that used up its time while connecting still gets a quarter of `silence`.
         let is_overdue = self.request.deadline.max(self.sent_at + silence / 4) <= now;
@@ -229,8 +232,8 @@ impl SentRequest {
     }
 }
 
-/// Sends requests and delivers their responses, until the queue is closed or the connection fails. The requests that are unanswered
-/// by then remain in `open`.
+/// Sends requests and delivers their responses, until the queue is closed or the connection fails. The
+/// requests that are unanswered by then remain in `open`.
 async fn ask_all(
     mut frames: Frames,
     requests: &mut mpsc::Receiver<Request>,
@@ -282,7 +285,8 @@ impl Caller<'_> {
             self.deliver_responses(cx)?;
             self.review_if_due(cx)?;
 
-            // If the window was full, `requests` has no waker registered. So loop again if a slot has become free.
+            // If the window was full, `requests` has no waker registered. So loop again if a slot has become
+            // free.
             if !was_full || self.is_window_full() {
                 return Poll::Pending;
             }
@@ -324,7 +328,8 @@ impl Caller<'_> {
             };
             self.last_heard = Instant::now();
 
-            // A keep-alive matches no request, and neither does the response to one that a review has dropped.
+            // A keep-alive matches no request, and neither does the response to one that a review has
+            // dropped.
             let mut reader = Reader::new(frame);
             let number = reader.u64("number").map_err(io::Error::other)?;
             if let Some(sent) = self.open.remove(&number) {
@@ -351,7 +356,8 @@ impl Caller<'_> {
                 ));
             }
 
-            // An expired request stays if nothing has arrived since it was sent, because it may yet show that the connection is dead.
+            // An expired request stays if nothing has arrived since it was sent, because it may yet show that
+            // the connection is dead.
             self.open
                 .retain(|_, sent| sent.request.deadline > now || sent.sent_at >= self.last_heard);
             self.next_review.as_mut().reset(now + REVIEW);
@@ -392,7 +398,8 @@ pub(super) async fn serve(
                 frames.queue(numbered(number, answer))?;
             }
 
-            // An incomplete request earns a keep-alive only while it grows. Otherwise a stalled transfer would never time out.
+            // An incomplete request earns a keep-alive only while it grows. Otherwise a stalled transfer
+            // would never time out.
             let partial_bytes = frames.partial();
             let is_receiving = partial_bytes > 0 && partial_bytes != acknowledged_bytes;
             let is_busy = !working.is_empty() || is_receiving;
@@ -406,7 +413,8 @@ pub(super) async fn serve(
                 return Poll::Ready(Err(error));
             }
 
-            // Backpressure: read no more requests while too many are running, or while the peer doesn't read its responses.
+            // Backpressure: read no more requests while too many are running, or while the peer doesn't read
+            // its responses.
             if working.len() >= WINDOW || frames.queued() >= WINDOW {
                 return Poll::Pending;
             }

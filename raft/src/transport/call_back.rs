@@ -1,7 +1,8 @@
 //! Gets a connection from a peer that this node can't dial, by asking the peer to open it.
 //!
-//! The request travels on the peer's [standing connection](super::standing), and carries a [`Ticket`] but no address. The peer dials
-//! this node and presents the ticket. This node then runs the usual handshake on that connection, as if it had dialled.
+//! The request travels on the peer's [standing connection](super::standing), and carries a [`Ticket`] but no
+//! address. The peer dials this node and presents the ticket. This node then runs the usual handshake on that
+//! connection, as if it had dialled.
 //!
 //! A connection without a waiting ticket is closed unanswered: a hello sent to a stranger could be replayed.
 
@@ -20,7 +21,8 @@ use super::handshake::hello::{self, CallBack, Lane, Ticket};
 use super::{Context, wire, within};
 use crate::config::Timing;
 
-/// The control lane's request that turns its connection into a standing one. Releases up to 0.9.0 don't know it.
+/// The control lane's request that turns its connection into a standing one. Releases up to 0.9.0 don't know
+/// it.
 pub(super) const STANDING: u8 = 8;
 /// The maximum number of call-backs that may be under way between two nodes, in each direction.
 pub(super) const MAX_WAITING: usize = 64;
@@ -61,7 +63,8 @@ impl Message {
     }
 }
 
-/// The time between two pings, within which each must be answered. It is far below any router's limit for idle connections.
+/// The time between two pings, within which each must be answered. It is far below any router's limit for
+/// idle connections.
 pub(super) fn ping_interval(timing: &Timing) -> Duration {
     timing.connect.max(Duration::from_secs(1))
 }
@@ -76,7 +79,8 @@ pub(crate) struct CallBacks {
 
 #[derive(Default)]
 struct State {
-    /// Only each peer's newest connection is kept, because a router that has changed its address doesn't close the earlier one.
+    /// Only each peer's newest connection is kept, because a router that has changed its address doesn't
+    /// close the earlier one.
     standing: BTreeMap<u64, Standing>,
     /// The peers to which this node has failed to open a standing connection of its own.
     undiallable: BTreeSet<u64>,
@@ -196,8 +200,8 @@ pub(super) async fn request(context: &Context, peer: u64) -> io::Result<Frames> 
         .map_err(|_| io::Error::new(io::ErrorKind::HostUnreachable, "the peer opened no connection"))
 }
 
-/// The replica's ordinary random numbers can be predicted from earlier ones, so a ticket is a MAC over its seed, which is new at each
-/// start.
+/// The replica's ordinary random numbers can be predicted from earlier ones, so a ticket is a MAC over its
+/// seed, which is new at each start.
 fn ticket(context: &Context, peer: u64, number: u64) -> Ticket {
     let us = &context.identity;
     let mac = hello::mac(
@@ -271,7 +275,8 @@ mod tests {
         u128::from(number).to_be_bytes()
     }
 
-    /// Presents a ticket, and returns the bytes that came back before the connection closed, or `None` if it stays open.
+    /// Presents a ticket, and returns the bytes that came back before the connection closed, or `None` if it
+    /// stays open.
     async fn present(call_backs: &CallBacks, from: u64, ticket: Ticket) -> Option<Vec<u8>> {
         let (near, mut far) = tokio::io::duplex(64);
         call_backs.deliver(CallBack { from, ticket }, Frames::new(Box::new(near), 64));

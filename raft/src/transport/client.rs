@@ -1,7 +1,8 @@
-//! Implements openraft's network traits: the client side of appends, votes, leadership transfers and snapshots.
+//! Implements openraft's network traits: the client side of appends, votes, leadership transfers and
+//! snapshots.
 //!
-//! openraft knows nothing of quarantines, delayed campaigns or withheld snapshots. They are enforced here, by failing its request as if
-//! the peer were unreachable.
+//! openraft knows nothing of quarantines, delayed campaigns or withheld snapshots. They are enforced here, by
+//! failing its request as if the peer were unreachable.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -39,12 +40,14 @@ pub(super) const VOTE: u8 = 1;
 pub(super) const PRE_VOTE: u8 = 2;
 pub(super) const TRANSFER: u8 = 3;
 
-/// How long the log after a sent snapshot is retained. By then openraft is replicating it and retains it itself.
+/// How long the log after a sent snapshot is retained. By then openraft is replicating it and retains it
+/// itself.
 const LOG_RETENTION: Duration = Duration::from_secs(1);
 
 type RpcError = RPCError<TypeConfig>;
 
-/// The TLS connections of recent pre-votes. The vote reuses them, so an election takes no more round trips than in plain text.
+/// The TLS connections of recent pre-votes. The vote reuses them, so an election takes no more round trips
+/// than in plain text.
 #[derive(Default)]
 pub(crate) struct PreVoteConnections(Mutex<BTreeMap<u64, KeptConnection>>);
 
@@ -83,7 +86,8 @@ impl RaftNetworkFactory<TypeConfig> for ClientFactory {
         }
     }
 
-    /// openraft sends no heartbeat while one is in flight, so a silent connection must be replaced well before the election timeout.
+    /// openraft sends no heartbeat while one is in flight, so a silent connection must be replaced well
+    /// before the election timeout.
     async fn new_heartbeat_client(&mut self, target: u64, addr: &PeerAddr) -> PeerClient {
         self.client(target, addr, 2 * self.context.config.timing.heartbeat)
     }
@@ -103,14 +107,15 @@ impl ClientFactory {
     }
 }
 
-/// The client of one peer for one openraft task. Appends reuse a connection; votes, transfers and snapshots are rare and open a new
-/// one.
+/// The client of one peer for one openraft task. Appends reuse a connection; votes, transfers and snapshots
+/// are rare and open a new one.
 pub(crate) struct PeerClient {
     context: Arc<Context>,
     log: LogStore,
     target: u64,
     addr: PeerAddr,
-    /// The connection of the append lane. (The lock is never contended: it lets openraft share what only one task uses.)
+    /// The connection of the append lane. (The lock is never contended: it lets openraft share what only one
+    /// task uses.)
     appends: Mutex<AppendLane>,
     /// Entry 0, on a group's first leader; see [`with_founding_entry`].
     founding: Option<Entry>,
@@ -140,7 +145,8 @@ impl PeerClient {
             .await
             .map_err(|e| RPCError::Unreachable(Unreachable::new(&e)))?;
 
-        // A voter syncs its vote before it responds, as it does an entry. openraft counts a late vote while its election is running.
+        // A voter syncs its vote before it responds, as it does an entry. openraft counts a late vote while
+        // its election is running.
         let deadline = match kind {
             VOTE => deadline.max(self.context.config.timing.append),
             _ => deadline,
@@ -150,7 +156,8 @@ impl PeerClient {
             .map_err(|error| self.no_response(&error, deadline))?;
 
         if kind == PRE_VOTE && frames.peer_key.is_some() {
-            // Keep the TLS connection for the vote that follows, but only for half as long as the peer keeps it open.
+            // Keep the TLS connection for the vote that follows, but only for half as long as the peer keeps
+            // it open.
             let until = Instant::now() + self.context.config.timing.connect / 2;
             self.context.pre_voted.keep(self.target, frames, until);
         }
@@ -296,8 +303,9 @@ fn is_lost_in_transit(error: &io::Error) -> bool {
 
 /// Extends a request that begins right after entry 0 to include that entry.
 ///
-/// Each founder writes entry 0 under its own id, so the first leader's conflicts with the others'. They would delete theirs, and know
-/// no members until the next request. If the leader failed in between, none of them could campaign.
+/// Each founder writes entry 0 under its own id, so the first leader's conflicts with the others'. They would
+/// delete theirs, and know no members until the next request. If the leader failed in between, none of them
+/// could campaign.
 fn with_founding_entry(
     mut request: AppendEntriesRequest<TypeConfig>,
     founding: Option<&Entry>,
@@ -309,7 +317,8 @@ fn with_founding_entry(
     request
 }
 
-/// Retains the log after a snapshot that is being sent. It is a guard because openraft may drop the transfer at any point.
+/// Retains the log after a snapshot that is being sent. It is a guard because openraft may drop the transfer
+/// at any point.
 struct RetainedLog<'a> {
     /// The last index of the snapshot.
     covered: u64,

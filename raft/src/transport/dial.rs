@@ -1,11 +1,12 @@
 //! Gets a connection to a peer, by dialling it or by a [call-back](super::call_back).
 //!
-//! A router usually drops unwanted connections without an answer, and such a dial takes longer than an election. So the two ways
-//! race. The dial has a head start for as long as it wins, so that a healthy cluster opens no second connection.
+//! A router usually drops unwanted connections without an answer, and such a dial takes longer than an
+//! election. So the two ways race. The dial has a head start for as long as it wins, so that a healthy
+//! cluster opens no second connection.
 //!
-//! Raft's membership holds the address a node was added with, which can't change for a voter. A node that has moved is found through the
-//! configuration or the address that the application registered. Either may be outdated, so both are tried concurrently; the handshake
-//! confirms the node's identity.
+//! Raft's membership holds the address a node was added with, which can't change for a voter. A node that has
+//! moved is found through the configuration or the address that the application registered. Either may be
+//! outdated, so both are tried concurrently; the handshake confirms the node's identity.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
@@ -70,7 +71,8 @@ impl Addresses {
     }
 }
 
-/// The peers whose last dial has failed, or has used up its head start. A dial that succeeds removes its peer.
+/// The peers whose last dial has failed, or has used up its head start. A dial that succeeds removes its
+/// peer.
 #[derive(Default)]
 pub(crate) struct LateDials(Mutex<BTreeSet<u64>>);
 
@@ -84,13 +86,15 @@ pub(super) struct Direct {
 /// Connects to a peer and completes the handshake.
 ///
 /// # Errors
-/// As [`handshake::initiate`]. It is `ConnectionRefused` only if the peer has no standing connection to this node either.
+/// As [`handshake::initiate`]. It is `ConnectionRefused` only if the peer has no standing connection to this
+/// node either.
 pub(super) async fn dial(context: &Context, target: u64, addr: &str, lane: Lane) -> io::Result<Frames> {
     dial_with(context, target, addr, lane, Bytes::new()).await
 }
 
-/// Like [`dial`], but sends a small first request right after the hello, which saves a round trip. A peer that refuses the hello
-/// ignores the request, and the response is read only after a valid welcome. The peer may get the request on several connections.
+/// Like [`dial`], but sends a small first request right after the hello, which saves a round trip. A peer
+/// that refuses the hello ignores the request, and the response is read only after a valid welcome. The peer
+/// may get the request on several connections.
 ///
 /// # Errors
 /// As [`dial`].
@@ -114,7 +118,8 @@ pub(super) async fn dial_with(
     connected
 }
 
-/// Dials the peer, and also asks it for a call-back if the dial fails or is late. The first connection to pass its handshake wins.
+/// Dials the peer, and also asks it for a call-back if the dial fails or is late. The first connection to
+/// pass its handshake wins.
 async fn race(
     context: &Context,
     target: u64,
@@ -150,7 +155,8 @@ async fn race(
     }
 }
 
-/// Chooses the error. A refused dial is taken to mean that the peer's process has died, which a standing connection disproves.
+/// Chooses the error. A refused dial is taken to mean that the peer's process has died, which a standing
+/// connection disproves.
 fn both_failed(context: &Context, target: u64, of_dial: io::Error, of_call_back: &io::Error) -> io::Error {
     let has_reason = of_dial.kind() == io::ErrorKind::PermissionDenied;
     if has_reason || !context.call_backs.is_offered_by(target) {

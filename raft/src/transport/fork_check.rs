@@ -1,7 +1,8 @@
 //! Detects a leader whose log contradicts what this node has committed.
 //!
-//! Raft rules that out as long as disks keep what they synced. It happens when a majority was started from older copies. openraft would
-//! then truncate committed entries under a state machine that has applied them, so the node stops instead, with its history intact.
+//! Raft rules that out as long as disks keep what they synced. It happens when a majority was started from
+//! older copies. openraft would then truncate committed entries under a state machine that has applied them,
+//! so the node stops instead, with its history intact.
 
 use std::cmp::Ordering;
 use std::io;
@@ -22,7 +23,8 @@ pub(super) fn check(
         return true;
     };
 
-    // A deposed leader's entries may conflict without a fork. Pass its request on to openraft, which rejects it.
+    // A deposed leader's entries may conflict without a fork. Pass its request on to openraft, which rejects
+    // it.
     let newest = vote.map_or(committed.leader_id, |vote| {
         vote.leader_id.max(committed.leader_id)
     });

@@ -16,7 +16,8 @@ use crate::tls::NodeKey;
 const HEAD_BYTES: usize = 8;
 /// Buffer bytes reserved for one read.
 const READ_BYTES: usize = 64 << 10;
-/// Shorter bodies are copied out of the read buffer, so that a cached entry doesn't keep the whole buffer alive.
+/// Shorter bodies are copied out of the read buffer, so that a cached entry doesn't keep the whole buffer
+/// alive.
 const COPY_BYTES: usize = READ_BYTES / 4;
 /// The maximum number of buffers in one vectored write.
 const MAX_WRITE_BUFFERS: usize = 32;

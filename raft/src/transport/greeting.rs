@@ -1,8 +1,9 @@
-//! Completes a handshake with every member as soon as it is known, so that each pins the others' disks (see `disk_pins`).
+//! Completes a handshake with every member as soon as it is known, so that each pins the others' disks (see
+//! `disk_pins`).
 //!
-//! In plain Raft, followers contact each other only during elections. Of two followers that had never connected, one could lose its
-//! disk and still get the other's vote, forming a majority that lacks committed entries. A member that loses its disk before the
-//! others have ever reached it remains undetected.
+//! In plain Raft, followers contact each other only during elections. Of two followers that had never
+//! connected, one could lose its disk and still get the other's vote, forming a majority that lacks committed
+//! entries. A member that loses its disk before the others have ever reached it remains undetected.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Keeps the accepted TLS keys current where the log can't: looks up unknown keys at trusted peers, and follows Raft's membership.
+//! Keeps the accepted TLS keys current where the log can't: looks up unknown keys at trusted peers, and
+//! follows Raft's membership.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -60,7 +61,8 @@ pub(crate) async fn look_up(context: Arc<Context>, tls: PeerTls, status: watch::
     }
 }
 
-/// Asks one peer for its registered keys. A peer that connects in plain text is not asked, since nothing proves who answers.
+/// Asks one peer for its registered keys. A peer that connects in plain text is not asked, since nothing
+/// proves who answers.
 async fn ask(context: &Context, tls: &PeerTls, peer: u64, addr: &str) -> io::Result<()> {
     let mut frames = dial(context, peer, addr, Lane::Control).await?;
     let Some(peer_key) = frames.peer_key else {

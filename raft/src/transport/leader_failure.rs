@@ -1,12 +1,14 @@
 //! Starts an election early when the leader's process has died.
 //!
-//! A follower that loses its connection from the leader dials the leader. If the connection is *refused*, and the leader's standing
-//! connection has ended too, the process was killed (a leader that shuts down cleanly transfers leadership first). The follower then
-//! drops the lease that stops it from voting for others, and requests pre-votes after short random delays until there is a leader.
+//! A follower that loses its connection from the leader dials the leader. If the connection is *refused*, and
+//! the leader's standing connection has ended too, the process was killed (a leader that shuts down cleanly
+//! transfers leadership first). The follower then drops the lease that stops it from voting for others, and
+//! requests pre-votes after short random delays until there is a leader.
 //!
-//! This affects only *when* an election is attempted. A leader that is alive after all (its port may be blocked for this node only)
-//! is protected by the other nodes' leases: the pre-votes fail, and the term doesn't advance. A timeout proves nothing, and is left
-//! to the election timeout. No read relies on a lease, so dropping one is always safe.
+//! This affects only *when* an election is attempted. A leader that is alive after all (its port may be
+//! blocked for this node only) is protected by the other nodes' leases: the pre-votes fail, and the term
+//! doesn't advance. A timeout proves nothing, and is left to the election timeout. No read relies on a lease,
+//! so dropping one is always safe.
 
 use std::io;
 use std::time::Duration;
@@ -50,8 +52,8 @@ pub(super) async fn lost(context: &Context, raft: &Raft<TypeConfig, Applier>, pe
         context.vacancy.note(Cause::Exited);
     }
 
-    // Expire the dead leader's lease by handling a leadership transfer in its name. The transfer's target is not this node, so it starts
-    // no election.
+    // Expire the dead leader's lease by handling a leadership transfer in its name. The transfer's target is
+    // not this node, so it starts no election.
     let released = raft
         .handle_transfer_leader(TransferLeaderRequest::new(vote, peer, None))
         .await;
@@ -86,7 +88,8 @@ fn as_leader(raft: &Raft<TypeConfig, Applier>, peer: u64) -> Option<Leader> {
         return None;
     }
 
-    // Build the vote from the current term, because the vote in the metrics is the persisted one and may be older.
+    // Build the vote from the current term, because the vote in the metrics is the persisted one and may be
+    // older.
     let leader_id = LeaderId {
         term: metrics.current_term,
         node_id: peer,
@@ -102,8 +105,8 @@ fn as_leader(raft: &Raft<TypeConfig, Applier>, peer: u64) -> Option<Leader> {
     })
 }
 
-/// Whether the peer refuses connections; a timeout doesn't count. A connection that breaks at once is retried, since an exiting
-/// process may close its port last.
+/// Whether the peer refuses connections; a timeout doesn't count. A connection that breaks at once is
+/// retried, since an exiting process may close its port last.
 async fn is_gone(context: &Context, peer: u64, addr: &str) -> bool {
     for _ in 0..MAX_PROBES {
         match dial(context, peer, addr, Lane::Control).await {

@@ -2,11 +2,13 @@
 //!
 //! # Invariants
 //!
-//! - A connection starts with a hello that names the cluster, both nodes, the sender's disk (see `disk_pins`) and the lane, and
-//!   proves knowledge of the peers' secret. On a mismatch the receiver refuses with a reason and closes.
-//! - The node that needs a connection sends the hello, also if it had to ask the peer to open that connection (see `call_back`).
-//! - Responses come in request order or carry the request's number. A connection abandoned with a request outstanding is closed,
-//!   so a response is never matched to the wrong request.
+//! - A connection starts with a hello that names the cluster, both nodes, the sender's disk (see `disk_pins`)
+//!   and the lane, and proves knowledge of the peers' secret. On a mismatch the receiver refuses with a
+//!   reason and closes.
+//! - The node that needs a connection sends the hello, also if it had to ask the peer to open that connection
+//!   (see `call_back`).
+//! - Responses come in request order or carry the request's number. A connection abandoned with a request
+//!   outstanding is closed, so a response is never matched to the wrong request.
 //! - Every wait has a timeout, starting with the dial. Retries back off.
 //! - Frame lengths are limited, to a few hundred bytes before the handshake.
 //!
@@ -36,11 +38,12 @@
 //! fetch     postcard (vote, optional committed log id)         answer: 0, and a newer snapshot as above, or 1 · …
 //! ```
 //!
-//! The version fields keep their position in all future hellos. The listener picks the newest version that both sides support, so
-//! consecutive builds interoperate. Release 0.3.0 refuses the fetch lane, which is used only after a snapshot was refused.
+//! The version fields keep their position in all future hellos. The listener picks the newest version that
+//! both sides support, so consecutive builds interoperate. Release 0.3.0 refuses the fetch lane, which is
+//! used only after a snapshot was refused.
 //!
-//! Frames have a CRC because TCP's checksum is weak, and an entry corrupted in transit would be synced, checksummed and applied in
-//! its corrupt form.
+//! Frames have a CRC because TCP's checksum is weak, and an entry corrupted in transit would be synced,
+//! checksummed and applied in its corrupt form.
 //!
 //! # TLS, version 5
 //!
@@ -158,7 +161,8 @@ pub(crate) struct Context {
     pub(crate) confirmed_leader: parking_lot::Mutex<Option<u64>>,
     /// Whether this node has stopped sending snapshots to peers.
     pub(crate) withheld: tokio::sync::watch::Sender<bool>,
-    /// The last indexes of the snapshots being sent. The log after them must be kept, or the peers would need another one.
+    /// The last indexes of the snapshots being sent. The log after them must be kept, or the peers would need
+    /// another one.
     pub(crate) sending: tokio::sync::watch::Sender<Vec<u64>>,
     /// The log up to this index is not retained for lagging peers.
     pub(crate) floor: AtomicU64,
@@ -175,7 +179,8 @@ impl Context {
         *self.stage.lock()
     }
 
-    /// Whether entries and snapshots from `peer` are accepted. A node that has forgotten its vote can't tell a deposed leader by its term.
+    /// Whether entries and snapshots from `peer` are accepted. A node that has forgotten its vote can't tell
+    /// a deposed leader by its term.
     fn may_follow(&self, peer: u64) -> bool {
         self.stage() > Stage::CatchingUp || *self.confirmed_leader.lock() == Some(peer)
     }
@@ -228,7 +233,8 @@ impl Context {
         Some(forged)
     }
 
-    /// The maximum size of a peer's frame in bytes: a batch, or one payload beyond it, plus the framing overhead.
+    /// The maximum size of a peer's frame in bytes: a batch, or one payload beyond it, plus the framing
+    /// overhead.
     fn max_frame(&self) -> usize {
         self.config.log.max_batch_bytes
             + self.config.log.max_payload_bytes

@@ -1,11 +1,13 @@
 //! Keeps a new election from overtaking one that is only waiting for disks.
 //!
-//! A vote is synced by the candidate, then by the voter, and again by both once it has won. Each sync may outlast the election timeout,
-//! after which openraft begins the next round and discards this one. So a node neither requests nor grants pre-votes while an election
-//! that it takes part in may still be decided. With quick disks that takes milliseconds.
+//! A vote is synced by the candidate, then by the voter, and again by both once it has won. Each sync may
+//! outlast the election timeout, after which openraft begins the next round and discards this one. So a node
+//! neither requests nor grants pre-votes while an election that it takes part in may still be decided. With
+//! quick disks that takes milliseconds.
 //!
-//! Every campaign but a successor's begins with a pre-vote, so this covers them all. openraft's switch `runtime_config().elect` would
-//! miss those of [`super::leader_failure`], and can't be set between the end of a sync and the overdue timeout that follows it.
+//! Every campaign but a successor's begins with a pre-vote, so this covers them all. openraft's switch
+//! `runtime_config().elect` would miss those of [`super::leader_failure`], and can't be set between the end
+//! of a sync and the overdue timeout that follows it.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -23,7 +25,8 @@ pub enum Candidacy {
     /// By a handover or an election.
     #[default]
     Full,
-    /// It tells its peers that it can't lead, so none hands over to it. It still campaigns when there is no leader.
+    /// It tells its peers that it can't lead, so none hands over to it. It still campaigns when there is no
+    /// leader.
     ElectionOnly,
     /// It doesn't campaign either.
     Withdrawn,
@@ -53,8 +56,9 @@ impl Pacing {
         OpenRequest(self)
     }
 
-    /// Whether this node awaits votes, or has stored one so recently that the others may still be storing theirs. It takes their disks
-    /// to be as slow as its own, and waits for two more syncs, but no longer than `limit`.
+    /// Whether this node awaits votes, or has stored one so recently that the others may still be storing
+    /// theirs. It takes their disks to be as slow as its own, and waits for two more syncs, but no longer
+    /// than `limit`.
     pub(super) fn is_election_open(&self, last_write: VoteWrite, limit: Duration) -> bool {
         let is_storing = match last_write {
             VoteWrite::Never => false,

@@ -1,11 +1,14 @@
 //! Quarantine for a node that was started from a copy of its disk, or that has lost a file.
 //!
-//! A copy may have forgotten votes and acknowledged entries. If it voted, a node that lacks committed entries could become leader and
-//! overwrite them. So it takes no part in Raft, and polls the other members until one of two things happens:
+//! A copy may have forgotten votes and acknowledged entries. If it voted, a node that lacks committed entries
+//! could become leader and overwrite them. So it takes no part in Raft, and polls the other members until one
+//! of two things happens:
 //!
-//! - A leader confirms its leadership without this node. The node then catches up with that leader before it votes again.
-//! - At least half of the voters are copies, so the others can never elect a leader: the cluster is being restored. Unless all voters are copies, they first
-//!   only vote, so that a node with its original disk wins if there is one.
+//! - A leader confirms its leadership without this node. The node then catches up with that leader before it
+//!   votes again.
+//! - At least half of the voters are copies, so the others can never elect a leader: the cluster is being
+//!   restored. Unless all voters are copies, they first only vote, so that a node with its original disk wins
+//!   if there is one.
 //!
 //! Only the first applies after a lost file, because nobody chose to go back to an earlier state.
 
@@ -39,8 +42,9 @@ const HEAD_START: Duration = Duration::from_secs(5);
 
 /// The initial state of a quarantine.
 pub enum Quarantine {
-    /// Nothing is known about the other nodes. If the cluster turns out to be restored, the future is awaited before the node votes, and
-    /// must record that durably: its peers may then leave their quarantine, and would no longer count as copies after a restart.
+    /// Nothing is known about the other nodes. If the cluster turns out to be restored, the future is awaited
+    /// before the node votes, and must record that durably: its peers may then leave their quarantine, and
+    /// would no longer count as copies after a restart.
     Undecided(BoxFuture<'static, io::Result<()>>),
     /// An earlier run has recorded that the cluster is being restored.
     Restoring,
@@ -71,7 +75,8 @@ pub(super) async fn answer(context: &Context, raft: &Raft<TypeConfig, Applier>, 
         return ProbeResponse::Other;
     }
 
-    // The peer must also regain the entries that it acknowledged earlier, because they may still count towards a commit.
+    // The peer must also regain the entries that it acknowledged earlier, because they may still count
+    // towards a commit.
     let acknowledged = raft
         .metrics()
         .borrow_watched()
@@ -118,7 +123,8 @@ impl Round {
     async fn probe_all(context: &Context, members: BTreeMap<u64, PeerAddr>) -> Round {
         let me = context.identity.node;
 
-        // Ask the configured peers too: the entry that added the current leader to the membership may be among the lost ones.
+        // Ask the configured peers too: the entry that added the current leader to the membership may be
+        // among the lost ones.
         let mut peers: BTreeMap<u64, String> = context.addresses.configured();
         peers.extend(members.into_iter().map(|(peer, addr)| (peer, addr.0)));
         peers.remove(&me);

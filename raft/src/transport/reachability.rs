@@ -47,7 +47,8 @@ impl Reachability {
         self.0.lock().contains_key(&peer)
     }
 
-    /// Records an attempt, which has succeeded if there is no `error`. Returns what should be logged about it.
+    /// Records an attempt, which has succeeded if there is no `error`. Returns what should be logged about
+    /// it.
     fn news(&self, peer: u64, error: Option<&io::Error>) -> Option<Change> {
         let mut reachability = self.0.lock();
         let Some(error) = error else {
@@ -58,7 +59,8 @@ impl Reachability {
             logged: None,
         });
 
-        // A refusal lasts until an operator acts, so it is logged at once. Other errors are logged only if they persist.
+        // A refusal lasts until an operator acts, so it is logged at once. Other errors are logged only if
+        // they persist.
         let refused = error.kind() == io::ErrorKind::PermissionDenied;
         let why = error.to_string();
         let is_news = match &outage.logged {

@@ -1,7 +1,8 @@
 //! The listening side: accepts the handshake, then dispatches by lane.
 //!
-//! A quarantine is enforced here, before openraft sees a request. Such a node takes entries and snapshots, and grants votes, only as
-//! far as its [`Stage`] allows. It always answers probes, surveys and requests for keys.
+//! A quarantine is enforced here, before openraft sees a request. Such a node takes entries and snapshots,
+//! and grants votes, only as far as its [`Stage`] allows. It always answers probes, surveys and requests for
+//! keys.
 
 use std::io;
 use std::sync::Arc;
@@ -140,7 +141,8 @@ impl Server {
             frames.queue(self.answer(kind, content, from).await?)?;
             within(deadline, "sending the response", frames.flush()).await?;
 
-            // Wait for the client's next request or its close. Closing first could reset the connection before the response is read.
+            // Wait for the client's next request or its close. Closing first could reset the connection
+            // before the response is read.
             match within(deadline, "waiting for the peer to close", frames.next()).await {
                 Ok(next) => request = next,
                 Err(_) => break,
@@ -180,7 +182,8 @@ impl Server {
             }
             TRANSFER => {
                 let request = postcard::from_bytes(&content).map_err(malformed)?;
-                // A request that comes after the successor's first entries would be taken for the cause of the next change.
+                // A request that comes after the successor's first entries would be taken for the cause of
+                // the next change.
                 if self.raft.metrics().borrow_watched().current_leader == Some(from) {
                     self.context.vacancy.note(Cause::HandedOver);
                 }

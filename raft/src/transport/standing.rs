@@ -1,10 +1,10 @@
 //! Keeps a standing connection to each peer that this node can dial, and calls back when the peer asks on it.
 //!
-//! That links two nodes even if only one of them accepts connections. Pings keep the connection in a router's tables, and reveal
-//! when the router has forgotten it or has changed its address.
+//! That links two nodes even if only one of them accepts connections. Pings keep the connection in a router's
+//! tables, and reveal when the router has forgotten it or has changed its address.
 //!
-//! This node calls back only at the address at which the peer has authenticated itself. Failed dials aren't logged, because two
-//! followers can do without a link.
+//! This node calls back only at the address at which the peer has authenticated itself. Failed dials aren't
+//! logged, because two followers can do without a link.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -57,8 +57,9 @@ pub(crate) async fn run(server: Arc<Server>, mut status: watch::Receiver<Status>
             last_led = Instant::now();
         }
 
-        // A node that is joining or far behind may need a leader that only its configuration knows. Otherwise it leaves those
-        // addresses alone, because a handshake would pin the disk of a former or future member.
+        // A node that is joining or far behind may need a leader that only its configuration knows. Otherwise
+        // it leaves those addresses alone, because a handshake would pin the disk of a former or future
+        // member.
         let mut peers = BTreeMap::new();
         if !members.contains_key(&me) || last_led.elapsed() >= LEADERLESS {
             peers = context.addresses.configured();
@@ -96,7 +97,8 @@ async fn keep(server: Arc<Server>, peer: u64, added_at: String) {
             Err(_) => RETRY_PAUSE,
         };
 
-        // A peer that has just connected may have started or been upgraded, so its connection cuts the pause short.
+        // A peer that has just connected may have started or been upgraded, so its connection cuts the pause
+        // short.
         sleep(RECONNECT_PAUSE).await;
         let _ = timeout(pause - RECONNECT_PAUSE, arrivals.changed()).await;
     }

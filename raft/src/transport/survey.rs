@@ -1,10 +1,10 @@
 //! Asks a peer which leader it hears, which members it reaches, and which members those reach.
 //!
-//! Every query opens a new connection, as a vote request does: an established one may outlive a port forwarding. A peer asks others
-//! only simpler queries than the one it answers, so the nesting ends.
+//! Every query opens a new connection, as a vote request does: an established one may outlive a port
+//! forwarding. A peer asks others only simpler queries than the one it answers, so the nesting ends.
 //!
-//! Here a node can *dial* another if it gets a connection, directly or by a call-back. The two directions of a link therefore differ
-//! only while a standing connection is missing, as beside a node of release 0.9.0.
+//! Here a node can *dial* another if it gets a connection, directly or by a call-back. The two directions of
+//! a link therefore differ only while a standing connection is missing, as beside a node of release 0.9.0.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -28,7 +28,8 @@ use crate::types::{TypeConfig, Vote};
 
 /// The control lane's request kind for a [`Query`].
 pub(super) const SURVEY: u8 = 6;
-/// Its request kind for the [`Links`] of a member, which the peer asks unless it is that member. Releases up to 0.5.0 don't know it.
+/// Its request kind for the [`Links`] of a member, which the peer asks unless it is that member. Releases up
+/// to 0.5.0 don't know it.
 pub(super) const LINKS: u8 = 7;
 
 /// Selects the members that a peer lists in [`Report::reached`].
@@ -62,8 +63,8 @@ pub(crate) struct Report {
 pub(crate) struct Links {
     /// The member itself, and those that it can dial and that can dial it.
     pub(crate) two_way: BTreeSet<u64>,
-    /// Those among them that could lead. The others have a hung disk or an alarm, are in quarantine, or have just given way, so
-    /// their signatures can't be counted on either.
+    /// Those among them that could lead. The others have a hung disk or an alarm, are in quarantine, or have
+    /// just given way, so their signatures can't be counted on either.
     /// `None` if the member's build doesn't report them.
     pub(crate) fit: Option<BTreeSet<u64>>,
     pub(crate) can_lead: bool,
@@ -80,7 +81,8 @@ pub(crate) struct Leadership {
 #[derive(Default)]
 pub(crate) struct LastHeard(Mutex<Option<Heard>>);
 
-/// A later leader compares greater, whenever it was heard. So a deposed leader's messages don't replace its successor's.
+/// A later leader compares greater, whenever it was heard. So a deposed leader's messages don't replace its
+/// successor's.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Heard {
     leader: Leadership,
@@ -128,7 +130,8 @@ pub(crate) struct Survey<'a> {
 }
 
 impl Survey<'_> {
-    /// The leader that this node has heard from recently; itself, if it leads and a majority has responded recently.
+    /// The leader that this node has heard from recently; itself, if it leads and a majority has responded
+    /// recently.
     pub(crate) fn live_leader(self) -> Option<Leadership> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -156,10 +159,11 @@ impl Survey<'_> {
         others.map(|(node, addr)| (*node, addr.0.clone())).collect()
     }
 
-    /// Sends a request to a member. `None` if it accepts the connection and closes it without a response, as a build does that doesn't
-    /// know the request.
+    /// Sends a request to a member. `None` if it accepts the connection and closes it without a response, as
+    /// a build does that doesn't know the request.
     ///
-    /// Some requests make the peer query further nodes. Each such level adds a dial and a response to the `steps` of the timeout.
+    /// Some requests make the peer query further nodes. Each such level adds a dial and a response to the
+    /// `steps` of the timeout.
     async fn request(self, peer: u64, kind: u8, body: &[u8], steps: u32) -> io::Result<Option<Bytes>> {
         // A node that is joining knows no members yet, but must show that it is linked to those that ask.
         let configured = || self.context.addresses.configured().remove(&peer);
@@ -193,7 +197,8 @@ impl Survey<'_> {
             .transpose()
     }
 
-    /// Asks `peer` for the links of `node`. `None` if the build of either doesn't know the request, or if `peer` can't reach `node`.
+    /// Asks `peer` for the links of `node`. `None` if the build of either doesn't know the request, or if
+    /// `peer` can't reach `node`.
     async fn ask_links(self, peer: u64, node: u64) -> io::Result<Option<Links>> {
         let steps = if peer == node { 5 } else { 7 };
         let body = self
@@ -233,8 +238,9 @@ impl Survey<'_> {
         }
     }
 
-    /// The links of this node, of the members that it reaches, and of those that its neighbours reach. `None` if it reaches a member
-    /// whose build has no surveys, because nobody can tell who is linked to that member.
+    /// The links of this node, of the members that it reaches, and of those that its neighbours reach. `None`
+    /// if it reaches a member whose build has no surveys, because nobody can tell who is linked to that
+    /// member.
     pub(crate) async fn nearby_links(self) -> Option<BTreeMap<u64, Links>> {
         let me = self.context.identity.node;
         let ask = |peer| async move { Some((peer, self.ask_own_links(peer).await.ok()?)) };
@@ -266,7 +272,8 @@ impl Survey<'_> {
         Some(known)
     }
 
-    /// Asks a peer for its own links, with the older query if it doesn't know [`LINKS`]. `None` if it knows neither.
+    /// Asks a peer for its own links, with the older query if it doesn't know [`LINKS`]. `None` if it knows
+    /// neither.
     async fn ask_own_links(self, peer: u64) -> io::Result<Option<Links>> {
         if let Some(links) = self.ask_links(peer, peer).await? {
             return Ok(Some(links));
@@ -309,7 +316,8 @@ impl Survey<'_> {
         }
     }
 
-    /// This node and the peers whose votes it could get. Returns as soon as they are a majority, so that broken links cost no time.
+    /// This node and the peers whose votes it could get. Returns as soon as they are a majority, so that
+    /// broken links cost no time.
     async fn reach_majority(self, voters: &[BTreeSet<u64>], needed: Needed) -> BTreeSet<u64> {
         let ask = |peer| async move { self.could_get_vote(peer, needed).await.then_some(peer) };
         let mut asked: FuturesUnordered<_> = self.peers().into_keys().map(ask).collect();
@@ -333,7 +341,8 @@ impl Survey<'_> {
             return false;
         };
 
-        // A build without surveys sends no report. It has accepted the connection, but doesn't show that it can dial back.
+        // A build without surveys sends no report. It has accepted the connection, but doesn't show that it
+        // can dial back.
         let me = self.context.identity.node;
         match needed {
             Needed::Outbound => report.is_none_or(|report| report.can_vote),

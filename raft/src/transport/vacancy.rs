@@ -5,7 +5,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// How long a cause is evidence. Pre-votes repeat until there is a new leader, so an older cause had no effect.
+/// How long a cause is evidence. Pre-votes repeat until there is a new leader, so an older cause had no
+/// effect.
 const MAX_AGE: Duration = Duration::from_secs(15);
 
 /// Why a leadership ended. Within a term, a later variant explains the earlier ones.

@@ -10,7 +10,8 @@ use crate::types::{Entry, LogId, TypeConfig, Vote};
 /// Payloads up to this size in bytes are copied into one buffer; larger ones are sent without copying.
 const COPY_BYTES: usize = 2 << 10;
 
-/// A request for a vote or a pre-vote. Unlike openraft's, it doesn't name the leader that has transferred its leadership.
+/// A request for a vote or a pre-vote. Unlike openraft's, it doesn't name the leader that has transferred its
+/// leadership.
 #[derive(Serialize, Deserialize)]
 pub(super) struct VoteRequest {
     vote: Vote,
@@ -29,7 +30,8 @@ impl From<openraft::raft::VoteRequest<TypeConfig>> for VoteRequest {
 }
 
 impl VoteRequest {
-    /// Converts the request for a receiver whose vote is `own`. A transfer overrides the lease of a leader from an earlier term.
+    /// Converts the request for a receiver whose vote is `own`. A transfer overrides the lease of a leader
+    /// from an earlier term.
     pub(super) fn into_openraft(self, own: Vote) -> openraft::raft::VoteRequest<TypeConfig> {
         let overrides_lease = self.is_transfer && own.leader_id.term < self.vote.leader_id.term;
         openraft::raft::VoteRequest {
@@ -69,8 +71,8 @@ pub(super) fn decode_append(frame: Bytes) -> Result<AppendEntriesRequest<TypeCon
     let mut reader = Reader::new(frame);
     let vote = reader.vote()?;
     let prev_log_id = reader.opt_log_id()?;
-    // Ignore a commit id from a later leader than the sender. Releases up to 0.4.0 may send one if they are deposed while building the
-    // request, and this log may hold different entries up to that index.
+    // Ignore a commit id from a later leader than the sender. Releases up to 0.4.0 may send one if they are
+    // deposed while building the request, and this log may hold different entries up to that index.
     let leader_commit = reader
         .opt_log_id()?
         .filter(|commit| commit.leader_id <= vote.leader_id);
@@ -100,7 +102,8 @@ pub(super) fn encode_append_answer(answer: &AppendResult<TypeConfig>) -> Bytes {
             out.put_u8(0);
             codec::put_opt_log_id(&mut out, matching.as_ref());
         }
-        // The protocol has no field for the hint, so the leader finds the last matching entry by binary search.
+        // The protocol has no field for the hint, so the leader finds the last matching entry by binary
+        // search.
         Err(AppendError::Conflict { log_id, hint: _ }) => {
             out.put_u8(1);
             codec::put_log_id(&mut out, log_id);

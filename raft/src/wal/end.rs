@@ -1,11 +1,13 @@
-//! Records how far the log was synced. Without that, an end that was later zeroed looks like a write that a crash prevented.
+//! Records how far the log was synced. Without that, an end that was later zeroed looks like a write that a
+//! crash prevented.
 //!
 //! ```text
 //! manifest/log-end    segment u64 · offset u64 · crc u32
 //! ```
 //!
-//! The record is a lower bound, so a stale or torn one never makes a crash look like a loss. It therefore costs no sync while the log
-//! is written: the page cache outlives the process, and the kernel writes it back. A clean stop syncs it.
+//! The record is a lower bound, so a stale or torn one never makes a crash look like a loss. It therefore
+//! costs no sync while the log is written: the page cache outlives the process, and the kernel writes it
+//! back. A clean stop syncs it.
 
 use std::io;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The log's record in the [`manifest`]. Segments reveal gaps between them, but not that the first or last is gone.
+//! The log's record in the [`manifest`]. Segments reveal gaps between them, but not that the first or last is
+//! gone.
 //!
 //! Segments are preallocated, so the record changes when one is added or removed, and not with each append.
 
@@ -40,14 +41,16 @@ impl Extent {
         })
     }
 
-    /// Reads the record. Returns `None` on a new disk, in a backup, and in the data of releases without a manifest.
+    /// Reads the record. Returns `None` on a new disk, in a backup, and in the data of releases without a
+    /// manifest.
     async fn read(disk: &dyn Disk) -> io::Result<Option<Extent>> {
         let names = disk.list(manifest::DIR).await?;
         let mut all: Vec<Extent> = names.iter().filter_map(|name| Extent::parse(name)).collect();
         // If two records give different lengths for one segment, use the smaller, which is certainly synced.
         all.sort_unstable_by_key(|extent| (extent.newest, extent.oldest, Reverse(extent.bytes)));
         let latest = all.pop();
-        // Remove outdated records, left by an interrupted rename, a failed sync or a copy over an older directory.
+        // Remove outdated records, left by an interrupted rename, a failed sync or a copy over an older
+        // directory.
         for older in all {
             disk.remove(&older.path()).await?;
         }
@@ -83,8 +86,8 @@ pub(crate) async fn lost_end(disk: &dyn Disk) -> io::Result<Option<String>> {
     ))
 }
 
-/// Takes the purged segments out of the sorted `ids`, and returns them. If the sync after a removal failed, a power cut can bring
-/// that segment back without its successors.
+/// Takes the purged segments out of the sorted `ids`, and returns them. If the sync after a removal failed, a
+/// power cut can bring that segment back without its successors.
 pub(super) async fn take_purged(disk: &dyn Disk, ids: &mut Vec<u64>) -> io::Result<Vec<u64>> {
     let oldest = Extent::read(disk).await?.map(|extent| extent.oldest);
     let count = ids.iter().position(|id| Some(*id) == oldest).unwrap_or(0);
@@ -115,7 +118,8 @@ impl ExtentCheck {
         };
         // The record is outdated after a crash during a rotation, or a run of an older release.
         let Some(extent) = recorded.filter(|extent| ids.last() <= Some(&extent.newest)) else {
-            // Without a current record, the newest segment's directory entry may not be durable, so rewrite and sync it.
+            // Without a current record, the newest segment's directory entry may not be durable, so rewrite
+            // and sync it.
             if let Some(newest) = ids.last() {
                 rewrite_file(disk, DIR, &segment::name(*newest)).await?;
                 disk.sync_dir(DIR).await?;

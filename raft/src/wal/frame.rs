@@ -91,8 +91,8 @@ pub(crate) fn read_entry(salt: u32, frame: &Bytes) -> Result<Entry, Malformed> {
     }
 }
 
-/// Whether a lost write explains the incomplete frame at `offset`: its end or one of its sectors still has the preallocated zeros. `bytes`
-/// is the frame if its length is known, otherwise its head.
+/// Whether a lost write explains the incomplete frame at `offset`: its end or one of its sectors still has
+/// the preallocated zeros. `bytes` is the frame if its length is known, otherwise its head.
 pub(crate) fn is_lost(offset: u64, bytes: &[u8]) -> bool {
     if bytes.last().is_none_or(|last| *last == 0) {
         return true;

@@ -2,14 +2,15 @@
 //!
 //! # Invariants
 //!
-//! - There is one writer and one queue: votes, entries, truncations, commit marks and purges become durable in request order, in
-//!   batches of one write and one sync. A batch is written only after the previous one is synced.
-//! - A change is reported durable only after its sync has returned. The first error poisons the log: no more frames are written, and
-//!   nothing is retried. (Exception: if preallocating a segment ahead of time finds the disk full, it is tried again when the
-//!   segment is needed.)
-//! - On opening, the log contains exactly what was reported durable, plus possibly a prefix of the batch in progress; otherwise
-//!   it is refused, with file and offset. If only its end was deleted, cut off or zeroed, it opens and the disk is marked as incomplete
-//!   (see `extent` and `end`).
+//! - There is one writer and one queue: votes, entries, truncations, commit marks and purges become durable
+//!   in request order, in batches of one write and one sync. A batch is written only after the previous one
+//!   is synced.
+//! - A change is reported durable only after its sync has returned. The first error poisons the log: no more
+//!   frames are written, and nothing is retried. (Exception: if preallocating a segment ahead of time finds
+//!   the disk full, it is tried again when the segment is needed.)
+//! - On opening, the log contains exactly what was reported durable, plus possibly a prefix of the batch in
+//!   progress; otherwise it is refused, with file and offset. If only its end was deleted, cut off or zeroed,
+//!   it opens and the disk is marked as incomplete (see `extent` and `end`).
 //!
 //! # Format, version 1 (integers big-endian)
 //!
@@ -28,26 +29,27 @@
 //!           6 purge       log id: the last entry that goes
 //! ```
 //!
-//! `seq` numbers frames consecutively across segments. `batch` is the offset in this segment at which the frame's batch starts:
-//! everything before it was synced when this frame was written. Both crcs are CRC32C; the head's covers length, seq, batch and body
-//! crc, and is seeded with the disk id and segment number. The first frame of a segment is a checkpoint, so that older segments can
-//! be deleted.
+//! `seq` numbers frames consecutively across segments. `batch` is the offset in this segment at which the
+//! frame's batch starts: everything before it was synced when this frame was written. Both crcs are CRC32C;
+//! the head's covers length, seq, batch and body crc, and is seeded with the disk id and segment number. The
+//! first frame of a segment is a checkpoint, so that older segments can be deleted.
 //!
-//! A segment is prepared under a temporary name: it is filled with zeros (which halves the cost of later syncs), given its head and
-//! checkpoint, synced and renamed, and its directory is synced. So a `.wal` file always has a head.
+//! A segment is prepared under a temporary name: it is filled with zeros (which halves the cost of later
+//! syncs), given its head and checkpoint, synced and renamed, and its directory is synced. So a `.wal` file
+//! always has a head.
 //!
 //! # Torn writes and corruption
 //!
-//! Reading stops at the first invalid frame. Only the newest segment may end that way, and only if a crash explains it. The log
-//! is refused as *corrupt* if
+//! Reading stops at the first invalid frame. Only the newest segment may end that way, and only if a crash
+//! explains it. The log is refused as *corrupt* if
 //!
 //! 1. the `batch` field of a later valid frame shows that the bad position had been synced; or
-//! 2. it doesn't look like a lost write. Segments are zero-filled, so a lost write reads as zeros: either the frame's last byte
-//!    is zero, which a valid frame's never is, or one of its 512-byte sectors is all zeros.
+//! 2. it doesn't look like a lost write. Segments are zero-filled, so a lost write reads as zeros: either the
+//!    frame's last byte is zero, which a valid frame's never is, or one of its 512-byte sectors is all zeros.
 //!
-//! Otherwise the log is truncated at the bad frame. If that is before the recorded `end`, the disk is marked as incomplete. After it, two
-//! kinds of corruption can't be told from a crash: one that zeroes whole sectors, and one that hits a payload which itself contains a
-//! sector of zeros.
+//! Otherwise the log is truncated at the bad frame. If that is before the recorded `end`, the disk is marked
+//! as incomplete. After it, two kinds of corruption can't be told from a crash: one that zeroes whole
+//! sectors, and one that hits a payload which itself contains a sector of zeros.
 //!
 //! # Out of scope
 //!

@@ -48,7 +48,8 @@ pub(crate) enum Purpose {
 /// Reads all segments, truncates a torn tail, and removes partly prepared files left by a crash.
 ///
 /// # Errors
-/// `InvalidData`, naming file and offset, if anything is damaged, missing, or belongs to another node or cluster.
+/// `InvalidData`, naming file and offset, if anything is damaged, missing, or belongs to another node or
+/// cluster.
 pub(crate) async fn recover(
     disk: &Arc<dyn Disk>,
     cluster: &[u8; 32],
@@ -210,8 +211,9 @@ async fn read_segment(
                 tracing::warn!(%path, offset, "the last batch was not synced when the node stopped; truncating it");
             }
         }
-        // After a failed sync, the kernel marks dirty pages as clean, so these bytes may exist only in the page cache. Rewriting them
-        // makes the sync below persist them. The content is unchanged, so a crash meanwhile loses nothing that was durable.
+        // After a failed sync, the kernel marks dirty pages as clean, so these bytes may exist only in the
+        // page cache. Rewriting them makes the sync below persist them. The content is unchanged, so a crash
+        // meanwhile loses nothing that was durable.
         segment.file.write_at(0, bytes.slice(..offset)).await?;
         // Cut off the torn tail, which would count as corruption once a newer segment follows.
         segment.file.truncate(offset as u64).await?;
@@ -230,14 +232,16 @@ fn whole_frame(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Option<(fra
     Some((head, frame::body(&head, &rest)?))
 }
 
-/// Classifies the bytes after the last complete frame: nothing (`None`), a torn batch (a description), or damage (an error).
+/// Classifies the bytes after the last complete frame: nothing (`None`), a torn batch (a description), or
+/// damage (an error).
 fn check_tail(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Result<Option<&'static str>, String> {
     let tail = &bytes[offset..];
     let Some(last) = last_nonzero(tail) else {
         return Ok(None);
     };
 
-    // Rule 1: if a frame of a later batch follows, this offset had been synced, so the damage is corruption and not a torn write.
+    // Rule 1: if a frame of a later batch follows, this offset had been synced, so the damage is corruption
+    // and not a torn write.
     for at in 1..=last {
         if tail[at..].len() < frame::HEAD_BYTES {
             break;
@@ -266,7 +270,8 @@ fn check_tail(salt: u32, bytes: &Bytes, offset: usize, seq: u64) -> Result<Optio
     }
 }
 
-/// The position of the last byte that isn't zero. Skips whole pages, because a segment ends in megabytes of zeros.
+/// The position of the last byte that isn't zero. Skips whole pages, because a segment ends in megabytes of
+/// zeros.
 fn last_nonzero(mut bytes: &[u8]) -> Option<usize> {
     while let Some(rest) = bytes.strip_suffix(&[0; 4096]) {
         bytes = rest;
@@ -278,8 +283,8 @@ impl Recovered {
     fn replay(&mut self, record: Record, place: FrameLocation) -> Result<(), String> {
         match record {
             Record::Checkpoint(state) => {
-                // The oldest segment's checkpoint supplies the state of the purged segments. Later ones must repeat the state replayed so
-                // far, except that their commit mark may be newer.
+                // The oldest segment's checkpoint supplies the state of the purged segments. Later ones must
+                // repeat the state replayed so far, except that their commit mark may be newer.
                 let oldest = self.segments.len() == 1;
                 if !oldest && (self.state.vote, self.state.purged) != (state.vote, state.purged) {
                     return Err("the checkpoint contradicts the segments before it".into());

@@ -28,7 +28,8 @@ pub(crate) struct Identity {
 }
 
 impl Identity {
-    /// The CRC seed of a segment's frames, so that foreign frames inside a payload can't be mistaken for this log's.
+    /// The CRC seed of a segment's frames, so that foreign frames inside a payload can't be mistaken for this
+    /// log's.
     pub(crate) fn salt(&self, segment: u64) -> u32 {
         crc32c_append(crc32c(&self.disk.to_be_bytes()), &segment.to_be_bytes())
     }
@@ -93,8 +94,8 @@ pub(crate) fn encode_head(identity: &Identity, id: u64, first_seq: u64) -> Bytes
     out
 }
 
-/// Checks a segment's head against its file name and the expected identity; `disk` is unknown for the first segment. Returns the
-/// identity and the first sequence number.
+/// Checks a segment's head against its file name and the expected identity; `disk` is unknown for the first
+/// segment. Returns the identity and the first sequence number.
 pub(crate) fn decode_head(
     bytes: Bytes,
     id: u64,

@@ -25,8 +25,8 @@ use crate::types::{Entry, LogId, TypeConfig, Vote};
 /// The maximum number of bytes collected for one batch. The rest is left for the next batch.
 const BATCH_BYTES: usize = 8 << 20;
 
-/// The maximum bytes of entries waiting to be written. Followers can commit without the leader's disk, so a slow leader would run
-/// out of memory. Blocked here, it stops sending heartbeats and is replaced.
+/// The maximum bytes of entries waiting to be written. Followers can commit without the leader's disk, so a
+/// slow leader would run out of memory. Blocked here, it stops sending heartbeats and is replaced.
 const UNWRITTEN_BYTES: u32 = 64 << 20;
 
 /// The number of zero bytes written and synced at once when a segment is prepared.
@@ -130,8 +130,8 @@ impl From<Unprepared> for io::Error {
     }
 }
 
-/// The newest commit mark, kept outside the queue so that it doesn't wake the writer. It is ordered after the changes queued
-/// before it, so that it never reaches the disk before its entries.
+/// The newest commit mark, kept outside the queue so that it doesn't wake the writer. It is ordered after the
+/// changes queued before it, so that it never reaches the disk before its entries.
 type Marks = Arc<Mutex<Mark>>;
 
 #[derive(Default)]
@@ -269,7 +269,8 @@ impl Writer {
         self.unsaved_commit || self.last_written > self.state.committed.map(|committed| committed.index())
     }
 
-    /// Adopts a new commit mark if all earlier changes are written or in the current batch. Returns whether a mark is unsaved.
+    /// Adopts a new commit mark if all earlier changes are written or in the current batch. Returns whether a
+    /// mark is unsaved.
     fn take_mark(&mut self) -> bool {
         let mut marks = self.marks.lock();
         if let Some((before, log_id)) = marks.committed
@@ -321,8 +322,8 @@ impl Writer {
         if used && self.offset + bytes as u64 > self.segment_bytes {
             self.rotate().await?;
         }
-        // Take the commit mark only after the rotation. The new segment's checkpoint is synced before this batch, so it must not mark the
-        // batch's entries as committed.
+        // Take the commit mark only after the rotation. The new segment's checkpoint is synced before this
+        // batch, so it must not mark the batch's entries as committed.
         self.take_mark();
 
         let mut batch = Batch {
@@ -454,7 +455,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Prepares the next segment in the background. A failed sync is reported at once, since the next rotation may be weeks away.
+    /// Prepares the next segment in the background. A failed sync is reported at once, since the next
+    /// rotation may be weeks away.
     fn prepare_spare(&mut self) {
         let preparing = prepare(Arc::clone(&self.disk), self.next_segment, self.segment_bytes);
         let poison = self.poison.clone();
@@ -468,8 +470,8 @@ impl Writer {
         }));
     }
 
-    /// Removes the segments fully covered by a synced purge, oldest first. Each removal is durable before the next, because a crash
-    /// must not restore a segment without its successor.
+    /// Removes the segments fully covered by a synced purge, oldest first. Each removal is durable before the
+    /// next, because a crash must not restore a segment without its successor.
     async fn unlink(&mut self) -> io::Result<()> {
         let purged = self.state.purged.map(|purged| purged.index());
         let older = self.segments.range(..self.segments.len() - 1);
@@ -516,7 +518,8 @@ impl Batch {
     }
 }
 
-/// Creates or resumes a zero-filled file. Its name need not be durable; the rename's directory sync covers it.
+/// Creates or resumes a zero-filled file. Its name need not be durable; the rename's directory sync covers
+/// it.
 async fn prepare(disk: Arc<dyn Disk>, id: u64, bytes: u64) -> Result<Spare, Unprepared> {
     let path = format!("{DIR}/{id:016x}.spare");
     let file = disk.open(&path, true).await.map_err(Unprepared::Refused)?;

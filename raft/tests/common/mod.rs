@@ -162,7 +162,8 @@ impl Group {
     pub fn config(&self, id: u64, listen: &str) -> Config {
         let mut config = Config::new(id, CLUSTER, listen, self.seed);
         config.log.segment_bytes = 256 << 10;
-        // The tests keep using the leader that they have found, so a stall on a busy machine must not depose it.
+        // The tests keep using the leader that they have found, so a stall on a busy machine must not depose
+        // it.
         config.timing.election_min = Duration::from_secs(4);
         config.timing.election_max = Duration::from_secs(5);
         config.timing.connect = Duration::from_secs(10);

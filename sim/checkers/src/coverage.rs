@@ -1,4 +1,5 @@
-//! Coverage: a fixed list of named states, so that a sweep over many seeds can report those that no run reached.
+//! Coverage: a fixed list of named states, so that a sweep over many seeds can report those that no run
+//! reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -144,7 +145,8 @@ pub fn missing<'a>(reached: impl IntoIterator<Item = &'a str>) -> BTreeSet<&'sta
         .collect()
 }
 
-/// Keeps the nonzero counters of listed states. Other names are dropped, because they could never be reported as missing.
+/// Keeps the nonzero counters of listed states. Other names are dropped, because they could never be reported
+/// as missing.
 pub fn of(seen: &BTreeMap<&'static str, u64>) -> BTreeMap<&'static str, u64> {
     seen.iter()
         .filter(|(state, times)| **times > 0 && (STATES.contains(state) || PARTIES.contains(state)))

@@ -1,4 +1,5 @@
-//! Evidence: what each checker examined. A guarantee without a violation is met only if its checker had something to examine.
+//! Evidence: what each checker examined. A guarantee without a violation is met only if its checker had
+//! something to examine.
 //!
 //! A checker reports its evidence in one line:
 //!
@@ -56,7 +57,8 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// Records that a checker examined `count` more of `what`, which marks its plurals as [`counted`] expects.
+    /// Records that a checker examined `count` more of `what`, which marks its plurals as [`counted`]
+    /// expects.
     pub fn add(&mut self, checker: &'static str, count: u64, what: impl Into<Cow<'static, str>>) {
         let counts = self.counts.entry(checker).or_default();
         let what = what.into();
@@ -66,7 +68,8 @@ impl Evidence {
         }
     }
 
-    /// Records that the run ended early, so that these checkers could not finish, whatever they had examined by then.
+    /// Records that the run ended early, so that these checkers could not finish, whatever they had examined
+    /// by then.
     pub fn end_early(&mut self, unfinished: &[&'static str]) {
         self.unfinished.get_or_insert_default().extend(unfinished);
     }
@@ -102,7 +105,8 @@ impl Evidence {
         }
     }
 
-    /// The checkers that took part in the run, including those that had nothing to examine or could not finish.
+    /// The checkers that took part in the run, including those that had nothing to examine or could not
+    /// finish.
     pub fn checkers(&self) -> impl Iterator<Item = &'static str> {
         let unfinished = self.unfinished.iter().flatten();
         self.counts.keys().chain(unfinished).copied()

@@ -1,10 +1,12 @@
-//! Checkers for the product's guarantees: observations of a cluster go in, violations and [`evidence`] come out.
+//! Checkers for the product's guarantees: observations of a cluster go in, violations and [`evidence`] come
+//! out.
 //!
-//! A checker sees only the clients' [`history`], the durable contents of disks ([`wal`]), the committed log and certificates. It
-//! therefore works on simulated clusters and on real processes. [`monitor`] runs all checkers; [`check`] those that need only the history.
+//! A checker sees only the clients' [`history`], the durable contents of disks ([`wal`]), the committed log
+//! and certificates. It therefore works on simulated clusters and on real processes. [`monitor`] runs all
+//! checkers; [`check`] those that need only the history.
 //!
-//! The [`oracle`] is a second implementation of docs/reference/rules.md that works from the bytes of the log. The ledger under test is
-//! reached through [`oracle::subject`].
+//! The [`oracle`] is a second implementation of docs/reference/rules.md that works from the bytes of the log.
+//! The ledger under test is reached through [`oracle::subject`].
 //!
 //! This crate must not depend on the product, the Raft library, clocks, processes or the simulator.
 
@@ -40,10 +42,12 @@ pub struct Violation {
     pub what: String,
 }
 
-/// The time of a violation that no single event caused, such as one in the nodes' final states. [`check`] replaces it.
+/// The time of a violation that no single event caused, such as one in the nodes' final states. [`check`]
+/// replaces it.
 pub(crate) const NO_TIME: u64 = 0;
 
-/// Runs the checkers that need only the client history. A violation without a time of its own gets that of the last response.
+/// Runs the checkers that need only the client history. A violation without a time of its own gets that of
+/// the last response.
 pub fn check(history: &History) -> Vec<Violation> {
     let checks: [(&'static str, Vec<(u64, String)>); 7] = [
         ("honest answers", history.oddities.clone()),

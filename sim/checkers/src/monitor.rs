@@ -1,9 +1,12 @@
-//! Monitors a running cluster from outside: durable disk contents and each node's status. Checkers get all their input from here or from
-//! the clients' [`History`].
+//! Monitors a running cluster from outside: durable disk contents and each node's status. Checkers get all
+//! their input from here or from the clients' [`History`].
 //!
-//! - During a run, the `look_at_…` methods pass each observation to the checkers that depend on the order of events.
-//! - After it, [`Monitor::conclude`] runs the checkers that need the whole history, and those that need a replay of the committed log.
-//! - Only the first few violations of each checker are kept, so the order in which the checks run decides which ones are reported.
+//! - During a run, the `look_at_…` methods pass each observation to the checkers that depend on the order of
+//!   events.
+//! - After it, [`Monitor::conclude`] runs the checkers that need the whole history, and those that need a
+//!   replay of the committed log.
+//! - Only the first few violations of each checker are kept, so the order in which the checks run decides
+//!   which ones are reported.
 //! - A node that some checkers ignore is named in the [`Evidence`], with the reason.
 
 use std::collections::btree_map::Entry;
@@ -96,8 +99,8 @@ pub struct Monitor {
     growth: LogGrowth,
     /// The periods in which a majority was running, unpaused and connected.
     pub stability: Stability,
-    /// The periods in which all nodes of such a majority could also serve clients: none had lost its disk, had a faulty ledger, ran a
-    /// newer build or was still starting.
+    /// The periods in which all nodes of such a majority could also serve clients: none had lost its disk,
+    /// had a faulty ledger, ran a newer build or was still starting.
     pub serving: Stability,
     /// The periods in which nodes could not hear from a majority.
     pub isolation: Isolation,
@@ -130,13 +133,15 @@ pub struct Conclusion {
     pub violations: Vec<Violation>,
     /// States that were reached, and how often.
     pub reached: BTreeMap<&'static str, u64>,
-    /// The number of log entries that were replayed and compared with the oracle. `None` if the start of the log is unknown.
+    /// The number of log entries that were replayed and compared with the oracle. `None` if the start of the
+    /// log is unknown.
     pub replayed: Option<u64>,
 }
 
 impl Monitor {
-    /// Creates a monitor. `excused` nodes have deliberately corrupted disks and are not checked. The `faulty_ledgers` nodes have an
-    /// injected computation error: their states and snapshots are ignored, but their signatures are checked.
+    /// Creates a monitor. `excused` nodes have deliberately corrupted disks and are not checked. The
+    /// `faulty_ledgers` nodes have an injected computation error: their states and snapshots are ignored, but
+    /// their signatures are checked.
     pub fn new(excused: BTreeSet<u64>, faulty_ledgers: BTreeSet<u64>) -> Self {
         Monitor {
             faulty_ledgers,
@@ -147,8 +152,9 @@ impl Monitor {
         }
     }
 
-    /// Checks a cluster that was not monitored while it ran, from the client history and the disks after all processes have exited.
-    /// Checks that depend on the order of events are skipped. Checks that replay the log run only if no node has purged its start.
+    /// Checks a cluster that was not monitored while it ran, from the client history and the disks after all
+    /// processes have exited. Checks that depend on the order of events are skipped. Checks that replay the
+    /// log run only if no node has purged its start.
     pub fn post_mortem<'a, S: Subject>(
         at_ms: u64,
         disks: impl IntoIterator<Item = (u64, &'a dyn DiskView)>,
@@ -217,13 +223,14 @@ impl Monitor {
         self.raft.written_to()
     }
 
-    /// Records the durable content of an archive file before it was deliberately corrupted. A snapshot may still refer to the file,
-    /// because the node is expected to fetch it again.
+    /// Records the durable content of an archive file before it was deliberately corrupted. A snapshot may
+    /// still refer to the file, because the node is expected to fetch it again.
     pub fn was_durable(&mut self, node: u64, name: &str, content: Bytes) {
         self.files.insert((node, name.to_owned()), content);
     }
 
-    /// Exempts a node from the recovery check. It needs a corrupt file that no peer has, so it halts rather than serve wrong data.
+    /// Exempts a node from the recovery check. It needs a corrupt file that no peer has, so it halts rather
+    /// than serve wrong data.
     pub fn halted(&mut self, node: u64) {
         self.halted.insert(node);
     }
@@ -241,14 +248,16 @@ impl Monitor {
         self.faulty_ledgers.insert(node);
     }
 
-    /// Declares whether too few voters are sound for a certificate. While that is so, none is demanded, but each that exists is checked.
+    /// Declares whether too few voters are sound for a certificate. While that is so, none is demanded, but
+    /// each that exists is checked.
     #[doc(hidden)]
     pub fn set_lacks_signers(&mut self, lacks_signers: bool) {
         self.lacks_signers = lacks_signers;
         self.recovery.set_lacks_signers(lacks_signers);
     }
 
-    /// Reads the durable contents of the disks, given as `(node, version, view)`. A disk whose version is unchanged is skipped.
+    /// Reads the durable contents of the disks, given as `(node, version, view)`. A disk whose version is
+    /// unchanged is skipped.
     pub fn look_at_disks<'a>(
         &mut self,
         at_ms: u64,
@@ -353,14 +362,16 @@ impl Monitor {
 
     /// The highest committed index that a quorum of disks backs.
     fn backed_to(&self) -> Option<u64> {
-        // After the run, it is unknown what was committed when a node signed, so no signature counts as too early.
+        // After the run, it is unknown what was committed when a node signed, so no signature counts as too
+        // early.
         if self.is_post_mortem {
             return Some(u64::MAX);
         }
         self.raft.backed_to()
     }
 
-    /// Records a running node's applied index. Call it at every observation, because the node may crash before the next.
+    /// Records a running node's applied index. Call it at every observation, because the node may crash
+    /// before the next.
     pub fn has_applied(&mut self, node: u64, applied: u64) {
         let covered = self.disks.get(&node).and_then(|disk| disk.snapshots.last());
         self.attestations.applied(node, covered.copied(), applied);
@@ -387,7 +398,8 @@ impl Monitor {
         self.collect(at_ms);
     }
 
-    /// Checks recovery after the faults have ended. Pass `None` while faults last, or while a node that must recover is not running.
+    /// Checks recovery after the faults have ended. Pass `None` while faults last, or while a node that must
+    /// recover is not running.
     pub fn look_at_all(&mut self, at_ms: u64, nodes: Option<&BTreeMap<u64, View>>) {
         let required = nodes.map(|nodes| {
             let required = nodes.iter().filter(|(node, _)| self.must_recover(**node));
@@ -470,7 +482,8 @@ impl Monitor {
         self.conclude_with_evidence::<S>(at_ms, history, true).0
     }
 
-    /// Like [`Monitor::conclude`], and also returns what was examined. `is_complete` tells whether the final checks finished.
+    /// Like [`Monitor::conclude`], and also returns what was examined. `is_complete` tells whether the final
+    /// checks finished.
     pub fn conclude_with_evidence<S: Subject>(
         mut self,
         at_ms: u64,
@@ -582,7 +595,8 @@ impl Monitor {
         }
     }
 
-    /// Replays the committed log on a fresh ledger and on the oracle, and runs the checkers that compare something with the result.
+    /// Replays the committed log on a fresh ledger and on the oracle, and runs the checkers that compare
+    /// something with the result.
     fn replay<S: Subject>(&mut self, at_ms: u64, history: &History, log: &BTreeMap<u64, Payload>) {
         let (comparison, snapshot_differences) = replay::check::<S>(log, &self.snapshots, &self.files);
         let book = &comparison.book;
@@ -706,7 +720,8 @@ impl Monitor {
         }
     }
 
-    /// Ends an observation: notes how far the log has grown, and records what the checkers of Raft and of signatures have found.
+    /// Ends an observation: notes how far the log has grown, and records what the checkers of Raft and of
+    /// signatures have found.
     fn collect(&mut self, at_ms: u64) {
         let committed = self.committed_to().unwrap_or_default();
         let written = self.written_to().unwrap_or_default();

@@ -1,10 +1,11 @@
 //! A separate reader for a node's write-ahead log and snapshots (the format of `raft::wal`, version 1).
 //!
-//! It reads through [`DiskView`]: the durable part of a simulated disk, or the files of a process that has exited. Reading is incremental,
-//! so a growing log can be followed.
+//! It reads through [`DiskView`]: the durable part of a simulated disk, or the files of a process that has
+//! exited. Reading is incremental, so a growing log can be followed.
 //!
-//! The log is a series of segment files. Each has a header, followed by frames with one [`Record`] each. Frames are numbered consecutively
-//! across segments. Reading a segment stops at the first frame that is incomplete, corrupt or out of sequence.
+//! The log is a series of segment files. Each has a header, followed by frames with one [`Record`] each.
+//! Frames are numbered consecutively across segments. Reading a segment stops at the first frame that is
+//! incomplete, corrupt or out of sequence.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -144,7 +145,8 @@ impl OpenSegment {
 }
 
 struct SegmentHeader {
-    /// The initial value of the checksums of the frames' headers. It ties a frame to this disk and this segment.
+    /// The initial value of the checksums of the frames' headers. It ties a frame to this disk and this
+    /// segment.
     salt: u32,
     /// The sequence number of the first frame.
     first_seq: u64,
@@ -161,7 +163,8 @@ struct FrameHeader {
 pub struct Changes {
     /// The new records, in order.
     pub records: Vec<Record>,
-    /// One message for each segment that does not continue the previous one, because frames are missing or were lost.
+    /// One message for each segment that does not continue the previous one, because frames are missing or
+    /// were lost.
     pub breaks: Vec<String>,
     /// The first of `breaks` in which a segment disowns frames that had been read before.
     pub(crate) truncation: Option<String>,
@@ -195,7 +198,8 @@ impl Tail {
             .collect();
 
         loop {
-            // Finish the open segment first, because its last frame decides with which one the next segment must begin.
+            // Finish the open segment first, because its last frame decides with which one the next segment
+            // must begin.
             if let Some(mut open) = self.open {
                 self.read_frames(disk, &mut open, &mut changes.records);
                 self.open = Some(open);
@@ -375,7 +379,8 @@ struct Membership {
     nodes: BTreeMap<u64, String>,
 }
 
-/// The leading fields of a snapshot's metadata, as postcard writes them. A log id is a tuple of term, leader and index.
+/// The leading fields of a snapshot's metadata, as postcard writes them. A log id is a tuple of term, leader
+/// and index.
 #[derive(serde::Deserialize)]
 struct SnapshotMeta {
     #[expect(dead_code, reason = "part of the format; the file's name says it")]
@@ -414,7 +419,8 @@ fn record(body: Bytes) -> Option<Record> {
 pub struct SnapshotFile {
     /// The last index it covers.
     pub index: u64,
-    /// The index of the last membership entry that it covers, and that entry's voter sets. `None` if the metadata is undecodable.
+    /// The index of the last membership entry that it covers, and that entry's voter sets. `None` if the
+    /// metadata is undecodable.
     pub membership: Option<(Option<u64>, Vec<BTreeSet<u64>>)>,
     /// The serialized state machine.
     pub body: Bytes,

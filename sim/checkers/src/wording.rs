@@ -11,7 +11,8 @@ const MAX_JSON_CHARS: usize = 160;
 /// How many hexadecimal digits of a digest are shown.
 const DIGEST_DIGITS: usize = 12;
 
-/// Puts a number before a phrase whose plurals are marked with `(s)`, `(es)` or `(ies)`, as in `log entr(ies)`.
+/// Puts a number before a phrase whose plurals are marked with `(s)`, `(es)` or `(ies)`, as in
+/// `log entr(ies)`.
 pub fn counted(count: u64, phrase: &str) -> String {
     let mut text = format!("{count} {phrase}");
     for (mark, singular, plural) in [("(s)", "", "s"), ("(es)", "", "es"), ("(ies)", "y", "ies")] {
@@ -82,7 +83,8 @@ pub fn json(value: &Value) -> String {
 
 /// Describes the first place at which two JSON values differ, and what each has there.
 pub fn difference(mut first: &Value, mut second: &Value) -> String {
-    // Descend into the first field or item that differs, until the two values aren't both objects or both arrays.
+    // Descend into the first field or item that differs, until the two values aren't both objects or both
+    // arrays.
     let mut path = String::new();
     loop {
         match (first, second) {

@@ -1,4 +1,5 @@
-//! Generates actions over few assets and epochs, so that rules, contracts, late values and corrections interact.
+//! Generates actions over few assets and epochs, so that rules, contracts, late values and corrections
+//! interact.
 
 use ledger::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, MicroCurrency, Wh};
 use ledger::model::balancing_rule::Rule;
@@ -15,7 +16,8 @@ pub struct ActionGenerator {
     assets: u64,
     epochs: u64,
     contracts: u64,
-    /// Whether one asset owns most of the contracts, more than fit in the ledger's inline storage for an asset's contracts.
+    /// Whether one asset owns most of the contracts, more than fit in the ledger's inline storage for an
+    /// asset's contracts.
     dealer: bool,
     auditors: Vec<PublicKey>,
     /// Whether figures near their bounds occur.
@@ -69,7 +71,8 @@ impl ActionGenerator {
         Epoch::new(7 + rng.below(self.epochs + extra_epoch)).expect("small")
     }
 
-    /// An epoch to approve. It is often one in which little else happens, so that the approval usually comes before any statement.
+    /// An epoch to approve. It is often one in which little else happens, so that the approval usually comes
+    /// before any statement.
     fn epoch_to_approve(&self, rng: &mut Rng) -> Epoch {
         if rng.chance(60) {
             return self.epoch(rng);
@@ -139,7 +142,8 @@ impl ActionGenerator {
         }
     }
 
-    /// With extreme energies, prices are usually small. Otherwise most values would be out of range, and nothing else would be tested.
+    /// With extreme energies, prices are usually small. Otherwise most values would be out of range, and
+    /// nothing else would be tested.
     fn price(&self, rng: &mut Rng) -> i64 {
         if self.extreme && rng.chance(75) {
             return rng.between(-900, 900);

@@ -1,7 +1,7 @@
 //! A ledger that evicts and loads epochs as a node does, with the archive kept in memory.
 //!
-//! It panics if the ledger is inconsistent: if the ledger can't provide an epoch that it reported as evictable, or rejects one that it
-//! exported.
+//! It panics if the ledger is inconsistent: if the ledger can't provide an epoch that it reported as
+//! evictable, or rejects one that it exported.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -89,8 +89,8 @@ impl Archiving {
         true
     }
 
-    /// Removes the files that the ledger no longer refers to. Asserts that all files that it does refer to exist, and that each epoch
-    /// has only one, because rewriting an epoch makes its old file obsolete.
+    /// Removes the files that the ledger no longer refers to. Asserts that all files that it does refer to
+    /// exist, and that each epoch has only one, because rewriting an epoch makes its old file obsolete.
     fn sweep(&mut self) {
         let needed: BTreeSet<&str> = self.ledger.files().map(|file| &*file.name).collect();
         self.archive.retain(|(_, name), _| needed.contains(&**name));

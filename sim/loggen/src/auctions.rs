@@ -1,5 +1,5 @@
-//! Auction logs: two markets take orders while time passes their gates. Their members are nested, have contracts and are corrected,
-//! amid the actions of a multi-party log.
+//! Auction logs: two markets take orders while time passes their gates. Their members are nested, have
+//! contracts and are corrected, amid the actions of a multi-party log.
 
 use ledger::market::{MarketKind, MarketTerms, Order, OrderList, PriceRule, Side};
 use ledger::model::balancing_rule::Rule;
@@ -23,7 +23,8 @@ const TENANT: u8 = 242;
 const PRICES: [i64; 6] = [-50_000, -7_251, 80_000, 123_457, 200_000, 300_000];
 
 impl Log {
-    /// Generates an auction log. Time passes the gates of the epochs in use in `steps` steps, and half as many then settle them.
+    /// Generates an auction log. Time passes the gates of the epochs in use in `steps` steps, and half as
+    /// many then settle them.
     pub fn auctions(seed: u64, steps: u64) -> Log {
         let mut rng = Rng(seed);
         let assets = 5 + rng.below(4);
@@ -288,7 +289,8 @@ impl Parties {
         self.send(action);
     }
 
-    /// A landlord adds a contract above a tenant's orders, and then changes its status. The tenant sometimes consents.
+    /// A landlord adds a contract above a tenant's orders, and then changes its status. The tenant sometimes
+    /// consents.
     fn tenancy(&mut self) {
         let market = asset("rented");
         let flat = asset("flat");

@@ -17,7 +17,8 @@ impl ActionGenerator {
             }
             return Action::UpsertAssets { assets };
         }
-        // Most batches use their own id prefix. Otherwise ids would collide, and few batches would be accepted.
+        // Most batches use their own id prefix. Otherwise ids would collide, and few batches would be
+        // accepted.
         let prefix = rng.maybe(75, |rng| rng.below(1_000));
         let contracts = (0..count).map(|_| {
             let mut contract = self.new_contract(rng);

@@ -1,4 +1,5 @@
-//! A ledger together with the keys of its genesis, for signing and applying actions. It uses no clock and no randomness.
+//! A ledger together with the keys of its genesis, for signing and applying actions. It uses no clock and no
+//! randomness.
 
 use ed25519_dalek::{Signer, SigningKey};
 use ledger::base::units::Timestamp;
@@ -97,7 +98,8 @@ impl Cluster {
         cluster
     }
 
-    /// Nodes 1 to 3 announce that they support these rules, and an admin adopts them. Adoption is refused if there are other voters.
+    /// Nodes 1 to 3 announce that they support these rules, and an admin adopts them. Adoption is refused if
+    /// there are other voters.
     pub fn adopt(&mut self, rules: u32) -> Outcome {
         for node in 1..=3 {
             let envelope = self.signed(&node_key(node), Action::KnowRules { node, rules });

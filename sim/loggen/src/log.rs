@@ -1,5 +1,5 @@
-//! General logs: client actions mixed with retries, forgeries, clock steps in both directions, valid and invalid attestations,
-//! membership changes and the adoption of newer rules.
+//! General logs: client actions mixed with retries, forgeries, clock steps in both directions, valid and
+//! invalid attestations, membership changes and the adoption of newer rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,8 +28,8 @@ pub struct Log {
 }
 
 impl Log {
-    /// The logs that one simulator run checks, each with its own seed: six general logs, two market logs, two multi-party logs and
-    /// an auction log.
+    /// The logs that one simulator run checks, each with its own seed: six general logs, two market logs, two
+    /// multi-party logs and an auction log.
     pub fn of_run(seed: u64) -> impl Iterator<Item = (u64, Log)> {
         let mut seeds = Rng(seed);
         (0..11).map(move |index| match (index, seeds.roll()) {
@@ -49,7 +49,8 @@ impl Log {
             ..genesis(3)
         };
         let mut log = Log::new(genesis, rng, generator);
-        // Some logs don't adopt rules 2, some adopt them at the start, and some after much has been booked and sealed.
+        // Some logs don't adopt rules 2, some adopt them at the start, and some after much has been booked
+        // and sealed.
         let rules_2_at = log.rng.pick(&[None, Some(0), Some(entries / 3)]);
         // Half of each kind adopt rules 3 or later.
         let rules_3_at = log
@@ -158,7 +159,8 @@ impl Log {
         self.cluster.apply(Body::Envelopes { envelopes });
     }
 
-    /// Generates a roster and a batch of its settlements. Sometimes the roster is omitted, or a row's position is out of range.
+    /// Generates a roster and a batch of its settlements. Sometimes the roster is omitted, or a row's
+    /// position is out of range.
     pub(crate) fn roster_actions(&mut self) -> Vec<Action> {
         let names = ["a0", "a1", "a2", "a3", ROOT.as_str()];
         let name_count = if self.rng.chance(90) { 4 } else { 5 };
@@ -226,7 +228,8 @@ impl Log {
         }
     }
 
-    /// Resends an earlier envelope: unchanged, with a corrupt signature, with another signer, or with another action or expiry.
+    /// Resends an earlier envelope: unchanged, with a corrupt signature, with another signer, or with another
+    /// action or expiry.
     pub(crate) fn resend(&mut self) {
         if self.sent.is_empty() {
             return;

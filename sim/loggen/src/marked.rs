@@ -7,7 +7,8 @@ use ledger::{Action, Epoch, Settlement, Wh};
 use crate::log::Log;
 
 impl Log {
-    /// Under rules 5, sometimes generates totals around a meter's last reading. Some of them replace what readings have booked.
+    /// Under rules 5, sometimes generates totals around a meter's last reading. Some of them replace what
+    /// readings have booked.
     pub(crate) fn totals_near_readings(&mut self, epoch_ms: u64) -> Option<Action> {
         if self.cluster.ledger.rules() < 5 || !self.rng.chance(60) {
             return None;

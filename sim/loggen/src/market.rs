@@ -1,5 +1,6 @@
-//! Market logs, which exercise the arithmetic of rules 2: a small community with pools, resellers, equal prices and priorities, and
-//! meter readings. General logs rarely have enough contracts and values in one epoch for that.
+//! Market logs, which exercise the arithmetic of rules 2: a small community with pools, resellers, equal
+//! prices and priorities, and meter readings. General logs rarely have enough contracts and values in one
+//! epoch for that.
 
 use ledger::base::units::{MAX_SETTLEMENT, MicroCurrency, Timestamp, Wh};
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
@@ -20,7 +21,8 @@ impl Log {
     /// Generates a market log: the community's rules and contracts, and `entries` more entries.
     pub fn market(seed: u64, entries: usize) -> Log {
         let mut rng = Rng(seed);
-        // Epochs 7 to 9 are in use. With the longer lengths the tariff changes between two of them, or within one.
+        // Epochs 7 to 9 are in use. With the longer lengths the tariff changes between two of them, or within
+        // one.
         let epoch_ms = rng.pick(&[HOUR_MS / 4, 3 * HOUR_MS / 4, 3 * HOUR_MS, 24 * HOUR_MS]);
         let assets = 5 + rng.below(4);
         let genesis = Genesis {
@@ -28,7 +30,8 @@ impl Log {
             ..genesis(3)
         };
         let mut log = Log::new(genesis, rng, ActionGenerator::community(assets));
-        // With 20,000, a reading at the ledger's time is too many epochs after a reading in the epochs in use.
+        // With 20,000, a reading at the ledger's time is too many epochs after a reading in the epochs in
+        // use.
         log.cluster.now = epoch_ms * log.rng.pick(&[9, 9, 20_000]);
         if log.rng.chance(25) {
             // Under rules 1, this may seal an epoch, and the reading is refused.
@@ -145,8 +148,8 @@ impl Log {
         }
     }
 
-    /// Generates a reading that usually follows the meter's last one, often into a sealed epoch. Other readings are not newer than the
-    /// last one, are lower, or are out of range.
+    /// Generates a reading that usually follows the meter's last one, often into a sealed epoch. Other
+    /// readings are not newer than the last one, are lower, or are out of range.
     pub(crate) fn reading(&mut self, epoch_ms: u64) -> Action {
         let rng = &mut self.rng;
         let now = self.cluster.now;

@@ -1,5 +1,6 @@
-//! Multi-party logs: roles, proposals, co-signatures, and keys that are revoked or replaced, while time moves through the epochs in
-//! use. Most clusters are jointly founded; the others have a gateway as well as the parties.
+//! Multi-party logs: roles, proposals, co-signatures, and keys that are revoked or replaced, while time moves
+//! through the epochs in use. Most clusters are jointly founded; the others have a gateway as well as the
+//! parties.
 
 use ed25519_dalek::SigningKey;
 use ledger::base::units::{EPOCHS, Epoch, Timestamp};
@@ -31,7 +32,8 @@ pub(crate) struct Parties {
     keys: Vec<SigningKey>,
     pub(crate) assets: u64,
     epoch_ms: u64,
-    /// Every action that was ever pending, so that it can also be signed after it was executed or has expired.
+    /// Every action that was ever pending, so that it can also be signed after it was executed or has
+    /// expired.
     ever_pending: Vec<Action>,
 }
 
@@ -271,7 +273,8 @@ impl Parties {
         self.submit(action);
     }
 
-    /// Requests an allowance or sends old totals, co-signs that action by its digest, and then sends the totals twice.
+    /// Requests an allowance or sends old totals, co-signs that action by its digest, and then sends the
+    /// totals twice.
     fn import_old_totals(&mut self) {
         let (Action::Settle {
             settlements: mut totals,
@@ -314,8 +317,8 @@ impl Parties {
         }
     }
 
-    /// Advances time to the last millisecond before the end of the epoch or, rarely, the expiry of a pending action, or to the one
-    /// after it.
+    /// Advances time to the last millisecond before the end of the epoch or, rarely, the expiry of a pending
+    /// action, or to the one after it.
     fn tick(&mut self) {
         let cluster = &mut self.log.cluster;
         let rng = &mut self.log.rng;
@@ -475,7 +478,8 @@ impl Parties {
         }
     }
 
-    /// A change of an existing contract: undated, or dated around the current epoch and the end of its notice.
+    /// A change of an existing contract: undated, or dated around the current epoch and the end of its
+    /// notice.
     fn contract_change(&mut self) -> Action {
         let ledger = &self.log.cluster.ledger;
         let rng = &mut self.log.rng;
@@ -508,7 +512,8 @@ impl Parties {
         }
     }
 
-    /// Generates a rule, or a contract that is often between one operator's assets, dated from one of the epochs in use.
+    /// Generates a rule, or a contract that is often between one operator's assets, dated from one of the
+    /// epochs in use.
     pub(crate) fn backdated(&mut self) -> Action {
         if self.log.rng.chance(40) {
             let rule = self.log.rule_change();

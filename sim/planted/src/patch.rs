@@ -6,19 +6,22 @@
 //! +    if !fits && !planted::is("order-by-anyone") {
 //! ```
 //!
-//! `--- FILE` starts a hunk. Lines with `-` are removed, lines with `+` added, and lines with a space are context. There are no line
-//! numbers: the context and removed lines must match exactly once, ignoring indentation. All patches apply to the same sources. Two may
-//! add lines at the same place, in the order of their names, but may not replace the same line.
+//! `--- FILE` starts a hunk. Lines with `-` are removed, lines with `+` added, and lines with a space are
+//! context. There are no line numbers: the context and removed lines must match exactly once, ignoring
+//! indentation. All patches apply to the same sources. Two may add lines at the same place, in the order of
+//! their names, but may not replace the same line.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-/// Applies all patches in memory, and returns the new text of each patched file by its path relative to `root`.
+/// Applies all patches in memory, and returns the new text of each patched file by its path relative to
+/// `root`.
 ///
 /// # Errors
-/// A patch can't be read, or some hunks don't apply. The error lists each such hunk and explains how to fix it.
+/// A patch can't be read, or some hunks don't apply. The error lists each such hunk and explains how to fix
+/// it.
 pub fn apply(root: &Path) -> Result<BTreeMap<String, String>, String> {
     let mut bugs = BTreeMap::new();
     let dir = root.join("sim/planted/bugs");

@@ -1,4 +1,5 @@
-//! Shows the nodes' agreement: each node's newest block and its PPAs' deliveries before, during and after each fault, and at the end.
+//! Shows the nodes' agreement: each node's newest block and its PPAs' deliveries before, during and after
+//! each fault, and at the end.
 
 use std::collections::BTreeMap;
 
@@ -17,13 +18,15 @@ use crate::support::trace::Origin;
 pub(crate) struct Newest {
     /// The block's log index; `None` before the node's first block.
     pub(crate) block: Option<u64>,
-    /// After an alarm it is given only if it differs from the others', because the node no longer vouches for theirs.
+    /// After an alarm it is given only if it differs from the others', because the node no longer vouches for
+    /// theirs.
     pub(crate) digest: Option<String>,
     /// Whether the node has raised an alarm, and so stopped signing.
     pub(crate) alarm: bool,
     /// Whether the node is running. If not, the block is the last that it had.
     pub(crate) running: bool,
-    /// The energy that its sealed PPAs have delivered; `None` in a run without deliveries, and without a digest.
+    /// The energy that its sealed PPAs have delivered; `None` in a run without deliveries, and without a
+    /// digest.
     pub(crate) delivered_wh: Option<i64>,
 }
 
@@ -149,7 +152,8 @@ impl AroundFault {
     }
 }
 
-/// Whether all nodes except those `left_out` are running and have the same newest block, which is not before `reached`.
+/// Whether all nodes except those `left_out` are running and have the same newest block, which is not before
+/// `reached`.
 fn have_converged(blocks: &Blocks, left_out: &[u64], reached: Option<u64>) -> bool {
     let compared = blocks.iter().filter(|(node, _)| !left_out.contains(node));
     let mut compared = compared.map(|(_, newest)| newest);
@@ -167,7 +171,8 @@ fn blocks_after(events: &[&Event]) -> Blocks {
     blocks
 }
 
-/// Adds what each node had delivered just before a time, and withholds the results that a node with an alarm only seems to share.
+/// Adds what each node had delivered just before a time, and withholds the results that a node with an alarm
+/// only seems to share.
 fn shown(mut blocks: Blocks, events: &[&Event], deliveries: &Deliveries, at_ms: u64) -> Blocks {
     for (node, newest) in &mut blocks {
         let is_of_other = |event: &&Event| {

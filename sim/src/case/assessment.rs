@@ -57,7 +57,8 @@ pub(crate) struct Assessment<'a> {
     pub(crate) ok: bool,
 }
 
-/// `deaf` and `mute` on the leader plan a link with every node, because any may lead. If all others struck, the skipped one was no link.
+/// `deaf` and `mute` on the leader plan a link with every node, because any may lead. If all others struck,
+/// the skipped one was no link.
 fn is_leaders_own_link(report: &Report, nodes: u64, due_ms: u64, skipped: &Fault) -> bool {
     let is_alike = |fault: &Fault| {
         matches!(
@@ -163,7 +164,8 @@ impl<'a> Assessment<'a> {
         names.map(|name| (name, self.guarantees.verdict(name))).collect()
     }
 
-    /// Whether the nodes computed the same seals. `None` if none was compared, or if the run ended before that was certain.
+    /// Whether the nodes computed the same seals. `None` if none was compared, or if the run ended before
+    /// that was certain.
     pub(crate) fn nodes_agree(&self) -> Option<bool> {
         match self.guarantees.verdict("agreement") {
             Verdict::Violated(..) => Some(false),

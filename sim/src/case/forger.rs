@@ -7,8 +7,8 @@ use crate::faults::Fault;
 use crate::support::rng::{PerMillion, Rng};
 
 impl RunSpec {
-    /// Makes a node a forger in half of the seeds that start with certified snapshots and have no other faulty node. The forger
-    /// then takes the lead, and purges its log while another node is down.
+    /// Makes a node a forger in half of the seeds that start with certified snapshots and have no other
+    /// faulty node. The forger then takes the lead, and purges its log while another node is down.
     pub(crate) fn with_forger(mut self) -> RunSpec {
         let rng = &mut Rng::fork(self.seed, "forger");
         let is_eligible = self.nodes >= 3

@@ -1,5 +1,5 @@
-//! Gives a generated case a last phase in which nothing changes. Random faults come every few seconds, and would shake loose a cluster
-//! that is stuck.
+//! Gives a generated case a last phase in which nothing changes. Random faults come every few seconds, and
+//! would shake loose a cluster that is stuck.
 
 use std::collections::BTreeSet;
 
@@ -9,22 +9,27 @@ use super::RunSpec;
 use crate::faults::{Fault, LineProperty, tunnel};
 use crate::support::rng::{PerMillion, Rng};
 
-/// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were under way.
+/// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were
+/// under way.
 const FROZEN_MS: u64 = 55_000;
 /// A shorter case is meant to be quick, and would spend most of its time in the phase, so it gets none.
 const MIN_DURATION_MS: u64 = 10_000;
-/// The share of seeds that keep all of their faults. Together, these mostly leave a cluster to which nothing is promised.
+/// The share of seeds that keep all of their faults. Together, these mostly leave a cluster to which nothing
+/// is promised.
 const KEEPS_ALL: PerMillion = PerMillion::percent(10);
-/// The share of the other seeds in which lossy links and slow reads end. These affect every node, and weaken or void the promises.
+/// The share of the other seeds in which lossy links and slow reads end. These affect every node, and weaken
+/// or void the promises.
 const SMOOTHS: PerMillion = PerMillion::percent(85);
 /// The share of the seeds that cut links for the phase, because partial partitions are rare otherwise.
 const CUTS_LINKS: PerMillion = PerMillion::percent(50);
-/// The share of the other seeds in which a minority stands behind a tunnel with a small MTU, if the cluster is large enough.
+/// The share of the other seeds in which a minority stands behind a tunnel with a small MTU, if the cluster
+/// is large enough.
 const HAS_TUNNEL: PerMillion = PerMillion::percent(40);
 
 impl RunSpec {
-    /// Keeps faults that are in force at the end for [`FROZEN_MS`] more, with probes in place of the other clients. Most seeds keep only
-    /// those of one node and the slow disks, so that the promises of progress apply.
+    /// Keeps faults that are in force at the end for [`FROZEN_MS`] more, with probes in place of the other
+    /// clients. Most seeds keep only those of one node and the slow disks, so that the promises of progress
+    /// apply.
     pub(crate) fn with_frozen_phase(mut self) -> RunSpec {
         let from_ms = self.duration_ms;
         if from_ms < MIN_DURATION_MS {
@@ -68,7 +73,8 @@ impl RunSpec {
         self
     }
 
-    /// Whether probes write beside a slow disk. They test the promise of writes, which needs the default request timeout.
+    /// Whether probes write beside a slow disk. They test the promise of writes, which needs the default
+    /// request timeout.
     pub(crate) fn probes_slow_disks(&self) -> bool {
         let Some(from_ms) = self.mix.probes_from_ms else {
             return false;
@@ -94,7 +100,8 @@ impl RunSpec {
         damaged.or(self.corrupt.keys().next().copied()).or(behind_mtu)
     }
 
-    /// The steps that leave only the faults of one node, and the disks that are not too slow for the promise of writes.
+    /// The steps that leave only the faults of one node, and the disks that are not too slow for the promise
+    /// of writes.
     fn end_faults_except_of(&self, faulty: u64) -> Vec<Fault> {
         let (during, at_end) = self
             .steps

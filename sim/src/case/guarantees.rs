@@ -77,7 +77,8 @@ impl<'a> Guarantees<'a> {
         })
     }
 
-    /// The verdict on all guarantees except the `expected` violations. Those that were not checked don't fail it.
+    /// The verdict on all guarantees except the `expected` violations. Those that were not checked don't fail
+    /// it.
     pub(crate) fn all_except(&self, expected: &[&str]) -> Verdict {
         let mut violations = self.report.violations.iter();
         if let Some(first) = violations.find(|violation| !expected.contains(&violation.checker)) {

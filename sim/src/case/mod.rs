@@ -1,6 +1,7 @@
 //! A case: the complete input of one run and its expectations, as a TOML file with one `[[fault]]` per step.
 //!
-//! Scenarios, regression seeds and shrunk failures are all cases. The file determines the run exactly. See also [`expect`].
+//! Scenarios, regression seeds and shrunk failures are all cases. The file determines the run exactly. See
+//! also [`expect`].
 
 pub(crate) mod agreement;
 pub(crate) mod assessment;
@@ -50,7 +51,8 @@ use crate::support::trace::Origin;
 use crate::trade::Trade;
 use crate::workload::Mix;
 
-/// The input of one run, and the expectations for it. It is private so that it can gain fields; the public form is [`Case`].
+/// The input of one run, and the expectations for it. It is private so that it can gain fields; the public
+/// form is [`Case`].
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct RunSpec {
     /// A short description of what the case tests.
@@ -71,7 +73,8 @@ pub(crate) struct RunSpec {
     pub(crate) drawn: bool,
     /// Whether every disk acknowledges syncs without performing them.
     pub(crate) lying_disks: bool,
-    /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the rules and the market apply.
+    /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the rules and the
+    /// market apply.
     pub(crate) parties: bool,
     /// The Byzantine nodes, each with its misbehaviour and the log index at which that starts.
     pub(crate) corrupt: BTreeMap<u64, ByzantineConfig>,
@@ -87,7 +90,8 @@ pub(crate) struct RunSpec {
     pub(crate) rules: Option<u32>,
     /// The user's programs that take part.
     pub(crate) programs: Vec<ProgramSpec>,
-    /// Without one, the cluster has the default timing of its network, and `settings` decides the request timeout.
+    /// Without one, the cluster has the default timing of its network, and `settings` decides the request
+    /// timeout.
     pub(crate) timing: Option<OwnTiming>,
     /// Where the nodes' other settings come from.
     pub(crate) settings: NodeSettings,
@@ -127,7 +131,8 @@ impl Default for RunSpec {
 }
 
 impl RunSpec {
-    /// Returns the default number of founding nodes for a seed: five in 60 % of seeds, otherwise three, four, six or seven.
+    /// Returns the default number of founding nodes for a seed: five in 60 % of seeds, otherwise three, four,
+    /// six or seven.
     pub(crate) fn founders(seed: u64) -> u64 {
         let rng = &mut Rng::fork(seed, "founders");
         if rng.chance(PerMillion::percent(60)) {
@@ -137,8 +142,8 @@ impl RunSpec {
         }
     }
 
-    /// Returns how many of `nodes` may be Byzantine. This is `b` in docs/reference/rules.md, section 7, except that three nodes tolerate
-    /// one, because two of them are a quorum.
+    /// Returns how many of `nodes` may be Byzantine. This is `b` in docs/reference/rules.md, section 7,
+    /// except that three nodes tolerate one, because two of them are a quorum.
     pub(crate) fn tolerated_faulty(nodes: u64) -> usize {
         match nodes {
             ..3 => 0,
@@ -190,11 +195,13 @@ impl RunSpec {
         .with_forger()
     }
 
-    /// Like [`RunSpec::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three to five.
+    /// Like [`RunSpec::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three
+    /// to five.
     pub(crate) fn of_parties(seed: u64, nodes: Option<u64>, duration_ms: u64) -> Self {
         let nodes = nodes.unwrap_or_else(|| *Rng::fork(seed, "founders").pick(&[3, 3, 3, 4, 5]));
         let mut steps = Plan::draw_with_operations(seed, nodes, duration_ms).steps;
-        // Under TLS, a node whose key its peers don't know is cut off, which the liveness checkers don't model.
+        // Under TLS, a node whose key its peers don't know is cut off, which the liveness checkers don't
+        // model.
         steps.retain(|(_, fault)| !matches!(fault, Fault::RotateKey(_)));
         RunSpec {
             title: format!("seed {seed} with several parties"),
@@ -212,7 +219,8 @@ impl RunSpec {
         .with_forger()
     }
 
-    /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"` by default.
+    /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"`
+    /// by default.
     pub(crate) fn is_wide_area(&self) -> bool {
         let mut lines = self.steps.iter().filter_map(|(_, fault)| fault.line_value());
         lines.any(|(property, _)| property.is_wide_area())
@@ -223,7 +231,8 @@ impl RunSpec {
         crate::faults::joiners(&self.steps)
     }
 
-    /// Returns the complete fault plan: the case's own steps, those generated from the seed, and the final steps that heal all faults.
+    /// Returns the complete fault plan: the case's own steps, those generated from the seed, and the final
+    /// steps that heal all faults.
     pub(crate) fn plan(&self) -> Plan {
         let mut plan = Plan {
             steps: self.steps.clone(),
@@ -241,7 +250,8 @@ impl RunSpec {
         plan
     }
 
-    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees hold is left out.
+    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees
+    /// hold is left out.
     pub(crate) fn unmet(&self, report: &Report) -> Vec<String> {
         let verdicts = self.judge(report).into_iter().skip(1);
         let mut unmet =
@@ -253,8 +263,8 @@ impl RunSpec {
         unmet
     }
 
-    /// The part of [`RunSpec::unmet`] that had nothing to check in this run. A counter that never appeared is not among it, because a
-    /// bug can cause that.
+    /// The part of [`RunSpec::unmet`] that had nothing to check in this run. A counter that never appeared is
+    /// not among it, because a bug can cause that.
     pub(crate) fn inconclusive(&self, report: &Report) -> Vec<String> {
         let ended_early = guarantees::Guarantees::of(report).evidence.ended_early();
         self.expect
@@ -266,8 +276,8 @@ impl RunSpec {
             .collect()
     }
 
-    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first is the implicit one, that
-    /// no unexpected violation occurred.
+    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first
+    /// is the implicit one, that no unexpected violation occurred.
     pub(crate) fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
         let verdicts = self.verdicts(report).into_iter();
         verdicts

@@ -1,4 +1,5 @@
-//! Describes events, and selects those that concern a violation: the events of the nodes, requests, seals and blocks that it names.
+//! Describes events, and selects those that concern a violation: the events of the nodes, requests, seals and
+//! blocks that it names.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! The public form of a case, which can't gain fields, and its conversion from and to the [`RunSpec`] that the simulator works with.
+//! The public form of a case, which can't gain fields, and its conversion from and to the [`RunSpec`] that
+//! the simulator works with.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -33,7 +34,8 @@ pub struct Case {
     pub drawn: bool,
     /// Whether every disk acknowledges syncs without performing them.
     pub lying_disks: bool,
-    /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the rules and the market apply.
+    /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the rules and the
+    /// market apply.
     pub parties: bool,
     /// The Byzantine nodes, each with its misbehaviour and the log index at which that starts.
     pub corrupt: BTreeMap<u64, ByzantineConfig>,
@@ -124,7 +126,8 @@ impl Case {
         }
     }
 
-    /// Returns the default number of founding nodes for a seed: five in 60 % of seeds, otherwise three, four, six or seven.
+    /// Returns the default number of founding nodes for a seed: five in 60 % of seeds, otherwise three, four,
+    /// six or seven.
     pub fn founders(seed: u64) -> u64 {
         RunSpec::founders(seed)
     }
@@ -134,18 +137,20 @@ impl Case {
         Case::of(RunSpec::of_seed(seed, nodes, duration_ms))
     }
 
-    /// Like [`Case::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three to five.
+    /// Like [`Case::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three to
+    /// five.
     pub fn of_parties(seed: u64, nodes: Option<u64>, duration_ms: u64) -> Self {
         Case::of(RunSpec::of_parties(seed, nodes, duration_ms))
     }
 
-    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees hold is left out.
+    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees
+    /// hold is left out.
     pub fn unmet(&self, report: &Report) -> Vec<String> {
         RunSpec::from(self).unmet(report)
     }
 
-    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first is the implicit one, that
-    /// no unexpected violation occurred.
+    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first
+    /// is the implicit one, that no unexpected violation occurred.
     pub fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
         RunSpec::from(self).judge(report)
     }

@@ -27,8 +27,8 @@ impl Roles {
         true
     }
 
-    /// Returns the leader and the number of followers that it reaches. Together they must be a majority of the voters: a node that is
-    /// cut off keeps its role for as long as it hears of no newer term.
+    /// Returns the leader and the number of followers that it reaches. Together they must be a majority of
+    /// the voters: a node that is cut off keeps its role for as long as it hears of no newer term.
     pub(super) fn leader(&self, topology: &Topology) -> Option<(u64, u64)> {
         // If a term has two leaders, the higher id has replaced the lower.
         for (&leader, &(term, role)) in self.by_node.iter().rev() {

@@ -13,9 +13,11 @@ pub(crate) enum NodeSettings {
     Default,
     /// The seed chooses them, often far lower, so that short runs reach snapshots, archives and limits.
     Drawn,
-    /// A real node's, except that it keeps no sealed epoch in memory, so that a short run uses the archive with every seed.
+    /// A real node's, except that it keeps no sealed epoch in memory, so that a short run uses the archive
+    /// with every seed.
     Archiving,
-    /// A jointly founded node's, except that two epochs share their files, so that they leave the correction window in a short run.
+    /// A jointly founded node's, except that two epochs share their files, so that they leave the correction
+    /// window in a short run.
     Correctable,
 }
 
@@ -39,7 +41,8 @@ impl std::fmt::Display for DrawnSetting {
 }
 
 impl RunSpec {
-    /// The settings of this case's `cluster` that differ from the defaults although the user didn't choose them.
+    /// The settings of this case's `cluster` that differ from the defaults although the user didn't choose
+    /// them.
     pub(crate) fn drawn_settings(&self, cluster: &Cluster, retention: Retention) -> Vec<DrawnSetting> {
         if self.settings != NodeSettings::Drawn {
             return Vec::new();

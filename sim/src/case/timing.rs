@@ -1,4 +1,5 @@
-//! A cluster's own timing, from a scenario or a cluster file, and how the checkers' time limits scale with it.
+//! A cluster's own timing, from a scenario or a cluster file, and how the checkers' time limits scale with
+//! it.
 
 use std::fmt;
 use std::io;
@@ -14,7 +15,8 @@ use crate::faults::{Fault, LineProperty};
 const WIDE_AREA_MS: (u64, u64) = (800, 2_500);
 /// How much longer an election may take with those than with the default timing.
 pub(crate) const WIDE_AREA_GRACE_MS: u64 = 10_000;
-/// The longest timeouts with which the simulator's clients still finish their work before their envelopes expire.
+/// The longest timeouts with which the simulator's clients still finish their work before their envelopes
+/// expire.
 const MAX_ELECTION_MS: u64 = 10_000;
 const MAX_REQUEST_MS: u64 = 60_000;
 
@@ -51,7 +53,8 @@ impl OwnTiming {
         Ok(OwnTiming(timing))
     }
 
-    /// Whether progress is promised over a line with this value. Only the timing of distant sites allows for losses and slow uplinks.
+    /// Whether progress is promised over a line with this value. Only the timing of distant sites allows for
+    /// losses and slow uplinks.
     pub(crate) fn supports(&self, property: LineProperty, value: u64) -> bool {
         match property {
             LineProperty::RoundTrip => value < self.0.heartbeat_ms,
@@ -61,7 +64,8 @@ impl OwnTiming {
         }
     }
 
-    /// It is 0 for the default timing and [`WIDE_AREA_GRACE_MS`] for `"wan"`, and linear in whichever timeout has grown more.
+    /// It is 0 for the default timing and [`WIDE_AREA_GRACE_MS`] for `"wan"`, and linear in whichever timeout
+    /// has grown more.
     fn grace_ms(&self) -> u64 {
         let grace = |ms: u64, local_ms: u64, wide_area_ms: u64| {
             (ms.saturating_sub(local_ms) * WIDE_AREA_GRACE_MS).div_ceil(wide_area_ms - local_ms)
@@ -89,7 +93,8 @@ impl fmt::Display for OwnTiming {
     }
 }
 
-/// The length of the time limits of the promises of progress, in per cent of those for the default timing: 300 for `"wan"`.
+/// The length of the time limits of the promises of progress, in per cent of those for the default timing:
+/// 300 for `"wan"`.
 pub(crate) fn limits_percent(grace_ms: u64) -> u64 {
     100 + (200 * grace_ms).div_ceil(WIDE_AREA_GRACE_MS)
 }

@@ -19,7 +19,8 @@ use crate::trade::journal::Journal;
 /// The counter of the bills that the nodes returned at the end.
 const BILLS_READ: &str = "final bills read";
 
-/// The counter of a community's run that ended without bills and without a violation, for want of sound voters.
+/// The counter of a community's run that ended without bills and without a violation, for want of sound
+/// voters.
 pub(crate) const NEVER_BILLED: &str = "never billed";
 
 pub(super) const NO_BILLS: &str = "the trade never got its bills";
@@ -30,7 +31,8 @@ impl RunSpec {
             || report.counts.contains_key(NEVER_BILLED)
     }
 
-    /// An expected violation ends a run before the bills. A node that may forge the log does so too, even if it never acts.
+    /// An expected violation ends a run before the bills. A node that may forge the log does so too, even if
+    /// it never acts.
     pub(super) fn fails_without_bills(&self, report: &Report) -> bool {
         let expects_violation = self.expect.iter().any(|expect| expect.broken().is_some());
         let has_acted = self
@@ -69,8 +71,8 @@ pub(crate) struct TradeResult {
 }
 
 impl TradeResult {
-    /// Compares the nodes' bills, and adds the quantities of the case's expectations to the report. Returns `None` unless there are
-    /// bills on which the nodes agree. The run's timeline must still be active.
+    /// Compares the nodes' bills, and adds the quantities of the case's expectations to the report. Returns
+    /// `None` unless there are bills on which the nodes agree. The run's timeline must still be active.
     pub(crate) fn measure(
         case: &RunSpec,
         by_node: &BTreeMap<u64, Bills>,

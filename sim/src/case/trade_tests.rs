@@ -271,7 +271,8 @@ fn values(case: RunSpec) -> Vec<i64> {
     case.trade.unwrap().meters.remove(0).values.unwrap().wh
 }
 
-/// A file with a row for each of these hours of 1 July 2025, in which `{}` stands for a varying number that is divisible by four.
+/// A file with a row for each of these hours of 1 July 2025, in which `{}` stands for a varying number that
+/// is divisible by four.
 fn hourly(headings: &str, rows: &[&str], hours: impl Iterator<Item = u64>) -> String {
     let mut text = format!("start,{headings}\n");
     for hour in hours {

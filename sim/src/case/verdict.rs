@@ -41,7 +41,8 @@ impl Verdict {
         }
     }
 
-    /// [`Verdict::Met`] with `count` of `what` as the evidence, or [`Verdict::NotChecked`] because of `why_none` if that is 0.
+    /// [`Verdict::Met`] with `count` of `what` as the evidence, or [`Verdict::NotChecked`] because of
+    /// `why_none` if that is 0.
     pub(crate) fn from_count(count: usize, what: &str, why_none: &str) -> Self {
         match count {
             0 => Verdict::NotChecked(why_none.to_owned()),

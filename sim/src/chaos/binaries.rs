@@ -62,8 +62,8 @@ fn existing(binary: &Path) -> io::Result<PathBuf> {
     Err(io::Error::new(io::ErrorKind::NotFound, what))
 }
 
-/// Returns the path of the `gridseal` next to this executable. `cargo run -p sim` builds only the simulator, so under cargo this first
-/// builds `gridseal` in the same profile; otherwise a stale binary would be tested.
+/// Returns the path of the `gridseal` next to this executable. `cargo run -p sim` builds only the simulator,
+/// so under cargo this first builds `gridseal` in the same profile; otherwise a stale binary would be tested.
 fn default_binary() -> io::Result<PathBuf> {
     let executable = std::env::current_exe()?;
     if std::env::var_os("CARGO_MANIFEST_DIR").is_some_and(|package| package == env!("CARGO_MANIFEST_DIR"))

@@ -17,7 +17,8 @@ enum Step {
 }
 
 impl Cleanup {
-    /// Registers a command to run on drop. Call this before creating the resource, because Ctrl-C can come at any moment.
+    /// Registers a command to run on drop. Call this before creating the resource, because Ctrl-C can come at
+    /// any moment.
     pub(super) fn run(&mut self, command: &[&str]) {
         self.steps
             .push(Step::Run(command.iter().map(|&word| word.to_owned()).collect()));
@@ -38,7 +39,8 @@ impl Drop for Cleanup {
     fn drop(&mut self) {
         for step in self.steps.drain(..).rev() {
             match step {
-                // Failures are ignored because the resource may already be gone: deleting a namespace also deletes its interfaces.
+                // Failures are ignored because the resource may already be gone: deleting a namespace also
+                // deletes its interfaces.
                 Step::Run(words) => {
                     let [program, arguments @ ..] = words.as_slice() else {
                         continue;

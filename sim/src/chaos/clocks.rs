@@ -1,5 +1,5 @@
-//! Clock faults: libfaketime offsets each node's wall clock by the value in a file, which can change at any moment.
-//! `CLOCK_MONOTONIC` is unaffected.
+//! Clock faults: libfaketime offsets each node's wall clock by the value in a file, which can change at any
+//! moment. `CLOCK_MONOTONIC` is unaffected.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -37,7 +37,8 @@ impl Clocks {
         Ok(clocks)
     }
 
-    /// Checks that this `gridseal` binary sees the offset, by having it found a cluster and reading the creation time in the genesis.
+    /// Checks that this `gridseal` binary sees the offset, by having it found a cluster and reading the
+    /// creation time in the genesis.
     fn self_test(&self, gridseal: &Path) -> io::Result<()> {
         let folder = self.data.join("clock-test");
         let file = folder.join("offset");
@@ -88,7 +89,8 @@ impl Clocks {
             ("FAKETIME_NO_CACHE", "1".as_ref()),
             ("FAKETIME_DONT_FAKE_MONOTONIC", "1".as_ref()),
             ("NO_FAKE_STAT", "1".as_ref()),
-            // A killed process would leak the shared memory. For versions that ignore this, see [`SharedMemory`].
+            // A killed process would leak the shared memory. For versions that ignore this, see
+            // [`SharedMemory`].
             ("FAKETIME_DISABLE_SHM", "1".as_ref()),
         ];
         variables.map(|(name, value)| (name.into(), value.into())).into()

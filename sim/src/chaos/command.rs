@@ -12,7 +12,8 @@ use tokio::time::timeout;
 /// A command that takes longer than this is considered hung.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Waits for a child when it is dropped. A `mount` that Ctrl-C has cancelled could otherwise take effect after the cleanup.
+/// Waits for a child when it is dropped. A `mount` that Ctrl-C has cancelled could otherwise take effect
+/// after the cleanup.
 struct AwaitExit(Option<Pid>);
 
 impl Drop for AwaitExit {

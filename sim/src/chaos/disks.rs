@@ -1,8 +1,8 @@
 //! Disk faults: each node gets its own file system, which can lose power or fill up.
 //!
-//! A power cut shuts the file system down without write-back. The order matters: stop the process, so that it acknowledges nothing more;
-//! shut the file system down, which drops unsynced data; then kill the process. In another order, syncs that fail in between would look
-//! like lost writes.
+//! A power cut shuts the file system down without write-back. The order matters: stop the process, so that it
+//! acknowledges nothing more; shut the file system down, which drops unsynced data; then kill the process. In
+//! another order, syncs that fail in between would look like lost writes.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -53,7 +53,8 @@ async fn make(image: &Path, disk: &Path, bytes: u64, cleanup: &mut Cleanup) -> i
     ])
     .await?;
 
-    // Cleanup runs in reverse, so the lazy unmount is the fallback: a file system that is still busy goes once its last user exits.
+    // Cleanup runs in reverse, so the lazy unmount is the fallback: a file system that is still busy goes
+    // once its last user exits.
     let mount_point = disk.display().to_string();
     cleanup.run(&["umount", "--lazy", &mount_point]);
     cleanup.run(&["umount", &mount_point]);
@@ -84,7 +85,8 @@ async fn unmount(disk: &Path) -> io::Result<()> {
     }
 }
 
-/// Cuts the power of a node's disk, which discards all unsynced data. The node's process must already be stopped.
+/// Cuts the power of a node's disk, which discards all unsynced data. The node's process must already be
+/// stopped.
 pub(super) fn cut(layout: &Layout, id: u64) -> io::Result<()> {
     platform::shut_down_file_system(&layout.disk(id))
 }

@@ -101,7 +101,8 @@ impl Strace {
     }
 
     fn detach(&mut self) {
-        // On SIGTERM strace detaches cleanly. An error means that it has already exited, together with the traced process.
+        // On SIGTERM strace detaches cleanly. An error means that it has already exited, together with the
+        // traced process.
         if let Ok(None) = self.strace.try_wait() {
             let _ = kill_process(Pid::from_child(&self.strace), Signal::TERM);
             let _ = self.strace.wait();

@@ -128,7 +128,8 @@ impl Layout {
         command::run(&words).await.map(drop)
     }
 
-    /// Returns the gateways' signing key. One of the clients uses a copy of it to act as a misbehaving gateway.
+    /// Returns the gateways' signing key. One of the clients uses a copy of it to act as a misbehaving
+    /// gateway.
     pub(super) fn gateway_key(&self) -> io::Result<SigningKey> {
         let cluster = Cluster::read(&self.cluster_file()).map_err(io::Error::other)?;
         let first = cluster.nodes.first().map_or(1, |node| node.id);

@@ -1,5 +1,5 @@
-//! Hard-links the nodes' log segments before they are deleted, so that the checkers can read each log from its first
-//! entry after the run.
+//! Hard-links the nodes' log segments before they are deleted, so that the checkers can read each log from
+//! its first entry after the run.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -20,7 +20,8 @@ use crate::harness::product::Product;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The maximum size of the preserved segments per node, so that deleted segments don't fill its disk.
 const KEPT_BYTES: u64 = 400 << 20;
-/// The directory of the preserved segments. It is on the node's own disk, because hard links can't cross file systems.
+/// The directory of the preserved segments. It is on the node's own disk, because hard links can't cross file
+/// systems.
 const KEPT: &str = "kept";
 const LOG: &str = "log";
 
@@ -73,7 +74,8 @@ impl LogCollector {
         (conclusion, evidence)
     }
 
-    /// Returns a view of each disk that includes its preserved segments. Call this after all nodes have exited.
+    /// Returns a view of each disk that includes its preserved segments. Call this after all nodes have
+    /// exited.
     pub(super) fn collect(&self) -> Vec<(u64, CollectedDisk)> {
         let collected = |disk: &PathBuf| {
             link_segments(disk);
@@ -89,8 +91,9 @@ impl LogCollector {
     }
 }
 
-/// Hard-links every segment of a disk's log into [`KEPT`]. Errors (the disk has no power, a file was just deleted) are ignored: the next
-/// call tries again, and the checkers notice a segment that is still missing at the end.
+/// Hard-links every segment of a disk's log into [`KEPT`]. Errors (the disk has no power, a file was just
+/// deleted) are ignored: the next call tries again, and the checkers notice a segment that is still missing
+/// at the end.
 fn link_segments(disk: &Path) {
     let log = disk.join(LOG);
     let kept = disk.join(KEPT).join(LOG);

@@ -1,21 +1,24 @@
 //! `sim chaos`: the simulator's clients and checkers against real processes, real disks and a real network.
 //!
-//! It creates a cluster (keys, cluster file, free ports), starts the built `gridseal` for each node, runs the clients over
-//! TCP, and injects the faults of a [`scenario`]: killed and stopped processes; cut, slow and reset links; power cuts;
-//! failed syncs; full disks; wrong clocks. Then all faults end, the clients make their final requests, and the [`checkers`]
-//! examine the client history and the logs and snapshots on the nodes' disks.
+//! It creates a cluster (keys, cluster file, free ports), starts the built `gridseal` for each node, runs the
+//! clients over TCP, and injects the faults of a [`scenario`]: killed and stopped processes; cut, slow and
+//! reset links; power cuts; failed syncs; full disks; wrong clocks. Then all faults end, the clients make
+//! their final requests, and the [`checkers`] examine the client history and the logs and snapshots on the
+//! nodes' disks.
 //! Without a file, [`random`] draws the scenario.
 //!
 //! # Guarantees
 //!
-//! - Processes, namespaces and mounts are removed ([`cleanup::Cleanup`]) when the run ends, fails or panics, and on Ctrl-C.
+//! - Processes, namespaces and mounts are removed ([`cleanup::Cleanup`]) when the run ends, fails or panics,
+//!   and on Ctrl-C.
 //! - A fault that this machine doesn't support is reported with the reason, never silently skipped.
 //! - All faults end and all nodes are restarted before the clients' final requests.
 //!
 //! # Limits
 //!
-//! Runs aren't reproducible: the seed fixes the faults and the clients' requests, but the operating system decides the rest.
-//! Reproduce a failure in the simulator. A given cluster file sets the number of nodes and their tuning, not their addresses.
+//! Runs aren't reproducible: the seed fixes the faults and the clients' requests, but the operating system
+//! decides the rest. Reproduce a failure in the simulator. A given cluster file sets the number of nodes and
+//! their tuning, not their addresses.
 
 mod binaries;
 mod cleanup;
@@ -50,7 +53,8 @@ use crate::support::{history_file, overwrite};
 /// # Errors
 /// The cluster can't be set up on this machine, or the run was interrupted.
 pub fn main(options: &Options) -> io::Result<bool> {
-    // Without a majority, a hundred test writes can wait at each node. Most runs need far fewer descriptors, so a refusal is ignored.
+    // Without a majority, a hundred test writes can wait at each node. Most runs need far fewer descriptors,
+    // so a refusal is ignored.
     let mut descriptors = getrlimit(Resource::Nofile);
     descriptors.current = descriptors.maximum;
     let _ = setrlimit(Resource::Nofile, descriptors);

@@ -1,7 +1,7 @@
 //! Examines every node's status: leader, applied index and state digest.
 //!
-//! Runs the checks that need no client: all nodes have the same state at the same log index, terms never decrease, and no
-//! node raises an alarm.
+//! Runs the checks that need no client: all nodes have the same state at the same log index, terms never
+//! decrease, and no node raises an alarm.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -80,7 +80,8 @@ impl Observations {
             violate("monotonic", format!("n{node} went back to term {term}"));
         }
 
-        // In openraft a vote is for a term and a node, so a leader can give way within its term, but only to a higher node id.
+        // In openraft a vote is for a term and a node, so a leader can give way within its term, but only to
+        // a higher node id.
         let leader = status["leader"].as_u64();
         if let Some(leader) = leader
             && let Some((last_term, last)) = self.followed.insert(node, (term, leader))

@@ -1,7 +1,7 @@
 //! Puts each node in its own network namespace on one bridge, and injects cuts and packet loss with nftables.
 //!
-//! A cut drops frames from one node's bridge port to another's, so it is one-way and takes effect between two packets. The
-//! clients are outside the namespaces and aren't affected by cuts.
+//! A cut drops frames from one node's bridge port to another's, so it is one-way and takes effect between two
+//! packets. The clients are outside the namespaces and aren't affected by cuts.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -22,7 +22,8 @@ pub(super) struct Namespaces {
 }
 
 impl Namespaces {
-    /// Creates the bridge, the nftables rules and one namespace per node, and registers their removal with `cleanup`.
+    /// Creates the bridge, the nftables rules and one namespace per node, and registers their removal with
+    /// `cleanup`.
     pub(super) async fn make(ids: &[u64], cleanup: &mut Cleanup) -> io::Result<Self> {
         require_root()?;
         let namespaces = Namespaces {
@@ -59,7 +60,8 @@ impl Namespaces {
             let port = namespaces.port(id);
             cleanup.run(&["ip", "netns", "del", &name]);
             run(&["ip", "netns", "add", &name]).await?;
-            // A deleted namespace takes a moment to release its end of the veth pair, so delete the pair explicitly.
+            // A deleted namespace takes a moment to release its end of the veth pair, so delete the pair
+            // explicitly.
             cleanup.run(&["ip", "link", "del", &port]);
             run(&[
                 "ip", "link", "add", &port, "type", "veth", "peer", "name", "eth0", "netns", &name,
@@ -137,7 +139,8 @@ impl Namespaces {
             .map(drop)
     }
 
-    /// Cuts these one-way links. Cuts are counted: a link stays down until [`Namespaces::mend`] has been called as often for it.
+    /// Cuts these one-way links. Cuts are counted: a link stays down until [`Namespaces::mend`] has been
+    /// called as often for it.
     pub(super) async fn cut(&self, links: &[(u64, u64)]) -> io::Result<()> {
         let newly_cut: Vec<_> = {
             let mut cuts = self.cuts.lock();

@@ -1,6 +1,7 @@
 //! The nodes' processes, with their namespaces and clocks.
 //!
-//! No process outlives the run: dropping [`Nodes`] kills them, and they stop by themselves if this process is killed.
+//! No process outlives the run: dropping [`Nodes`] kills them, and they stop by themselves if this process is
+//! killed.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -61,8 +62,8 @@ impl Nodes {
         )
         .supervised();
         if let Some(namespaces) = &self.namespaces {
-            // nsenter execs the node, which keeps its process id. (`ip netns exec` would also copy all mounts, which keeps
-            // the other nodes' disks busy.)
+            // nsenter execs the node, which keeps its process id. (`ip netns exec` would also copy all
+            // mounts, which keeps the other nodes' disks busy.)
             let program = std::mem::replace(&mut spec.program, "nsenter".into());
             spec.arguments
                 .splice(..0, [namespaces.nsenter_option(id).into(), program.into()]);
@@ -143,7 +144,8 @@ impl Nodes {
         panics
     }
 
-    /// Stops all nodes with SIGTERM, as an operator would. Returns violations for unclean shutdowns and for all panics during the run.
+    /// Stops all nodes with SIGTERM, as an operator would. Returns violations for unclean shutdowns and for
+    /// all panics during the run.
     pub(super) async fn stop(&mut self, at_ms: u64) -> Vec<Violation> {
         let violation = |checker, what| Violation { at_ms, checker, what };
         let panics = self.panics().into_iter();

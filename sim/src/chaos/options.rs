@@ -16,16 +16,17 @@ const RANDOM_ONLY: [&str; 2] = ["minutes", "clients"];
 
 /// Injects faults into real node processes, with the simulator's clients and checkers.
 ///
-/// Exit codes: 0 all checks passed, 1 a check failed, 2 the run could not be set up. On Ctrl-C it cleans up and exits
-/// with 2, without checking anything.
+/// Exit codes: 0 all checks passed, 1 a check failed, 2 the run could not be set up. On Ctrl-C it cleans up
+/// and exits with 2, without checking anything.
 #[derive(Args, Clone, Debug)]
 pub struct Options {
-    /// A scenario file or a built-in example. Without one, the seed selects the faults, and a failed run is saved as
-    /// failed-chaos-SEED.toml.
+    /// A scenario file or a built-in example. Without one, the seed selects the faults, and a failed run is
+    /// saved as failed-chaos-SEED.toml.
     #[arg(conflicts_with_all = RANDOM_ONLY)]
     pub(crate) file: Option<PathBuf>,
-    /// A cluster file: how many nodes, and their [timing], [log] and [limits]. Addresses are replaced by free ones.
-    /// The default is --nodes nodes, with settings chosen by the seed. A scenario takes only its timing from the file.
+    /// A cluster file: how many nodes, and their [timing], [log] and [limits]. Addresses are replaced by free
+    /// ones. The default is --nodes nodes, with settings chosen by the seed. A scenario takes only its timing
+    /// from the file.
     #[arg(long, value_name = "FILE")]
     pub(super) cluster: Option<PathBuf>,
     /// Lets a scenario take all settings from the cluster file, as random faults do.
@@ -40,22 +41,25 @@ pub struct Options {
     /// Minutes until the last fault ends; fractions such as 0.25 are allowed.
     #[arg(long, value_name = "M", default_value_t = 1.0)]
     pub(super) minutes: f64,
-    /// Selects the faults, their targets and times, and the clients' requests; by default the scenario's, or else 1.
+    /// Selects the faults, their targets and times, and the clients' requests; by default the scenario's, or
+    /// else 1.
     #[arg(long)]
     pub(super) seed: Option<u64>,
     /// The number of concurrent clients.
     #[arg(long, default_value_t = 4)]
     pub(super) clients: u64,
-    /// A directory for keys, ledgers and logs, empty or new; it is kept. By default a temporary one, which is kept only
-    /// if a check failed.
+    /// A directory for keys, ledgers and logs, empty or new; it is kept. By default a temporary one, which is
+    /// kept only if a check failed.
     #[arg(long, value_name = "DIR")]
     pub(super) data: Option<PathBuf>,
     /// The `gridseal` to run; by default the one next to this executable, which `cargo run` builds first.
-    /// To mix two releases, name one for single nodes, as in `--gridseal 1,2=old/gridseal`. That of node 1 founds the cluster.
+    /// To mix two releases, name one for single nodes, as in `--gridseal 1,2=old/gridseal`. That of node 1
+    /// founds the cluster.
     #[arg(long, value_name = "[NODES=]PATH")]
     pub(super) gridseal: Vec<PathBuf>,
-    /// The kinds of random faults, or `all` for every kind that this machine supports. netns, powercut and fulldisk need root, fsync needs
-    /// strace, and clock needs faketime. With a scenario, this only connects the nodes as in such a random run.
+    /// The kinds of random faults, or `all` for every kind that this machine supports. netns, powercut and
+    /// fulldisk need root, fsync needs strace, and clock needs faketime. With a scenario, this only connects
+    /// the nodes as in such a random run.
     #[arg(
         long,
         value_name = "KINDS",

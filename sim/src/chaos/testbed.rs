@@ -163,7 +163,8 @@ impl Testbed {
     }
 }
 
-/// Only direct links can lose packets in a partition, so with `netns` only about half of the nodes are behind the proxy.
+/// Only direct links can lose packets in a partition, so with `netns` only about half of the nodes are behind
+/// the proxy.
 fn proxied(classes: &[FaultClass], case: &RunSpec) -> Vec<u64> {
     if !classes.contains(&FaultClass::Proxy) {
         return Vec::new();

@@ -1,7 +1,7 @@
 //! The community's clients: a gateway per member, which uses one node, and an operator, which uses any.
 //!
-//! The operator creates the assets and contracts, and books what the ledger can't compute. It either opens the cluster's market, or
-//! closes the gate of each of the study's auctions.
+//! The operator creates the assets and contracts, and books what the ledger can't compute. It either opens
+//! the cluster's market, or closes the gate of each of the study's auctions.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,7 +67,8 @@ impl Shared {
     }
 }
 
-/// A connection that retries with exponential backoff and jitter, from one to five minutes of the community's time.
+/// A connection that retries with exponential backoff and jitter, from one to five minutes of the community's
+/// time.
 struct Client<'a> {
     name: String,
     http: Http,
@@ -102,7 +103,8 @@ impl Client<'_> {
         Some(orders.len() - 1)
     }
 
-    /// Sends a request once. Returns `None`, after a pause, if it should be sent again; a refusal is an error.
+    /// Sends a request once. Returns `None`, after a pause, if it should be sent again; a refusal is an
+    /// error.
     async fn attempt(&mut self, what: &str, action: &str, body: &Value) -> Result<Option<Value>, String> {
         let key = format!("{}-{what}", self.name);
         let asked_ms = self.time.now_ms();
@@ -122,13 +124,15 @@ impl Client<'_> {
             Ok(response) => {
                 let code = response.body["error"]["code"].as_str().unwrap_or_default();
                 match response.status {
-                    // An earlier attempt may have created the contract, and its idempotency key may have expired since.
+                    // An earlier attempt may have created the contract, and its idempotency key may have
+                    // expired since.
                     409 if code == "contract_exists" => (AttemptResult::Done, Ok(Some(Value::Null))),
                     200 => (AttemptResult::Done, Ok(Some(response.body))),
                     status @ (429 | 500..) => (AttemptResult::Unsure(status), Ok(None)),
                     // The clocks may have jumped since the node signed the request, so retry.
                     409 if code == "expired" => (AttemptResult::Refused(409, code.to_owned()), Ok(None)),
-                    // The order was delayed, or the cluster's time differs from the member's. It misses this auction.
+                    // The order was delayed, or the cluster's time differs from the member's. It misses this
+                    // auction.
                     409 if action == ORDER && matches!(code, "gate_closed" | "beyond_horizon") => (
                         AttemptResult::Refused(409, code.to_owned()),
                         Ok(Some(Value::Null)),
@@ -276,8 +280,8 @@ async fn book_past(operator: &mut Client<'_>, scenario: &Scenario, epochs: Range
     Ok(())
 }
 
-/// Writes at the start of every quarter-hour. The ledger's time advances only with entries, and the entries that an idle leader writes
-/// by itself are hours apart in compressed time.
+/// Writes at the start of every quarter-hour. The ledger's time advances only with entries, and the entries
+/// that an idle leader writes by itself are hours apart in compressed time.
 async fn tick(mut operator: Client<'_>) -> Result<(), String> {
     let mut epoch = operator.clock.epochs().start;
     loop {
@@ -329,7 +333,8 @@ fn bid_label(member: usize) -> String {
     format!("bid {}", member + 1)
 }
 
-/// Bids during the quarter-hour before each gate, and then gives up. The gate of the study's auction is the epoch's start.
+/// Bids during the quarter-hour before each gate, and then gives up. The gate of the study's auction is the
+/// epoch's start.
 async fn bid(
     mut client: Client<'_>,
     member: usize,
@@ -365,7 +370,8 @@ async fn bid(
     Ok(())
 }
 
-/// At each epoch's start, clears the study's auction and books its firm deliveries and the totals that belong to no member.
+/// At each epoch's start, clears the study's auction and books its firm deliveries and the totals that belong
+/// to no member.
 async fn operate(mut pool: Vec<Client<'_>>, scenario: &Scenario, shared: &Shared) -> Result<(), String> {
     let clock = pool[0].clock;
     let has_auction = scenario.replay.has_auction() && scenario.market.is_none();
@@ -403,14 +409,16 @@ async fn operate(mut pool: Vec<Client<'_>>, scenario: &Scenario, shared: &Shared
             }
         });
         try_join_all(deliver).await?;
-        // The totals are sent last, so that an epoch that is already sealed is sealed again with the deliveries.
+        // The totals are sent last, so that an epoch that is already sealed is sealed again with the
+        // deliveries.
         let totals = json!(shared.replay.borrow().totals(epoch).1);
         pool[0].send(&epoch.to_string(), SET, &totals).await?;
     }
     Ok(())
 }
 
-/// Writes the gate closure into the order book's journal, and excludes the bids that aren't recorded before it.
+/// Writes the gate closure into the order book's journal, and excludes the bids that aren't recorded before
+/// it.
 async fn close_gate(operator: &mut Client<'_>, epoch: u64, shared: &Shared) -> Result<(), String> {
     let what = format!("{epoch}-{GATE}");
     operator.send(&what, SET, &order_book_entry(epoch, GATE)).await?;

@@ -1,4 +1,5 @@
-//! Tracks a community's nodes through admin commands and permanent faults: which are healthy, and which one a client uses.
+//! Tracks a community's nodes through admin commands and permanent faults: which are healthy, and which one a
+//! client uses.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,7 +65,8 @@ impl Cluster {
         self.faulty.borrow().contains(&node) || self.abandoned.borrow().contains_key(&node)
     }
 
-    /// If a node was abandoned, returns the next healthy one, which its clients use instead, and the time at which they moved.
+    /// If a node was abandoned, returns the next healthy one, which its clients use instead, and the time at
+    /// which they moved.
     pub(super) fn replacement(&self, node: u64) -> Option<(u64, u64)> {
         let since_ms = *self.abandoned.borrow().get(&node)?;
         let healthy = self.healthy();

@@ -23,7 +23,8 @@ pub struct Options {
     /// Settings that replace those in the file.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// With a community: the folder for the page and the tables. By default `NAME-results` next to the file, and none with --json.
+    /// With a community: the folder for the page and the tables. By default `NAME-results` next to the file,
+    /// and none with --json.
     #[arg(long)]
     pub out: Option<PathBuf>,
 }

@@ -1,7 +1,8 @@
 //! Finds the runs whose result depends on `quarter_hour`.
 //!
-//! The members' pauses are compressed with the community's clock, but the nodes' timeouts aren't. When a stalled cluster recovers, its
-//! overdue seals race the members' retries, and the compression decides who wins.
+//! The members' pauses are compressed with the community's clock, but the nodes' timeouts aren't. When a
+//! stalled cluster recovers, its overdue seals race the members' retries, and the compression decides who
+//! wins.
 
 use std::collections::BTreeSet;
 
@@ -12,8 +13,8 @@ use crate::faults::timeline::{EventKind, Timeline, Topology};
 pub(super) const ADVICE: &str = "Compressed time favours the members' retries over the recovering nodes, which hides late values \
     and corrections. `quarter_hour = \"60s\"` is closest to real time.";
 
-/// Whether the cluster lost its majority, or fell behind with its seals for another reason, such as full disks.
-/// `first_sealed_ms` has the virtual time of each epoch's first seal.
+/// Whether the cluster lost its majority, or fell behind with its seals for another reason, such as full
+/// disks. `first_sealed_ms` has the virtual time of each epoch's first seal.
 pub(super) fn has_stalled(
     scenario: &Scenario,
     timeline: &Timeline,

@@ -1,4 +1,5 @@
-//! Parses the expectations of a scenario with a community, and measures the bills and deliveries that they name.
+//! Parses the expectations of a scenario with a community, and measures the bills and deliveries that they
+//! name.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -29,7 +30,8 @@ pub(super) enum Quantity {
     },
 }
 
-/// Parses an expectation, and returns the quantity to measure for it, if any. `read_virtual` parses those that any scenario can state.
+/// Parses an expectation, and returns the quantity to measure for it, if any. `read_virtual` parses those
+/// that any scenario can state.
 pub(super) fn read(
     sentence: &str,
     scenario: &Scenario,

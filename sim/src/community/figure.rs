@@ -84,7 +84,8 @@ fn step(top: f64) -> u64 {
 }
 
 impl Chart {
-    /// Lays out the legend's entries: the lines, and then the faults. Returns each one's `x`, and its distance below the first row.
+    /// Lays out the legend's entries: the lines, and then the faults. Returns each one's `x`, and its
+    /// distance below the first row.
     fn legend(&self, width: f64) -> Vec<(f64, f64)> {
         let names = self.lines.iter().map(|line| line.name.as_str());
         let mut x = LEFT;

@@ -1,9 +1,11 @@
-//! Scenarios in which a study's community trades under faults, and what the faults cost each member (docs/guides/outages.md).
+//! Scenarios in which a study's community trades under faults, and what the faults cost each member
+//! (docs/guides/outages.md).
 //!
-//! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills and checks its seals.
-//! `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and `page` present the result, and `sweep`
-//! repeats a scenario with other `settings`. `market` is the auction that the cluster clears, and `programs` reads who bids in it.
-//! `sites` lets those agents read their meters and operate their batteries.
+//! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills
+//! and checks its seals. `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and
+//! `page` present the result, and `sweep` repeats a scenario with other `settings`. `market` is the auction
+//! that the cluster clears, and `programs` reads who bids in it. `sites` lets those agents read their meters
+//! and operate their batteries.
 //! `compression` finds the runs that compressed time distorts.
 
 mod clients;
@@ -50,7 +52,8 @@ pub struct Scenario {
     /// The simulated period, such as `9 June 2016 00:00 to 10 June 2016 00:00`.
     period: String,
     replay: Replay,
-    /// With the cluster's market: the day before the period, as far as the study has it. Agents forecast from its values.
+    /// With the cluster's market: the day before the period, as far as the study has it. Agents forecast from
+    /// its values.
     past: Option<Arc<Replay>>,
     /// The study's warnings about the meter values and this variant.
     warnings: Vec<String>,

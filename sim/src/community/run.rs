@@ -1,4 +1,5 @@
-//! Runs a community's scenario until the cluster has healed and certified everything, and reads the seals from its ledger.
+//! Runs a community's scenario until the cluster has healed and certified everything, and reads the seals
+//! from its ledger.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -41,7 +42,8 @@ const PROGRAM_TIMEOUT_MS: u64 = 30_000;
 /// How often the run checks for new blocks and for completion.
 const POLL_MS: u64 = 20;
 
-/// Runs a scenario. There are no costs if a check failed before the end. `cache` is the file that has, or gets, the fault-free run.
+/// Runs a scenario. There are no costs if a check failed before the end. `cache` is the file that has, or
+/// gets, the fault-free run.
 pub(super) fn run(
     scenario: &Scenario,
     output: &OutputArgs,
@@ -170,7 +172,8 @@ fn run_fault_free(
     Ok(None)
 }
 
-/// Configures a cluster with the product's defaults, except for compressed time and an archive that stays empty.
+/// Configures a cluster with the product's defaults, except for compressed time and an archive that stays
+/// empty.
 fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::Result<ClusterSetup> {
     let mut setup =
         ClusterSetup::of(&scenario.case, &scenario.case.joiners(), view).map_err(io::Error::other)?;
@@ -243,7 +246,8 @@ fn simulate(
         plan,
     })?;
     for host in world.nodes() {
-        // This also removes the clock skew that `rough` adds, which would be many minutes on the community's clock.
+        // This also removes the clock skew that `rough` adds, which would be many minutes on the community's
+        // clock.
         host.clock()
             .jump(origin_ms.cast_signed() - host.clock().now_ms().cast_signed());
     }
@@ -406,7 +410,8 @@ fn simulate(
     Ok(run)
 }
 
-/// Whether every healthy node is running, has sealed everything, and has the same newest block, with its certificate if it needs one.
+/// Whether every healthy node is running, has sealed everything, and has the same newest block, with its
+/// certificate if it needs one.
 fn is_settled(
     world: &World,
     view: &ClusterView,

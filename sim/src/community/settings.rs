@@ -10,7 +10,8 @@ use crate::case::parameters::read_parameter;
 use crate::faults::clock::read_day;
 use crate::faults::duration::read_duration;
 
-/// More settings that replace those in the file. A new field in the public `Overrides` would break struct literals.
+/// More settings that replace those in the file. A new field in the public `Overrides` would break struct
+/// literals.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Settings {
     /// With the cluster's market: replaces the file's gate, as in `5m`.
@@ -22,7 +23,8 @@ pub(crate) struct Settings {
     /// With a community: replaces the file's day, as in `2016-06-09`.
     #[arg(long, value_name = "DATE", value_parser = read_day)]
     pub(super) day: Option<Date>,
-    /// With a community: replaces the length of every fault that has one, as in `90m`. `0m` removes those faults.
+    /// With a community: replaces the length of every fault that has one, as in `90m`. `0m` removes those
+    /// faults.
     #[arg(long, value_name = "LENGTH", value_parser = read_fault_length)]
     pub(super) fault_length: Option<u64>,
     /// Replaces a value in the file's table `parameters`. May be repeated.

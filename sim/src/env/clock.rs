@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
-/// The start of virtual time, in milliseconds since the Unix epoch: 2026-01-01T00:00:00Z. Any date that gives realistic epoch numbers
-/// would do.
+/// The start of virtual time, in milliseconds since the Unix epoch: 2026-01-01T00:00:00Z. Any date that gives
+/// realistic epoch numbers would do.
 pub const EPOCH_MS: u64 = 1_767_225_600_000;
 
 /// The time of a run: virtual time that the world advances, or real time in runs with real processes.

@@ -1,7 +1,9 @@
-//! Runs the tasks of one simulated process: a tokio runtime with a paused clock and a seeded scheduler, and a `LocalSet`.
+//! Runs the tasks of one simulated process: a tokio runtime with a paused clock and a seeded scheduler, and a
+//! `LocalSet`.
 //!
-//! The clock moves only when the world says so. Tokio doesn't reveal its next deadline, and its clock can't go back when a packet
-//! arrives before that deadline. A turn therefore advances the timer wheel first, and ends there unless a task has been woken.
+//! The clock moves only when the world says so. Tokio doesn't reveal its next deadline, and its clock can't
+//! go back when a packet arrives before that deadline. A turn therefore advances the timer wheel first, and
+//! ends there unless a task has been woken.
 
 use std::io;
 use std::sync::Arc;
@@ -14,8 +16,8 @@ use futures::future::LocalBoxFuture;
 use tokio::runtime::{Builder, RngSeed, Runtime, RuntimeMetrics};
 use tokio::task::{JoinHandle, LocalSet};
 
-/// The limit on polls per turn; a few hundred are typical. Above it, tasks are assumed to wake each other endlessly, which would stop
-/// virtual time.
+/// The limit on polls per turn; a few hundred are typical. Above it, tasks are assumed to wake each other
+/// endlessly, which would stop virtual time.
 pub(super) const MAX_POLLS_PER_TURN: u64 = 1_000_000;
 
 /// What happened in a turn.
@@ -103,8 +105,8 @@ impl Tasks {
             || self.metrics.worker_local_queue_depth(0) > 0
     }
 
-    /// At each yield, the runtime polls its ready tasks and fires the expired timers. This future waits for nothing else, so the
-    /// runtime is never idle, and never advances the clock by itself.
+    /// At each yield, the runtime polls its ready tasks and fires the expired timers. This future waits for
+    /// nothing else, so the runtime is never idle, and never advances the clock by itself.
     async fn turn(&mut self, elapsed: Duration) -> Turn {
         let polls_before = self.metrics.worker_poll_count(0);
         let mut local_polls = 0;

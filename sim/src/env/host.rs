@@ -1,7 +1,8 @@
 //! A simulated machine: a persistent disk and clock, and at most one process, which can crash at any time.
 //!
-//! Each process has its own [`Executor`] on the simulation's only thread. A crash invalidates the mount and the sockets first and then
-//! drops the tasks, so the destructors that run have no effect. A process that livelocks is terminated ([`SPINS`]).
+//! Each process has its own [`Executor`] on the simulation's only thread. A crash invalidates the mount and
+//! the sockets first and then drops the tasks, so the destructors that run have no effect. A process that
+//! livelocks is terminated ([`SPINS`]).
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::rc::Rc;
@@ -187,8 +188,8 @@ impl Host {
         }
     }
 
-    /// Sets whether processes started from now on simulate a build that speaks the next version of the peer protocol. Returns whether
-    /// the setting changed.
+    /// Sets whether processes started from now on simulate a build that speaks the next version of the peer
+    /// protocol. Returns whether the setting changed.
     pub fn set_newer(&mut self, newer: bool) -> bool {
         std::mem::replace(&mut self.newer, newer) != newer
     }
@@ -277,8 +278,8 @@ impl Host {
         }
     }
 
-    /// Kills the process. `loss` decides what happens to its unsynced writes; with `None`, the machine and its page cache survive. A
-    /// `silent` machine sends nothing more, not even connection resets.
+    /// Kills the process. `loss` decides what happens to its unsynced writes; with `None`, the machine and
+    /// its page cache survive. A `silent` machine sends nothing more, not even connection resets.
     pub fn crash(&mut self, silent: bool, loss: Option<Loss>) {
         trace::enter(self.time.now_ms(), self.origin);
         match loss {

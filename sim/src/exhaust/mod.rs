@@ -1,7 +1,8 @@
-//! `sim exhaust`: holds every small topology until the cluster has had time to settle, one child process each. With `--steps`, it
-//! runs [`steps`] instead.
+//! `sim exhaust`: holds every small topology until the cluster has had time to settle, one child process
+//! each. With `--steps`, it runs [`steps`] instead.
 //!
-//! Each run is an ordinary scenario with the ordinary checkers, so a failure can be replayed and shrunk like any other.
+//! Each run is an ordinary scenario with the ordinary checkers, so a failure can be replayed and shrunk like
+//! any other.
 
 mod page;
 mod scenario;
@@ -33,7 +34,8 @@ use crate::support::overwrite;
 /// Arguments of `sim exhaust`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Arguments {
-    /// A scenario file or a built-in example, whose trade, workload or program runs in every topology. Without one, a client at each node reports and seals the trades of two PPAs.
+    /// A scenario file or a built-in example, whose trade, workload or program runs in every topology.
+    /// Without one, a client at each node reports and seals the trades of two PPAs.
     file: Option<PathBuf>,
     /// Number of voters, from 3 to 5; by default that of the cluster file, or else the scenario's.
     #[arg(long, required_unless_present_any = ["file", "cluster"], value_parser = clap::value_parser!(u64).range(3..=5))]
@@ -44,25 +46,30 @@ pub(crate) struct Arguments {
     /// Replaces a value in the scenario's table `parameters`. May be repeated.
     #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter, requires = "file")]
     parameters: Vec<(String, String)>,
-    /// Also tries each topology with one node that is dead, paused or undiallable, loses large packets, or has a hung or slow disk.
+    /// Also tries each topology with one node that is dead, paused or undiallable, loses large packets, or
+    /// has a hung or slow disk.
     #[arg(long)]
     node_faults: bool,
-    /// Also tries the patterns in which nodes refuse each other's connections, as behind a router or a firewall.
+    /// Also tries the patterns in which nodes refuse each other's connections, as behind a router or a
+    /// firewall.
     #[arg(long)]
     refusals: bool,
     /// Runs only these topologies, named as in the report, such as `cut12-cut13,cut12-hung1`.
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     only: Vec<String>,
-    /// Follows one seal of the scenario's trade instead, and injects faults at each of its steps. By default, that is the seal of the first epoch after epoch 1 in which a PPA delivers.
+    /// Follows one seal of the scenario's trade instead, and injects faults at each of its steps. By default,
+    /// that is the seal of the first epoch after epoch 1 in which a PPA delivers.
     #[arg(long, value_name = "EPOCH", require_equals = true, requires = "file", conflicts_with_all = ["only", "node_faults", "refusals"])]
     steps: Option<Option<u64>>,
     /// The seed of every run; by default the scenario's, or else 1.
     #[arg(long)]
     seed: Option<u64>,
-    /// Writes an HTML page that draws each topology with its result, or has the table of --steps, to this file.
+    /// Writes an HTML page that draws each topology with its result, or has the table of --steps, to this
+    /// file.
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
-    /// The folder to which each failing run is written as a scenario; by default `failed-topologies`, or `failed-steps` with --steps.
+    /// The folder to which each failing run is written as a scenario; by default `failed-topologies`, or
+    /// `failed-steps` with --steps.
     #[arg(long, value_name = "FOLDER")]
     out: Option<PathBuf>,
     /// Number of parallel runs; by default one per core.
@@ -115,7 +122,8 @@ impl Arguments {
         self.out.as_deref().unwrap_or(Path::new(default))
     }
 
-    /// Refuses outputs that can't be written or would replace an input. `names` are those of the scenarios that may be saved.
+    /// Refuses outputs that can't be written or would replace an input. `names` are those of the scenarios
+    /// that may be saved.
     fn check_outputs(&self, case: &RunSpec, names: impl Iterator<Item = String>) -> io::Result<()> {
         let mut inputs = Vec::from_iter(self.file.iter().chain(&self.cluster).cloned());
         inputs.extend(case.input_files());

@@ -15,7 +15,8 @@ use crate::faults::{Fault, LineProperty};
 use crate::harness::cluster::ClusterSetup;
 use crate::trade::Trade;
 
-/// The clients without a user's scenario. The seed draws a cluster without automatic sealing, whose final checks are short.
+/// The clients without a user's scenario. The seed draws a cluster without automatic sealing, whose final
+/// checks are short.
 const PROBES_ONLY: &str =
     "title = 'Probes'\nseed = 1\nclients = 0\nrules = 5\nprobes_from = '0s'\nworkload = { settle = 1 }";
 
@@ -28,9 +29,11 @@ const PROGRAM_DELAY_MS: u64 = 200;
 /// How long a topology outlasts the time limits of the promises, so that the checkers see them pass.
 const MARGIN_MS: u64 = 1_000;
 
-/// How long a topology with a degraded node is held at least. Writes have 30 s, and the last one then needs time to fail.
+/// How long a topology with a degraded node is held at least. Writes have 30 s, and the last one then needs
+/// time to fail.
 const DEGRADED_MS: u64 = 45_000;
-/// Heartbeats, votes and a probe's forwarded write fit into a packet of this size, and the write's log entry doesn't.
+/// Heartbeats, votes and a probe's forwarded write fit into a packet of this size, and the write's log entry
+/// doesn't.
 const MTU_BYTES: u64 = 400;
 
 /// What all runs share.
@@ -213,7 +216,8 @@ impl Template {
             .extend(faults.iter().map(|fault| (start_ms, fault.clone())));
         case.duration_ms = end_ms;
         if case.has_programs() {
-            // A program must end by `duration`. One that waits out the partition gets all of its own time afterwards.
+            // A program must end by `duration`. One that waits out the partition gets all of its own time
+            // afterwards.
             case.duration_ms += self.case.duration_ms;
             case.steps.extend(
                 faults

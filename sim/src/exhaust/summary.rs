@@ -137,7 +137,8 @@ impl Run {
     }
 }
 
-/// Like [`lack_of_evidence`], for the clients of a trade. They write at every node throughout, but need not deliver anything.
+/// Like [`lack_of_evidence`], for the clients of a trade. They write at every node throughout, but need not
+/// deliver anything.
 fn lack_of_writes(period: &Period) -> Option<(&'static str, Expect)> {
     if Course::of(period.writes) != Course::NotShown {
         return None;
@@ -149,7 +150,8 @@ fn lack_of_writes(period: &Period) -> Option<(&'static str, Expect)> {
     ))
 }
 
-/// Says what the probes should have shown in a topology, but didn't, and returns the expectation that asks a scenario for it.
+/// Says what the probes should have shown in a topology, but didn't, and returns the expectation that asks a
+/// scenario for it.
 fn lack_of_evidence(
     period: Option<&Period>,
     delivered_wh: i64,
@@ -281,7 +283,8 @@ impl Summary<'_> {
         rows
     }
 
-    /// Whether the nodes agree in every topology. `None` if they disagree in none, but some topology didn't check it.
+    /// Whether the nodes agree in every topology. `None` if they disagree in none, but some topology didn't
+    /// check it.
     fn nodes_agree(&self) -> Option<bool> {
         match self.count(|run| run.nodes_agree == Some(false)) {
             0 => (self.count(|run| run.nodes_agree.is_none()) == 0).then_some(true),
@@ -320,8 +323,8 @@ impl Summary<'_> {
         lines
     }
 
-    /// A heading, and the longest waits. Where nothing is promised, a wait may last as long as the topology, so those topologies count
-    /// only if there are no others.
+    /// A heading, and the longest waits. Where nothing is promised, a wait may last as long as the topology,
+    /// so those topologies count only if there are no others.
     pub(super) fn worst(&self) -> (&'static str, Worst) {
         let promised = |run: &Run| {
             let period = run.period.as_ref();

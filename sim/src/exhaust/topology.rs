@@ -80,8 +80,8 @@ pub(super) struct Topology {
     pub(super) fault: Option<(NodeFault, u64)>,
     /// The directions in which nothing passes.
     pub(super) blocked: Directions,
-    /// The directions in which connections are refused. They aren't combined with blocked ones: two nodes that refuse each other
-    /// have no link either.
+    /// The directions in which connections are refused. They aren't combined with blocked ones: two nodes
+    /// that refuse each other have no link either.
     pub(super) refused: Directions,
 }
 
@@ -181,7 +181,8 @@ impl Topology {
     }
 }
 
-/// The groups of directions that are blocked together: single ones among few voters, and otherwise whole links.
+/// The groups of directions that are blocked together: single ones among few voters, and otherwise whole
+/// links.
 fn blocked_together(voters: u64) -> Vec<Directions> {
     let pairs = (1..=voters).flat_map(|a| (a + 1..=voters).map(move |b| (a, b)));
     if voters > MAX_ONE_WAY_VOTERS {
@@ -192,8 +193,8 @@ fn blocked_together(voters: u64) -> Vec<Directions> {
     directions.map(|direction| [direction].into()).collect()
 }
 
-/// The groups of directions that are refused together: single ones among few voters, and otherwise all that lead to one node, as
-/// behind a router. Five voters would have over 40,000 patterns of single ones.
+/// The groups of directions that are refused together: single ones among few voters, and otherwise all that
+/// lead to one node, as behind a router. Five voters would have over 40,000 patterns of single ones.
 fn refused_together(voters: u64) -> Vec<Directions> {
     if voters <= MAX_ONE_WAY_VOTERS {
         return blocked_together(voters);

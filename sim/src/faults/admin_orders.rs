@@ -1,5 +1,5 @@
-//! Generates the admin's part of a plan: membership changes, leader transfers, snapshots, key rotations, restarts and incompatible
-//! upgrades. Each class has its own random stream.
+//! Generates the admin's part of a plan: membership changes, leader transfers, snapshots, key rotations,
+//! restarts and incompatible upgrades. Each class has its own random stream.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,8 @@ const MIN_VOTERS: usize = 3;
 /// The maximum number of voters.
 const MAX_VOTERS: usize = 7;
 
-/// The classes, each with the percentage of the seeds that have it. Simultaneous steps are injected in this order.
+/// The classes, each with the percentage of the seeds that have it. Simultaneous steps are injected in this
+/// order.
 const CLASSES: &[Class] = &[
     Class::new("membership", 50, membership_changes),
     Class::new("changes cut short", 40, crashes_at_changes),
@@ -85,7 +86,8 @@ fn newer_build(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     plan.add(until, Fault::NewerBuild(node, false));
 }
 
-/// Generates a sequence of membership changes, which may overlap. It keeps between three and seven voters, and some of the founders.
+/// Generates a sequence of membership changes, which may overlap. It keeps between three and seven voters,
+/// and some of the founders.
 fn membership_changes(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     // A lost disk costs one voter, and new nodes may not have caught up when founders are removed.
     let min_founders = if plan.at_risk().is_empty() {
@@ -116,8 +118,8 @@ fn membership_changes(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
         at += rng.within(300..=6_000);
     }
 
-    // Sometimes a founder is down during the changes. If their log entries are purged by the time it returns, it learns the
-    // membership from a snapshot.
+    // Sometimes a founder is down during the changes. If their log entries are purged by the time it returns,
+    // it learns the membership from a snapshot.
     let founders: Vec<u64> = members
         .voters
         .into_iter()

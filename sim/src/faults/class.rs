@@ -1,7 +1,7 @@
 //! What the generators of faults share: the bounds of a plan, and a random stream for each class of faults.
 //!
-//! A class's name selects its stream. Adding a class therefore leaves the draws of the others as they are, but renaming one changes
-//! what every seed means.
+//! A class's name selects its stream. Adding a class therefore leaves the draws of the others as they are,
+//! but renaming one changes what every seed means.
 
 use std::ops::RangeInclusive;
 
@@ -65,7 +65,8 @@ impl Class {
         }
     }
 
-    /// Adds the steps of this class to a plan, if the seed has it. `group` is the first word of the stream's label.
+    /// Adds the steps of this class to a plan, if the seed has it. `group` is the first word of the stream's
+    /// label.
     pub(super) fn add_to(&self, plan: &mut Plan, seed: u64, group: &str, bounds: Bounds) {
         let rng = &mut Rng::fork(seed, &format!("{group} of class {}", self.name));
         if rng.chance(self.probability) {

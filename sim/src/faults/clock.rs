@@ -1,4 +1,5 @@
-//! Converts between the clock of a community or of a trade's day and virtual time, in which a quarter-hour lasts seconds.
+//! Converts between the clock of a community or of a trade's day and virtual time, in which a quarter-hour
+//! lasts seconds.
 
 use std::ops::Range;
 
@@ -19,8 +20,8 @@ const SETUP_MS: u64 = 3_000;
 pub(crate) struct Clock {
     /// The number of the first epoch.
     first: u64,
-    /// By epoch: the minute at which it starts, counted from the first day's midnight. An hour repeats or is skipped when daylight saving
-    /// time changes.
+    /// By epoch: the minute at which it starts, counted from the first day's midnight. An hour repeats or is
+    /// skipped when daylight saving time changes.
     minutes: Vec<u64>,
     /// The virtual duration of a quarter-hour.
     pub(crate) quarter_ms: u64,
@@ -76,8 +77,8 @@ impl Clock {
         self.setup_ms + (epoch + self.lead_epochs - self.first) * self.quarter_ms
     }
 
-    /// Returns how long after an epoch's start agents may decide on their batteries. The minute lets them learn of a fill whose gate is
-    /// that start.
+    /// Returns how long after an epoch's start agents may decide on their batteries. The minute lets them
+    /// learn of a fill whose gate is that start.
     pub(crate) fn decision_ms(&self) -> u64 {
         self.to_virtual(60_000)
     }
@@ -87,8 +88,8 @@ impl Clock {
         self.start_ms(self.first)..self.start_ms(self.epochs().end)
     }
 
-    /// Returns the nodes' wall-clock time at virtual time 0, chosen so that the ledger's epoch numbers equal the study's. They must
-    /// match because the allocation breaks ties by the epoch's number.
+    /// Returns the nodes' wall-clock time at virtual time 0, chosen so that the ledger's epoch numbers equal
+    /// the study's. They must match because the allocation breaks ties by the epoch's number.
     pub(crate) fn origin_ms(&self) -> Option<u64> {
         (self.first * self.quarter_ms).checked_sub(self.start_ms(self.first))
     }
@@ -244,7 +245,8 @@ fn time(minute: u64) -> String {
     format!("{:02}:{:02}", minute / 60, minute % 60)
 }
 
-/// Reads `12:00` or `day 2 12:00` as minutes since the first day's midnight. Without a day, it is that of the minute `after`.
+/// Reads `12:00` or `day 2 12:00` as minutes since the first day's midnight. Without a day, it is that of the
+/// minute `after`.
 pub(crate) fn read_time(words: &[&str], after: u64) -> Option<u64> {
     let (day, word) = match words {
         [word] => (after / DAY_MINUTES, word),

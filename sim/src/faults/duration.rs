@@ -26,7 +26,8 @@ impl<'de> Deserialize<'de> for DurationText {
     }
 }
 
-/// Parses `300ms`, `5s`, `2m` or `1h` into milliseconds. A fraction is allowed if the result is a whole number of milliseconds.
+/// Parses `300ms`, `5s`, `2m` or `1h` into milliseconds. A fraction is allowed if the result is a whole
+/// number of milliseconds.
 pub fn read_duration(text: &str) -> Result<u64, String> {
     let expected = || {
         format!(

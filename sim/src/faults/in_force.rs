@@ -1,7 +1,8 @@
 //! Tracks the faults that are in force, so that the end of one doesn't end another.
 //!
-//! A fault of a node is undone when the last fault with the same ending step has ended. Each partition and each clock jump ends by
-//! itself. A setting, such as a round trip, replaces an earlier one for as long as it lasts, and the earlier one then applies again.
+//! A fault of a node is undone when the last fault with the same ending step has ended. Each partition and
+//! each clock jump ends by itself. A setting, such as a round trip, replaces an earlier one for as long as it
+//! lasts, and the earlier one then applies again.
 
 use super::Fault;
 
@@ -71,8 +72,8 @@ impl InForce {
         self.0.retain(|entry| entry.until_ms.is_some());
     }
 
-    /// Takes an ending step of a plan, and returns the steps to inject for it. It is meant for the faults that have no time to end, and
-    /// ends the others early only if there is no such fault.
+    /// Takes an ending step of a plan, and returns the steps to inject for it. It is meant for the faults
+    /// that have no time to end, and ends the others early only if there is no such fault.
     pub(crate) fn end_planned(&mut self, step: &Fault) -> Vec<Fault> {
         let is_untimed = |entry: &Entry| entry.end == *step && entry.until_ms.is_none();
         if step.ends_overlapping() && self.0.iter().any(is_untimed) {
@@ -102,7 +103,8 @@ impl InForce {
         steps
     }
 
-    /// Removes some of the faults that `end` undoes, and returns the steps that leave exactly the others in force.
+    /// Removes some of the faults that `end` undoes, and returns the steps that leave exactly the others in
+    /// force.
     fn remove(&mut self, end: &Fault, is_over: impl Fn(&Entry) -> bool) -> Vec<Fault> {
         let before = self.settings(end);
         self.0.retain(|entry| entry.end != *end || !is_over(entry));
@@ -110,7 +112,8 @@ impl InForce {
 
         let is_none_left = self.0.iter().all(|entry| entry.end != *end);
         if steps.len() < before.len() || is_none_left {
-            // Only the ending step removes a setting, and it removes all of them, so the remaining ones follow it.
+            // Only the ending step removes a setting, and it removes all of them, so the remaining ones
+            // follow it.
             steps.insert(0, end.clone());
         } else {
             // A setting that applies again simply overwrites the one that has ended.

@@ -41,7 +41,8 @@ impl LineProperty {
         }
     }
 
-    /// Whether a value is within the network that the timing `"wan"` is made for. Beyond it, no progress is promised.
+    /// Whether a value is within the network that the timing `"wan"` is made for. Beyond it, no progress is
+    /// promised.
     pub(crate) fn is_supported(self, value: u64) -> bool {
         match self {
             LineProperty::RoundTrip => value <= 300,
@@ -51,7 +52,8 @@ impl LineProperty {
         }
     }
 
-    /// Whether only lines between sites have this property, so that a scenario with it runs with the timing `"wan"`.
+    /// Whether only lines between sites have this property, so that a scenario with it runs with the timing
+    /// `"wan"`.
     pub(crate) fn is_wide_area(self) -> bool {
         self != LineProperty::Mtu
     }

@@ -1,8 +1,9 @@
-//! Fault kinds and the fault plan. The seed generates the plan before the run starts, so that it can be printed and shrunk.
+//! Fault kinds and the fault plan. The seed generates the plan before the run starts, so that it can be
+//! printed and shrunk.
 //!
 //! - A plan depends only on the seed, the number of nodes and the duration.
-//! - The order and the number of the random draws decide what a seed means. Moving, adding or skipping a draw changes all later ones
-//!   of its stream, so a new class of faults gets its own stream; see [`class`].
+//! - The order and the number of the random draws decide what a seed means. Moving, adding or skipping a draw
+//!   changes all later ones of its stream, so a new class of faults gets its own stream; see [`class`].
 //! - Steps are sorted by time only, so simultaneous ones are injected in the order in which they were added.
 //! - Nothing here injects a fault. The [world](crate::env::world) does that, and the [`timeline`] records it.
 
@@ -54,23 +55,26 @@ pub enum Fault {
     OneWay(u64, u64),
     /// Partitions the current leader from all other nodes.
     IsolateLeader,
-    /// The current leader's disk stalls. After [`BLINK_MS`] its machine loses power and some or all unsynced writes. It restarts after
-    /// the given milliseconds, which may be before any peer has noticed.
+    /// The current leader's disk stalls. After [`BLINK_MS`] its machine loses power and some or all unsynced
+    /// writes. It restarts after the given milliseconds, which may be before any peer has noticed.
     BlinkLeader(u64),
-    /// Isolates the current leader for [`HANG_CUT_MS`], while its disk reads and syncs hang for the given milliseconds. It follows a
-    /// new leader before it has persisted the requests that it accepted in the meantime.
+    /// Isolates the current leader for [`HANG_CUT_MS`], while its disk reads and syncs hang for the given
+    /// milliseconds. It follows a new leader before it has persisted the requests that it accepted in the
+    /// meantime.
     HangLeader(u64),
-    /// Pauses all followers for the given milliseconds. The leader accepts requests but can't commit them, and may still be leader when
-    /// the followers resume.
+    /// Pauses all followers for the given milliseconds. The leader accepts requests but can't commit them,
+    /// and may still be leader when the followers resume.
     StallFollowers(u64),
-    /// Pauses all followers but one for the given milliseconds, and restarts that one after [`STALLED_MS`]. The requests that it
-    /// forwarded to the leader get no result, but may still commit.
+    /// Pauses all followers but one for the given milliseconds, and restarts that one after [`STALLED_MS`].
+    /// The requests that it forwarded to the leader get no result, but may still commit.
     RestartFollower(u64),
-    /// Cuts the current leader's inbound links, and [`STRAND_MS`] later its outbound links. The inbound links heal after the given
-    /// milliseconds and the outbound links [`STRAND_HEALS_MS`] after that, so in between it receives only stale, delayed messages.
+    /// Cuts the current leader's inbound links, and [`STRAND_MS`] later its outbound links. The inbound links
+    /// heal after the given milliseconds and the outbound links [`STRAND_HEALS_MS`] after that, so in between
+    /// it receives only stale, delayed messages.
     StrandLeader(u64),
-    /// For the given milliseconds, the current leader reaches only one other node. Enough of the rest are isolated that the others need
-    /// that one node for a majority. Has no effect with three nodes. Assumes that all running nodes are voters.
+    /// For the given milliseconds, the current leader reaches only one other node. Enough of the rest are
+    /// isolated that the others need that one node for a majority. Has no effect with three nodes. Assumes
+    /// that all running nodes are voters.
     CornerLeader(u64),
     /// Heals all partitions.
     Heal,
@@ -78,8 +82,8 @@ pub enum Fault {
     Ends(Box<Fault>),
     /// Resets all connections between two nodes.
     Reset(u64, u64),
-    /// Silently drops all connections between two nodes: nothing arrives on them any more, and neither end is notified. New connections
-    /// work.
+    /// Silently drops all connections between two nodes: nothing arrives on them any more, and neither end is
+    /// notified. New connections work.
     Lose(u64, u64),
     /// Kills a process; see [`crate::env::host::Host::crash`].
     Crash {
@@ -96,14 +100,15 @@ pub enum Fault {
     Pause(u64, u64),
     /// The node's next sync fails, which stops the node.
     FailSync(u64),
-    /// Like [`Fault::FailSync`], for one kind of file other than the log: snapshots, the archive, or the record of the last signed
-    /// header.
+    /// Like [`Fault::FailSync`], for one kind of file other than the log: snapshots, the archive, or the
+    /// record of the last signed header.
     FailFileSync(u64),
-    /// Crashes a process just before or after an upcoming write, sync, rename or removal of one kind of file, and restarts it soon. For
-    /// the log only operations on names count; its writes and syncs are so frequent that ordinary crashes hit them.
+    /// Crashes a process just before or after an upcoming write, sync, rename or removal of one kind of file,
+    /// and restarts it soon. For the log only operations on names count; its writes and syncs are so frequent
+    /// that ordinary crashes hit them.
     CrashAtFile(u64),
-    /// Crashes the leader during the joint consensus of the next membership change, and restarts it soon. The next leader must complete
-    /// the change.
+    /// Crashes the leader during the joint consensus of the next membership change, and restarts it soon. The
+    /// next leader must complete the change.
     CrashAtChange,
     /// With `true`, some of the node's syncs become slow. With `false`, its disk returns to normal speed.
     SlowDisk(u64, bool),
@@ -121,7 +126,8 @@ pub enum Fault {
     Bridge(u64),
     /// Sets the condition of the link from the first node to the second.
     Link(u64, u64, LinkKind),
-    /// With `true`, the process is scheduled only every ten milliseconds. With `false`, it runs normally again.
+    /// With `true`, the process is scheduled only every ten milliseconds. With `false`, it runs normally
+    /// again.
     SlowNode(u64, bool),
     /// With `true`, the node's disk is full. With `false`, it has free space again.
     FullDisk(u64, bool),
@@ -131,17 +137,19 @@ pub enum Fault {
     Latent(u64),
     /// From now on, some of the node's writes land at a wrong offset in their file.
     Misdirect(u64),
-    /// Flips a bit in, truncates or deletes a finished archive file of which two other nodes have an intact copy, if there is one. The
-    /// node must fetch it again. All checks still apply to the node, unless it halts because no node has the file any more.
+    /// Flips a bit in, truncates or deletes a finished archive file of which two other nodes have an intact
+    /// copy, if there is one. The node must fetch it again. All checks still apply to the node, unless it
+    /// halts because no node has the file any more.
     DamageArchive(u64),
     /// Kills a process and replaces its disk with an empty one.
     EmptyDisk(u64),
     /// Kills the first node's process and replaces its disk with a copy of the second node's.
     WrongDisk(u64, u64),
-    /// Shuts a process down gracefully, so that it hands over leadership and saves its state, and restarts it.
+    /// Shuts a process down gracefully, so that it hands over leadership and saves its state, and restarts
+    /// it.
     Restart(u64),
-    /// Kills a process and restarts it as a build that speaks the next version of the peer protocol (`true`) or the current one
-    /// (`false`).
+    /// Kills a process and restarts it as a build that speaks the next version of the peer protocol (`true`)
+    /// or the current one (`false`).
     NewerBuild(u64, bool),
     /// Starts a new node, which an admin adds as a learner.
     Join(u64),
@@ -151,7 +159,8 @@ pub enum Fault {
     Remove(u64),
     /// An admin removes the current leader.
     RemoveLeader,
-    /// A node gets a new key file, and an admin registers the key. The node signs with it after its next start.
+    /// A node gets a new key file, and an admin registers the key. The node signs with it after its next
+    /// start.
     RotateKey(u64),
     /// An admin transfers leadership to this node.
     Transfer(u64),
@@ -169,24 +178,30 @@ pub enum Fault {
     ShortenFile(u64, FileKind),
     /// Like [`Fault::CrashAtFile`], during the next change to a file of this kind.
     CrashAtFileKind(u64, FileKind),
-    /// A fault in which the node id `u64::MAX` stands for the leader, and the milliseconds after which it is undone on that same node.
-    /// It waits until a leader is running.
+    /// A fault in which the node id `u64::MAX` stands for the leader, and the milliseconds after which it is
+    /// undone on that same node. It waits until a leader is running.
     OnLeader(Box<Fault>, Option<u64>),
     /// No sync of the node finishes until its disk returns to normal speed.
     HangDisk(u64),
-    /// The next sync of changed names in this kind of file's directory fails. They stay visible, but no later sync writes them.
+    /// The next sync of changed names in this kind of file's directory fails. They stay visible, but no later
+    /// sync writes them.
     FailDirSync(u64, FileKind),
     /// Like [`Fault::Restart`], but the end of the log is overwritten with zeros while the node is down.
     ZeroLogEnd(u64),
-    /// Every link between nodes becomes good and every read of a disk instant, whatever a rough world began with.
+    /// Every link between nodes becomes good and every read of a disk instant, whatever a rough world began
+    /// with.
     Smooth,
-    /// Packets above this many bytes are lost between these nodes and the rest, in both directions. It ends as a partition does.
+    /// Packets above this many bytes are lost between these nodes and the rest, in both directions. It ends
+    /// as a partition does.
     TunnelMtu(BTreeSet<u64>, u64),
-    /// Resets the connections between two nodes, and refuses new ones from the first to the second. It ends as a partition does.
+    /// Resets the connections between two nodes, and refuses new ones from the first to the second. It ends
+    /// as a partition does.
     Refuse(u64, u64),
-    /// The node's call-backs are lost, so a peer that can't dial it gets no connection, as with release 0.9.0. It ends as a partition does.
+    /// The node's call-backs are lost, so a peer that can't dial it gets no connection, as with release
+    /// 0.9.0. It ends as a partition does.
     NoCallBacks(u64),
-    /// Like [`Fault::Restart`]. A node that the case lists as dishonest is honest until then, and stays dishonest afterwards.
+    /// Like [`Fault::Restart`]. A node that the case lists as dishonest is honest until then, and stays
+    /// dishonest afterwards.
     #[doc(hidden)]
     Wrong(u64),
 }
@@ -231,7 +246,8 @@ impl Fault {
         }
     }
 
-    /// Returns the node whose synced data this fault destroys beyond repair, unless that is a leader that isn't known yet.
+    /// Returns the node whose synced data this fault destroys beyond repair, unless that is a leader that
+    /// isn't known yet.
     pub(crate) fn damages(&self) -> Option<u64> {
         let is_repairable = matches!(self.effect(), Fault::DamageArchive(_));
         self.risks().filter(|node| *node != LEADER && !is_repairable)
@@ -255,8 +271,8 @@ impl Fault {
         }
     }
 
-    /// Whether this is a partition that lasts until it is ended or healed. Excludes [`Fault::IsolateLeader`], whose target is unknown
-    /// until it is injected.
+    /// Whether this is a partition that lasts until it is ended or healed. Excludes [`Fault::IsolateLeader`],
+    /// whose target is unknown until it is injected.
     pub fn cuts(&self) -> bool {
         let is_partition = matches!(self.undone_by(), Some(Fault::Ends(_)));
         is_partition && *self != Fault::IsolateLeader
@@ -267,7 +283,8 @@ impl Fault {
         Fault::Ends(Box::new(self))
     }
 
-    /// Whether this is an admin operation, which is sent to the cluster as a request. All other steps are injected directly.
+    /// Whether this is an admin operation, which is sent to the cluster as a request. All other steps are
+    /// injected directly.
     pub fn is_order(&self) -> bool {
         matches!(
             self.effect(),
@@ -282,20 +299,22 @@ impl Fault {
     }
 }
 
-/// How long the leader's disk stalls before [`Fault::BlinkLeader`] cuts the power: long enough for the followers to commit entries that
-/// the leader has not synced, but too short for a stalled sync to complete.
+/// How long the leader's disk stalls before [`Fault::BlinkLeader`] cuts the power: long enough for the
+/// followers to commit entries that the leader has not synced, but too short for a stalled sync to complete.
 pub const BLINK_MS: u64 = 100;
 
 /// How long [`Fault::HangLeader`] isolates the leader: long enough for the others to elect a new one.
 pub const HANG_CUT_MS: u64 = 1_500;
 
-/// How long the follower in [`Fault::RestartFollower`] forwards requests that can't commit before it is shut down.
+/// How long the follower in [`Fault::RestartFollower`] forwards requests that can't commit before it is shut
+/// down.
 pub const STALLED_MS: u64 = 800;
 
 /// How long the leader in [`Fault::StrandLeader`] can still send after it has stopped receiving.
 pub const STRAND_MS: u64 = 150;
 
-/// How long the leader in [`Fault::StrandLeader`] receives only delayed messages. TCP retransmits them within this time.
+/// How long the leader in [`Fault::StrandLeader`] receives only delayed messages. TCP retransmits them within
+/// this time.
 pub const STRAND_HEALS_MS: u64 = 1_000;
 
 /// The condition of one direction of a link.
@@ -464,7 +483,8 @@ pub fn joiners(steps: &[(u64, Fault)]) -> BTreeSet<u64> {
     joiners.collect()
 }
 
-/// The fault classes that a seed enables (swarm testing). Each has probability one half, except `all_at_once`.
+/// The fault classes that a seed enables (swarm testing). Each has probability one half, except
+/// `all_at_once`.
 #[derive(Clone, Copy, Debug)]
 struct Swarm {
     partitions: bool,
@@ -496,7 +516,8 @@ impl Swarm {
 }
 
 impl Plan {
-    /// A plan in which all machines lose power and all unsynced writes at `at_ms`, and restart a second later.
+    /// A plan in which all machines lose power and all unsynced writes at `at_ms`, and restart a second
+    /// later.
     pub fn blackout(nodes: u64, at_ms: u64, end_ms: u64) -> Self {
         let crashes = (1..=nodes).map(|node| (at_ms, Fault::power_cut(node, Loss::Everything)));
         let starts = (1..=nodes).map(|node| (at_ms + 1_000, Fault::Start(node)));
@@ -508,8 +529,9 @@ impl Plan {
 
     /// Draws a plan for nodes 1 to `nodes`, with faults from 3 s until `end_ms`.
     ///
-    /// Every plan has at least one partition that leaves a majority connected and later heals, and at least one crash. The seed's
-    /// enabled fault classes add the rest. If the plan has a [`Fault::CornerLeader`], that may be its only partition.
+    /// Every plan has at least one partition that leaves a majority connected and later heals, and at least
+    /// one crash. The seed's enabled fault classes add the rest. If the plan has a [`Fault::CornerLeader`],
+    /// that may be its only partition.
     pub fn draw(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let rng = &mut Rng::fork(seed, "faults");
         let swarm = Swarm::draw(rng);
@@ -559,7 +581,8 @@ impl Plan {
         self.steps.push((at_ms, fault));
     }
 
-    /// Adds at most one reset, pause, slow disk and clock jump. A time is drawn for each, even if the seed doesn't enable its class.
+    /// Adds at most one reset, pause, slow disk and clock jump. A time is drawn for each, even if the seed
+    /// doesn't enable its class.
     fn add_small_faults(&mut self, rng: &mut Rng, swarm: Swarm, bounds: Bounds) {
         let at = bounds.draw_time(rng);
         if swarm.resets {
@@ -640,8 +663,8 @@ impl Plan {
         self.add(restarted, Fault::Start(node));
     }
 
-    /// Like [`Plan::draw`], with admin operations: membership changes, leader transfers, key rotations and restarts. Nodes may also
-    /// lose files or large packets, or become undiallable.
+    /// Like [`Plan::draw`], with admin operations: membership changes, leader transfers, key rotations and
+    /// restarts. Nodes may also lose files or large packets, or become undiallable.
     pub fn draw_with_operations(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let mut plan = Plan::draw(seed, nodes, end_ms);
 
@@ -655,8 +678,8 @@ impl Plan {
         plan
     }
 
-    /// Adds a node that joins, is promoted, and then gets a new key, which it uses only after a restart. Some seeds stop before the
-    /// promotion or the key rotation.
+    /// Adds a node that joins, is promoted, and then gets a new key, which it uses only after a restart. Some
+    /// seeds stop before the promotion or the key rotation.
     pub fn add_joiner(&mut self, seed: u64, nodes: u64) {
         admin_orders::joiner(self, seed, nodes);
         self.finish(nodes);
@@ -673,8 +696,8 @@ impl Plan {
         orders.cloned().collect()
     }
 
-    /// The nodes whose disk loses or corrupts synced data. Such a node must halt rather than serve that data, and may never return
-    /// under its old id, so it need not recover after the fault phase.
+    /// The nodes whose disk loses or corrupts synced data. Such a node must halt rather than serve that data,
+    /// and may never return under its old id, so it need not recover after the fault phase.
     pub fn damaged(&self) -> BTreeSet<u64> {
         self.steps
             .iter()
@@ -682,13 +705,14 @@ impl Plan {
             .collect()
     }
 
-    /// The nodes that may never recover: [`Plan::damaged`], plus those with a damaged archive file. The latter must pass all checks
-    /// unless they halt because no node has an intact copy.
+    /// The nodes that may never recover: [`Plan::damaged`], plus those with a damaged archive file. The
+    /// latter must pass all checks unless they halt because no node has an intact copy.
     pub fn at_risk(&self) -> BTreeSet<u64> {
         self.steps.iter().filter_map(|(_, fault)| fault.risks()).collect()
     }
 
-    /// Sorts the steps and appends those that heal all partitions and restore all nodes at the end. Idempotent.
+    /// Sorts the steps and appends those that heal all partitions and restore all nodes at the end.
+    /// Idempotent.
     pub fn finish(&mut self, nodes: u64) {
         // Sort first, because the recovery depends on what happened to each node last.
         self.steps.sort_by_key(|(at, _)| *at);
@@ -719,7 +743,8 @@ impl Plan {
         recovery
     }
 
-    /// Whether a node got a new key or a damaged archive file since its last restart. A running process notices neither.
+    /// Whether a node got a new key or a damaged archive file since its last restart. A running process
+    /// notices neither.
     fn needs_restart(&self, node: u64) -> bool {
         for (_, fault) in self.steps.iter().rev() {
             match fault {
@@ -733,7 +758,8 @@ impl Plan {
         false
     }
 
-    /// Whether the plan has this recovery step at its very end already, and no fault after it that the step would have to undo.
+    /// Whether the plan has this recovery step at its very end already, and no fault after it that the step
+    /// would have to undo.
     fn ends_with(&self, recovery: &Fault) -> bool {
         let at_end = self
             .steps

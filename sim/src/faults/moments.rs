@@ -1,4 +1,5 @@
-//! How a report gives a moment of a run: in virtual seconds, or in a scenario with a `day` as that day's time. Waits are always virtual.
+//! How a report gives a moment of a run: in virtual seconds, or in a scenario with a `day` as that day's
+//! time. Waits are always virtual.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;

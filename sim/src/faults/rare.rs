@@ -1,4 +1,5 @@
-//! Generates the rarer fault classes. Each has its own random stream, so adding a class doesn't change the others.
+//! Generates the rarer fault classes. Each has its own random stream, so adding a class doesn't change the
+//! others.
 
 use std::ops::RangeInclusive;
 
@@ -9,7 +10,8 @@ use crate::support::rng::{PerMillion, Rng};
 
 /// The classes, each with the percentage of the seeds that have it.
 ///
-/// Their order matters: simultaneous steps are injected in it, and the last two classes look at the steps of those before them.
+/// Their order matters: simultaneous steps are injected in it, and the last two classes look at the steps of
+/// those before them.
 const CLASSES: &[Class] = &[
     Class::new("partial cuts", 50, partial_cut),
     Class::new("lost connections", 30, lost_connections),
@@ -32,11 +34,12 @@ const CLASSES: &[Class] = &[
     Class::new("cornered leaders", 35, cornered_leader),
 ];
 
-/// How long a stranded leader receives nothing: long enough for the others to elect a new one, but below the two-second timeout of its
-/// connections, so that they still deliver the delayed messages.
+/// How long a stranded leader receives nothing: long enough for the others to elect a new one, but below the
+/// two-second timeout of its connections, so that they still deliver the delayed messages.
 const STRANDED_MS: RangeInclusive<u64> = 900..=1_400;
 
-/// How long a leader is cornered: somewhat longer than the time allowed for an undisturbed majority to commit one write.
+/// How long a leader is cornered: somewhat longer than the time allowed for an undisturbed majority to commit
+/// one write.
 const CORNERED_MS: RangeInclusive<u64> = 10_500..=14_000;
 
 /// How long all nodes are isolated: each range exceeds one of the two request timeouts that seeds use.
@@ -51,7 +54,8 @@ const HANGS_MS: RangeInclusive<u64> = 1_700..=4_000;
 /// How long all followers pause: around each of the two request timeouts that seeds use.
 const STALLS_MS: [RangeInclusive<u64>; 3] = [500..=3_000, 900..=1_500, 8_000..=13_000];
 
-/// How long the other followers pause while one shuts down: longer than that one waits for its pending requests.
+/// How long the other followers pause while one shuts down: longer than that one waits for its pending
+/// requests.
 const RESTARTED_MS: RangeInclusive<u64> = 3_000..=4_900;
 
 /// Adds this seed's rare faults to a plan.
@@ -125,8 +129,8 @@ fn stranded_leaders(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     series.add_to(plan, rng, bounds);
 }
 
-/// Lets a follower send but not receive. Its forwarded requests are committed and purged from the log before it receives the entries,
-/// so its waiting clients are answered after a snapshot is installed.
+/// Lets a follower send but not receive. Its forwarded requests are committed and purged from the log before
+/// it receives the entries, so its waiting clients are answered after a snapshot is installed.
 fn deaf_follower(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
     let deaf = one_node(rng, bounds);
     let at = bounds.draw_time(rng);
@@ -291,8 +295,8 @@ fn damaged_archives(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
         return;
     }
 
-    // With five nodes, two can lose a file and still fetch it from the rest. The pair is chosen so that each asks the other either
-    // first or last.
+    // With five nodes, two can lose a file and still fetch it from the rest. The pair is chosen so that each
+    // asks the other either first or last.
     let both = bounds.nodes >= 5 && rng.chance(PerMillion::percent(50));
     let (node, other) = if both {
         *rng.pick(&[(1, 2), (bounds.nodes - 1, bounds.nodes)])
@@ -326,8 +330,8 @@ fn cornered_leader(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
         return;
     }
 
-    // The majority's recovery can be checked only if no other fault hinders it, so usually drop all earlier steps, provided that
-    // the plan still has a crash.
+    // The majority's recovery can be checked only if no other fault hinders it, so usually drop all earlier
+    // steps, provided that the plan still has a crash.
     let is_later_crash = |(at, fault): &(u64, Fault)| *at >= until && matches!(fault, Fault::Crash { .. });
     if plan.steps.iter().any(is_later_crash) && rng.chance(PerMillion::percent(70)) {
         plan.steps.retain(|(at, _)| *at >= until);
@@ -369,7 +373,8 @@ fn two_nodes(rng: &mut Rng, bounds: Bounds) -> (u64, u64) {
     (first, second)
 }
 
-/// Draws one node. Unlike [`Bounds::draw_node`], it takes two numbers from the stream, and saved seeds depend on that.
+/// Draws one node. Unlike [`Bounds::draw_node`], it takes two numbers from the stream, and saved seeds depend
+/// on that.
 fn one_node(rng: &mut Rng, bounds: Bounds) -> u64 {
     let (node, _) = two_nodes(rng, bounds);
     node

@@ -1,4 +1,5 @@
-//! Too few sound voters: so many are damaged or dishonest that certificates, or even writes, are not promised.
+//! Too few sound voters: so many are damaged or dishonest that certificates, or even writes, are not
+//! promised.
 
 use checkers::oracle::book::quorum;
 use checkers::wording::counted;

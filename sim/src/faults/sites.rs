@@ -9,7 +9,8 @@ const START_MS: u64 = 3_000;
 /// The maximum duration of a file loss and the partitions around it.
 const FILE_LOSS_MS: u64 = 6_000;
 
-/// When further faults may start: after any `CornerLeader`, which the checkers can judge only while no other fault is active.
+/// When further faults may start: after any `CornerLeader`, which the checkers can judge only while no other
+/// fault is active.
 pub(super) fn start_ms(plan: &Plan) -> u64 {
     let corners = plan.steps.iter().filter_map(|(at, fault)| match fault {
         Fault::CornerLeader(ms) => Some(at + ms),
@@ -53,7 +54,8 @@ fn lost_file(rng: &mut Rng, nodes: u64, at: u64) -> [(u64, Fault); 8] {
     rng.shuffle(&mut ids);
     let node = ids[0];
 
-    // Two minorities without that node: one misses entries, and the other has them but is cut off when the file is lost.
+    // Two minorities without that node: one misses entries, and the other has them but is cut off when the
+    // file is lost.
     let minority = (ids.len() - 1) / 2;
     let cut = |side: &[u64]| Fault::Partition(BTreeSet::from_iter(side[..minority].iter().copied()));
     let behind = cut(&ids[1..]);

@@ -80,7 +80,8 @@ impl Timeline {
         })
     }
 
-    /// The planned faults that struck, in the order in which they began. Admin commands and the final checks' faults are left out.
+    /// The planned faults that struck, in the order in which they began. Admin commands and the final checks'
+    /// faults are left out.
     pub(crate) fn spans(&self) -> Vec<Span> {
         let mut spans: Vec<Span> = Vec::new();
         for (lasts, fault) in self.periods() {
@@ -112,7 +113,8 @@ impl Timeline {
         let missed: Vec<_> = missed.map(|(due_ms, fault, _)| (due_ms, fault)).collect();
 
         let mut periods: Vec<(Range<u64>, &Fault)> = Vec::new();
-        // The steps that end only one fault, and have ended theirs. The jump that ends a clock jump is not a fault of its own.
+        // The steps that end only one fault, and have ended theirs. The jump that ends a clock jump is not a
+        // fault of its own.
         let mut used = BTreeSet::new();
         for (position, event) in events.iter().enumerate() {
             let EventKind::Fault(fault) = &event.what else {
@@ -123,7 +125,8 @@ impl Timeline {
                 continue;
             }
 
-            // A fault lasts until the end of the fault phase, of its own duration, or its ending step, whichever comes first.
+            // A fault lasts until the end of the fault phase, of its own duration, or its ending step,
+            // whichever comes first.
             let mut until_ms = quiet_ms.unwrap_or(last_ms);
             if let Some(ms) = fault.lasts_in_all() {
                 until_ms = until_ms.min(event.at_ms.saturating_add(ms));
@@ -147,13 +150,15 @@ impl Timeline {
         periods
     }
 
-    /// When the last fault ended that could keep a node from following the others, apart from its being down. 0 if there was none.
+    /// When the last fault ended that could keep a node from following the others, apart from its being down.
+    /// 0 if there was none.
     pub(crate) fn hindered_until_ms(&self, node: u64) -> u64 {
         let hinders = |fault: &Fault| match fault {
             Fault::Ring | Fault::Shatter | Fault::Bridge(_) | Fault::HangLeader(_) | Fault::TunnelMtu(..) => {
                 true
             }
-            // A node works over a long, lossy or narrow line. These often last for the whole run, and no deadline could then be missed.
+            // A node works over a long, lossy or narrow line. These often last for the whole run, and no
+            // deadline could then be missed.
             Fault::Line(
                 _,
                 LineProperty::RoundTrip | LineProperty::PacketLoss | LineProperty::Bandwidth,

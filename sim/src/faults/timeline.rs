@@ -1,7 +1,9 @@
-//! Structured events of a run: process lifetimes, roles, disk faults, client requests and certification progress.
+//! Structured events of a run: process lifetimes, roles, disk faults, client requests and certification
+//! progress.
 //!
-//! Reports and scenario expectations use it; [`crate::support::trace`] has every event, but only as text, and supplies the time and
-//! origin. The timeline is thread-local, invisible to the code under test, and records nothing until it is started.
+//! Reports and scenario expectations use it; [`crate::support::trace`] has every event, but only as text, and
+//! supplies the time and origin. The timeline is thread-local, invisible to the code under test, and records
+//! nothing until it is started.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -101,7 +103,8 @@ pub enum EventKind {
     Refuses { sender: u64, notice: String },
     /// The voters, or the paths between the nodes, have changed.
     Topology(Box<Topology>),
-    /// An API call of a user's program has finished; its `key` is the program's name. A write is also an [`EventKind::Attempt`].
+    /// An API call of a user's program has finished; its `key` is the program's name. A write is also an
+    /// [`EventKind::Attempt`].
     ProgramCall(Attempt),
     /// At the end of the run: a period in which the nodes and their links stayed as they were.
     #[doc(hidden)]
@@ -115,7 +118,8 @@ pub enum EventKind {
     /// A dishonest node falsifies or withholds something for the first time.
     #[doc(hidden)]
     Misbehaves,
-    /// A simulated node is the first to have this block's certificate. Unlike [`EventKind::Certified`], it is not sampled.
+    /// A simulated node is the first to have this block's certificate. Unlike [`EventKind::Certified`], it is
+    /// not sampled.
     #[doc(hidden)]
     FirstCertified(u64),
     /// A node confirms a trade's meter values of one epoch.
@@ -193,7 +197,8 @@ pub struct Attempt {
 }
 
 impl Attempt {
-    /// Whether the request is a write. Those that are not in the API's catalogue, such as a stream of settlements, are.
+    /// Whether the request is a write. Those that are not in the API's catalogue, such as a stream of
+    /// settlements, are.
     pub(crate) fn is_write(&self) -> bool {
         let name = self.action.split('?').next().unwrap_or_default();
         protocol::request::find(name).is_none_or(|spec| spec.access == protocol::spec::Access::Write)
@@ -229,7 +234,8 @@ pub struct Event {
 pub struct Timeline {
     /// The events in time order.
     pub events: Vec<Event>,
-    /// Every process start, as node id and time in milliseconds. They are kept separately because they are queried often.
+    /// Every process start, as node id and time in milliseconds. They are kept separately because they are
+    /// queried often.
     pub begun: Vec<(u64, u64)>,
 }
 
@@ -255,7 +261,8 @@ impl Timeline {
         nodes.into_iter().collect()
     }
 
-    /// Returns a node's phases up to `end_ms`, in order. There is a gap from each process start until its first reported role.
+    /// Returns a node's phases up to `end_ms`, in order. There is a gap from each process start until its
+    /// first reported role.
     pub fn life(&self, node: u64, end_ms: u64) -> Vec<(Range<u64>, NodePhase)> {
         let mut life = Vec::new();
         let mut current = Some((0, NodePhase::Off("not started yet".into())));
@@ -411,7 +418,8 @@ pub(crate) fn wrong_nodes() -> BTreeSet<u64> {
     WRONG.with_borrow(Clone::clone)
 }
 
-/// Returns the leader that the `nth` occurrence of a [`Fault::OnLeader`] found, counting from 0, if it has found one yet.
+/// Returns the leader that the `nth` occurrence of a [`Fault::OnLeader`] found, counting from 0, if it has
+/// found one yet.
 pub(crate) fn resolved(step: &Fault, nth: usize) -> Option<u64> {
     CURRENT.with(|current| {
         let current = current.borrow();
@@ -432,7 +440,8 @@ pub fn starts(node: u64) -> usize {
     started(&mut 0).iter().filter(|(begun, _)| *begun == node).count()
 }
 
-/// Returns the process starts from index `cursor` on, as node id and time in milliseconds, and advances `cursor` past them.
+/// Returns the process starts from index `cursor` on, as node id and time in milliseconds, and advances
+/// `cursor` past them.
 pub fn started(cursor: &mut usize) -> Vec<(u64, u64)> {
     CURRENT.with(|current| {
         let current = current.borrow();
@@ -442,7 +451,8 @@ pub fn started(cursor: &mut usize) -> Vec<(u64, u64)> {
     })
 }
 
-/// Whether a timeline is active and has no fault, start or change of role from the event `cursor` on. Advances `cursor` to its end.
+/// Whether a timeline is active and has no fault, start or change of role from the event `cursor` on.
+/// Advances `cursor` to its end.
 pub(crate) fn is_undisturbed(cursor: &mut usize) -> bool {
     CURRENT.with_borrow(|current| {
         let Some(timeline) = current else { return false };

@@ -10,8 +10,8 @@ pub(crate) const MIN_NODES: u64 = 5;
 /// A TLS handshake fits into a packet of this size, and many log entries don't.
 const MTU_BYTES: u64 = 600;
 
-/// The steps that put a minority of at least two nodes behind a tunnel, and let one of them lead. The minority includes the node that is
-/// `faulty` anyway, so that the other site is a healthy majority.
+/// The steps that put a minority of at least two nodes behind a tunnel, and let one of them lead. The
+/// minority includes the node that is `faulty` anyway, so that the other site is a healthy majority.
 pub(crate) fn draw(rng: &mut Rng, nodes: u64, faulty: u64) -> [Fault; 2] {
     let mut neighbours = Vec::from_iter((1..=nodes).filter(|node| *node != faulty));
     rng.shuffle(&mut neighbours);

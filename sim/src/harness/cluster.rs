@@ -2,8 +2,9 @@
 //!
 //! - [`ClusterSetup`] derives the configuration, the genesis and the keys from the case and its seed.
 //! - Each node's process samples its own state into the [`ClusterView`].
-//! - Nodes with a correct ledger must have the same running digest at the same log index, and must raise no alarm. A node with a corrupt
-//!   ledger is compared with them, never the reverse, and must raise one in time.
+//! - Nodes with a correct ledger must have the same running digest at the same log index, and must raise no
+//!   alarm. A node with a corrupt ledger is compared with them, never the reverse, and must raise one in
+//!   time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -35,12 +36,14 @@ use crate::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};
 pub use crate::workload::genesis::{key, node_key, peer, public};
 use crate::workload::http::API_PORT;
 
-/// How long a node may take to detect that its own ledger is corrupt. Only time in which it receives entries counts: it detects an
-/// error in a packed batch when the batch is sealed, or from the other nodes' signatures, and both need new entries.
+/// How long a node may take to detect that its own ledger is corrupt. Only time in which it receives entries
+/// counts: it detects an error in a packed batch when the batch is sealed, or from the other nodes'
+/// signatures, and both need new entries.
 const DETECTION_DEADLINE_MS: u64 = 10_000;
 /// How long after applying an entry a node still counts as receiving entries.
 const RECEIVING_WINDOW_MS: u64 = 1_000;
-/// The interval at which a node's status is sampled after a sync, which precedes every change of its role and its log.
+/// The interval at which a node's status is sampled after a sync, which precedes every change of its role and
+/// its log.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(20);
 /// How long after a sync that interval applies, and the interval from then on.
 pub(crate) const IDLE_SAMPLE_INTERVAL_MS: u64 = 100;
@@ -125,7 +128,8 @@ impl ClusterView {
         self.violations.push(Violation { at_ms, checker, what });
     }
 
-    /// Checks that a node's applied index never decreases and that all nodes have the same state at the same index.
+    /// Checks that a node's applied index never decreases and that all nodes have the same state at the same
+    /// index.
     fn observe(&mut self, node: u64, applied: Option<u64>, state: String) {
         let Some(applied) = applied else { return };
 
@@ -203,7 +207,8 @@ impl ClusterView {
             .count()
     }
 
-    /// A node's gateway, available from its start until its next restart. Only its host knows whether the process is still running.
+    /// A node's gateway, available from its start until its next restart. Only its host knows whether the
+    /// process is still running.
     pub fn gateway(&self, node: u64) -> Option<&Gateway> {
         self.processes.get(&node).map(|process| &process.gateway)
     }
@@ -243,8 +248,8 @@ impl ClusterView {
         others.map(|(_, process)| &process.gateway)
     }
 
-    /// The leader, if it and at least one other node are in a joint configuration, which needs majorities of the old and the new
-    /// voters.
+    /// The leader, if it and at least one other node are in a joint configuration, which needs majorities of
+    /// the old and the new voters.
     pub fn leader_of_change(&self) -> Option<u64> {
         let leader = self.leader()?;
         let is_joint = |gateway: &Gateway| gateway.status().configs.len() > 1;
@@ -252,7 +257,8 @@ impl ClusterView {
         is_changing.then_some(leader)
     }
 
-    /// The leader, if its newest block is not certified yet and another node has applied that block and is therefore about to sign it.
+    /// The leader, if its newest block is not certified yet and another node has applied that block and is
+    /// therefore about to sign it.
     pub fn leader_of_signed(&self) -> Option<u64> {
         let leader = self.leader()?;
         let (newest, certified) = {
@@ -303,7 +309,8 @@ pub struct ClusterSetup {
 }
 
 impl ClusterSetup {
-    /// Draws a configuration from the case's seed, for the founding nodes and for `joiners`, which may join later.
+    /// Draws a configuration from the case's seed, for the founding nodes and for `joiners`, which may join
+    /// later.
     pub fn new(case: &Case, joiners: &BTreeSet<u64>, view: Shared) -> Result<Self, String> {
         Self::of(&case.into(), joiners, view)
     }
@@ -409,13 +416,15 @@ fn cluster_file(case: &RunSpec, joiners: &BTreeSet<u64>) -> String {
     }
 }
 
-/// Draws the settings of the cluster file. Each is drawn even if the case overrides it, so that the later ones stay the same.
+/// Draws the settings of the cluster file. Each is drawn even if the case overrides it, so that the later
+/// ones stay the same.
 fn draw_settings(case: &RunSpec) -> String {
     let rng = &mut Rng::fork(case.seed, "config");
     let snapshot_after_entries = rng.pick(&[100, 400, 10_000]);
     let keep_entries = rng.pick(&[5, 20, 200]);
 
-    // Epochs are archived while clients still settle, seal and correct them: singly, in pairs, or as many as exceed `keep_seals`.
+    // Epochs are archived while clients still settle, seal and correct them: singly, in pairs, or as many as
+    // exceed `keep_seals`.
     let after_epochs = rng.pick(&[0, 2, 96]);
     let keep_seals = rng.pick(&[0, 20, 100_000]);
     // A low limit makes entries wait for archiving.
@@ -443,7 +452,8 @@ fn draw_settings(case: &RunSpec) -> String {
     // A small batch covers only part of the entries that are ready to apply, and a large entry exceeds it.
     let batch_bytes = rng.pick(&[4 << 10, 2 << 20]);
 
-    // Only parties have a sealing policy with a correction window. The low limit ends the wait of the older epochs early.
+    // Only parties have a sealing policy with a correction window. The low limit ends the wait of the older
+    // epochs early.
     let correctable_seals = if case.parties {
         *rng.pick(&[0, 20, 50_000, 50_000])
     } else {
@@ -461,7 +471,8 @@ fn draw_settings(case: &RunSpec) -> String {
     )
 }
 
-/// The genesis of a case's cluster: a jointly founded one with three admins if it has several parties, or else a development cluster.
+/// The genesis of a case's cluster: a jointly founded one with three admins if it has several parties, or
+/// else a development cluster.
 fn genesis(case: &RunSpec) -> Genesis {
     let seed = case.seed;
     let mut genesis = Genesis {
@@ -539,7 +550,8 @@ struct Sampler<'a> {
 }
 
 impl Sampler<'_> {
-    /// Takes a sample. Breaks if a node with a correct ledger has raised an alarm, so that this is reported only once.
+    /// Takes a sample. Breaks if a node with a correct ledger has raised an alarm, so that this is reported
+    /// only once.
     fn sample(&mut self) -> ControlFlow<()> {
         let node = self.node;
         let status = self.gateway.status();
@@ -650,8 +662,8 @@ mod tests {
     use super::*;
     use crate::support::trace::Origin;
 
-    /// The time of the violation, if any, when a node with a corrupt ledger is sampled every 20 ms until `until_ms` and applies an
-    /// entry every `every_ms` from `from_ms` on.
+    /// The time of the violation, if any, when a node with a corrupt ledger is sampled every 20 ms until
+    /// `until_ms` and applies an entry every `every_ms` from `from_ms` on.
     fn violation_ms(from_ms: u64, every_ms: u64, until_ms: u64) -> Option<u64> {
         trace::begin(None);
         let mut view = ClusterView::default();

@@ -1,7 +1,7 @@
 //! Observes what a node achieves that forges the snapshots or the log entries that it sends.
 //!
-//! Its own ledger is correct, so the others' are compared with it. A forged log breaks the assumptions of all other checkers, and
-//! a run with one has only these.
+//! Its own ledger is correct, so the others' are compared with it. A forged log breaks the assumptions of all
+//! other checkers, and a run with one has only these.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -103,7 +103,8 @@ impl Dishonest {
                 continue;
             }
 
-            // With a forged log, honest nodes can have different histories, and rightly refuse each other's snapshots.
+            // With a forged log, honest nodes can have different histories, and rightly refuse each other's
+            // snapshots.
             if !self.faulty.contains(&sender) && !self.forges_log {
                 found.push(("forgery", format!("n{sender} is honest, but n{node} {notice}")));
             }
@@ -185,8 +186,9 @@ impl Dishonest {
         }
     }
 
-    /// Compares a node's blocks with those of the other honest nodes, and checks the newest for which a forger could present a
-    /// certificate. `first_seen` has, by index, the first node of this sample that had a block there, and that block's digest.
+    /// Compares a node's blocks with those of the other honest nodes, and checks the newest for which a
+    /// forger could present a certificate. `first_seen` has, by index, the first node of this sample that had
+    /// a block there, and that block's digest.
     fn check_blocks(
         &mut self,
         node: u64,

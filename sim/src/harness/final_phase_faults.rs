@@ -1,9 +1,11 @@
-//! Faults injected during the final checks of random seeds and `thorough` scenarios, after the planned faults have ended.
+//! Faults injected during the final checks of random seeds and `thorough` scenarios, after the planned faults
+//! have ended.
 //!
-//! - One founding node stays down until the others have sealed and certified everything. The snapshot transfer to it is then
-//!   interrupted once.
-//! - The leader loses power when the last block is signed but not yet certified, so the signatures it collected are lost and no
-//!   later block covers it. In half of the cases all nodes lose power, so the signatures are in no log.
+//! - One founding node stays down until the others have sealed and certified everything. The snapshot
+//!   transfer to it is then interrupted once.
+//! - The leader loses power when the last block is signed but not yet certified, so the signatures it
+//!   collected are lost and no later block covers it. In half of the cases all nodes lose power, so the
+//!   signatures are in no log.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -17,8 +19,8 @@ use crate::harness::cluster::ClusterView;
 use crate::support::rng::{PerMillion, Rng};
 use crate::workload::roster;
 
-/// The delay between followers applying a block and its leader losing power. Their signatures are then in flight, queued at the
-/// leader, or being written.
+/// The delay between followers applying a block and its leader losing power. Their signatures are then in
+/// flight, queued at the leader, or being written.
 const POWER_LOSS_DELAY_MS: RangeInclusive<u64> = 0..=8;
 
 /// How long after its restart a node may begin to receive a snapshot, if it needs one.
@@ -47,8 +49,8 @@ struct Restarted {
 }
 
 impl FinalPhaseFaults {
-    /// `can_spare_a_node` means that any one node may be down for a while: all founding nodes vote, no disk is damaged and no ledger
-    /// is corrupt.
+    /// `can_spare_a_node` means that any one node may be down for a while: all founding nodes vote, no disk
+    /// is damaged and no ledger is corrupt.
     pub(crate) fn draw(
         seed: u64,
         nodes: u64,
@@ -88,7 +90,8 @@ impl FinalPhaseFaults {
         let Some(node) = self.away else { return };
         let now = world.now_ms();
 
-        // Whether a node is kept down depends on all planned faults, so the clients learn of it only just before those end.
+        // Whether a node is kept down depends on all planned faults, so the clients learn of it only just
+        // before those end.
         if now + 1 == world.quiet_from_ms() {
             self.roster.lock().away = Some(node);
         }
@@ -115,7 +118,8 @@ impl FinalPhaseFaults {
         }
     }
 
-    /// Resets the restarted node's connections once, while it receives a snapshot. Returns a coverage label if it did.
+    /// Resets the restarted node's connections once, while it receives a snapshot. Returns a coverage label
+    /// if it did.
     fn interrupt_snapshot(&mut self, world: &mut World) -> Option<&'static str> {
         let Restarted { node, until_ms } = self.restarted?;
         let now = world.now_ms();
@@ -134,8 +138,8 @@ impl FinalPhaseFaults {
         Some("a snapshot that was sent broke off")
     }
 
-    /// Cuts the power of the leader, or of all nodes, if the clients asked for that and a block is being signed. Returns a coverage
-    /// label if it did.
+    /// Cuts the power of the leader, or of all nodes, if the clients asked for that and a block is being
+    /// signed. Returns a coverage label if it did.
     fn cut_leaders_power(&mut self, world: &mut World) -> Option<&'static str> {
         if !self.roster.lock().doomed {
             return None;

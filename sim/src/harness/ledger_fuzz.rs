@@ -1,7 +1,8 @@
 //! Fuzzes the ledger without a cluster.
 //!
-//! A simulated cluster's log holds only what honest gateways sent and a leader accepted. So a random seed also generates a few [`Log`]s,
-//! compares the ledger with the oracle on them, resumes from snapshots at random indexes, and compares it with a ledger that archives.
+//! A simulated cluster's log holds only what honest gateways sent and a leader accepted. So a random seed
+//! also generates a few [`Log`]s, compares the ledger with the oracle on them, resumes from snapshots at
+//! random indexes, and compares it with a ledger that archives.
 
 use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::history::services::Services;
@@ -38,8 +39,8 @@ fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
     violations
 }
 
-/// Applies a log to two ledgers and compares them: one keeps everything in memory, the other archives epochs and restarts at random.
-/// Returns snapshots of the first ledger, and the violations.
+/// Applies a log to two ledgers and compares them: one keeps everything in memory, the other archives epochs
+/// and restarts at random. Returns snapshots of the first ledger, and the violations.
 fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>) {
     let mut in_memory = Ledger::new();
     let mut archiving = Archiving::default();
@@ -115,7 +116,8 @@ fn apply_to_both(
     None
 }
 
-/// Whether a node would accept the archiving ledger's checkpoint: its digest, if it has one, is right, and so is its derived state.
+/// Whether a node would accept the archiving ledger's checkpoint: its digest, if it has one, is right, and so
+/// is its derived state.
 fn has_valid_checkpoint(archiving: &Ledger, in_memory: &Ledger) -> bool {
     let digest = |ledger: &Ledger| Some(ledger.checkpoint()?.digest(&[], &mut Default::default()));
     let differs = digest(archiving).is_some_and(|found| Some(found) != digest(in_memory));

@@ -1,10 +1,12 @@
 //! Runs one case: starts the nodes, feeds the checkers and collects the result.
 //!
-//! There are three kinds of run: [`scenario`] runs the whole product, [`disaster`] adds an operator who loses and recovers it, and
-//! [`raft_only`] runs the replicas without a ledger. [`run`] wraps each of them in a trace.
+//! There are three kinds of run: [`scenario`] runs the whole product, [`disaster`] adds an operator who loses
+//! and recovers it, and [`raft_only`] runs the replicas without a ledger. [`run`] wraps each of them in a
+//! trace.
 //!
-//! A run advances the [world](crate::env::world) step by step on one thread, so the same case always gives the same trace. That
-//! trace depends on the order of the random draws, spawns, timers and drops in these modules.
+//! A run advances the [world](crate::env::world) step by step on one thread, so the same case always gives
+//! the same trace. That trace depends on the order of the random draws, spawns, timers and drops in these
+//! modules.
 
 pub mod cluster;
 pub mod disaster;

@@ -1,6 +1,7 @@
 //! Adapts the product's ledger to the checkers' [`Subject`] interface.
 //!
-//! It only converts and compares. What is right is decided by the checkers, which don't depend on the product.
+//! It only converts and compares. What is right is decided by the checkers, which don't depend on the
+//! product.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,10 @@
-//! `sim raft`: the log, the transport and openraft under faults, with a trivial state machine instead of the ledger.
+//! `sim raft`: the log, the transport and openraft under faults, with a trivial state machine instead of the
+//! ledger.
 //!
-//! The leader proposes numbered payloads. An oracle checks that each index holds the same payload on every node, that no index is
-//! skipped or repeated, that acknowledged payloads survive, and that a read barrier is never behind an acknowledged write. After the
-//! faults the group must elect a leader, converge and accept writes again.
+//! The leader proposes numbered payloads. An oracle checks that each index holds the same payload on every
+//! node, that no index is skipped or repeated, that acknowledged payloads survive, and that a read barrier is
+//! never behind an acknowledged write. After the faults the group must elect a leader, converge and accept
+//! writes again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -92,7 +94,8 @@ impl Oracle {
         self.violations.push(Violation { at_ms, checker, what });
     }
 
-    /// Checks that an entry which a node applies is intact, is that node's next one, and is the same as on the other nodes.
+    /// Checks that an entry which a node applies is intact, is that node's next one, and is the same as on
+    /// the other nodes.
     fn check_applied(&mut self, node: u64, entry: &Committed) {
         let index = entry.index;
         let id = match &entry.payload {
@@ -137,7 +140,8 @@ impl Oracle {
         }
     }
 
-    /// Checks that a snapshot which a node restores at `index` ends there, and has the payloads that the nodes applied.
+    /// Checks that a snapshot which a node restores at `index` ends there, and has the payloads that the
+    /// nodes applied.
     fn check_restored(&mut self, node: u64, index: u64, restored: AppliedLog) {
         self.restored += 1;
         let next = restored.next;
@@ -369,8 +373,8 @@ fn leader(oracle: &Oracle) -> Option<u64> {
     newest.leader
 }
 
-/// Returns the reason why the group has not recovered yet, if there is one. `excused` nodes have an irreparably damaged disk and need
-/// not come back.
+/// Returns the reason why the group has not recovered yet, if there is one. `excused` nodes have an
+/// irreparably damaged disk and need not come back.
 fn recovery_problem(
     oracle: &Oracle,
     nodes: u64,
@@ -408,7 +412,8 @@ fn recovery_problem(
     (slowest + MAX_LAG < acked).then(|| format!("n{node} lags at index {slowest}; {acked} is acknowledged"))
 }
 
-/// Checks that every acknowledged payload is at its index on each node that has come that far, and that some node has.
+/// Checks that every acknowledged payload is at its index on each node that has come that far, and that some
+/// node has.
 fn check_durability(oracle: &mut Oracle) {
     let mut lost = Vec::new();
     let reached = oracle
@@ -474,8 +479,8 @@ fn evidence(oracle: &Oracle, excused: &BTreeSet<u64>, is_complete: bool) -> Evid
     evidence
 }
 
-/// Runs bare replicas under the faults that the seed draws, unless the case has no faults. With lying disks, the only fault is that
-/// all machines lose power half-way through.
+/// Runs bare replicas under the faults that the seed draws, unless the case has no faults. With lying disks,
+/// the only fault is that all machines lose power half-way through.
 pub fn run(case: &Case) -> std::io::Result<Report> {
     run_spec(&case.into())
 }
@@ -547,7 +552,8 @@ pub(crate) fn run_spec(case: &RunSpec) -> std::io::Result<Report> {
     Ok(report)
 }
 
-/// Advances the world until the group has recovered, a check fails or the deadline passes. Returns why it has not recovered, if so.
+/// Advances the world until the group has recovered, a check fails or the deadline passes. Returns why it has
+/// not recovered, if so.
 fn wait_for_recovery(
     world: &mut World,
     oracle: &Shared,

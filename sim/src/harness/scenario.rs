@@ -1,7 +1,8 @@
 //! Runs a case on the full product: nodes, clients, the fault plan and all checkers.
 //!
-//! A run has three phases: the planned faults, the clients' final checks, and the checks that need the whole log and history. A violation
-//! ends the first two early, but the third still runs on what happened until then. A case with a forged log has only the first.
+//! A run has three phases: the planned faults, the clients' final checks, and the checks that need the whole
+//! log and history. A violation ends the first two early, but the third still runs on what happened until
+//! then. A case with a forged log has only the first.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -47,7 +48,8 @@ const IDLE_MS: u64 = 2 * workload::IDLE.as_secs() * 1_000;
 /// Extra time if one node is down when the final checks begin.
 const NODE_DOWN_MS: u64 = 20_000;
 
-/// Extra time if power fails after each of three consecutive blocks. [`FINAL_CHECKS_MS`] covers only one such failure.
+/// Extra time if power fails after each of three consecutive blocks. [`FINAL_CHECKS_MS`] covers only one such
+/// failure.
 const POWER_LOSS_MS: u64 = 20_000;
 
 /// Extra time to read every journal on every node. There may be tens of thousands.
@@ -72,8 +74,9 @@ impl Case {
     }
 }
 
-/// Runs a case. If `expected_checkers` is empty, the first violation ends the run. Otherwise the run continues until one of those
-/// checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a planted bug, it matters which checker detects it.
+/// Runs a case. If `expected_checkers` is empty, the first violation ends the run. Otherwise the run
+/// continues until one of those checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a
+/// planted bug, it matters which checker detects it.
 pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
     run_spec(&case.into(), expected_checkers).map(Report::from)
 }
@@ -110,8 +113,8 @@ pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result
     Ok(result)
 }
 
-/// The state of a run. Fields are dropped in declaration order, and drops can appear in the trace: `world` must be first and `view`,
-/// which holds the nodes' gateways, last.
+/// The state of a run. Fields are dropped in declaration order, and drops can appear in the trace: `world`
+/// must be first and `view`, which holds the nodes' gateways, last.
 struct Run<'a> {
     world: World,
     programs: Programs,
@@ -149,7 +152,8 @@ impl<'a> Run<'a> {
         observer.correctable = CorrectableEpochs::new(setup.retention.policy(&setup.cluster.archive));
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster));
 
-        // With one node down the others are a quorum, provided that all founding nodes vote and none is otherwise faulty.
+        // With one node down the others are a quorum, provided that all founding nodes vote and none is
+        // otherwise faulty.
         let can_spare_a_node =
             options.unmoved && case.corrupt.len() == observer.forgers.len() && !case.parties;
         let final_faults = FinalPhaseFaults::draw(
@@ -382,7 +386,8 @@ impl<'a> Run<'a> {
         monitor.count("a wrong ledger noticed", alarms as u64);
     }
 
-    /// Stops all processes, runs the checkers that need the whole log and history, fuzzes the ledger, and completes the report.
+    /// Stops all processes, runs the checkers that need the whole log and history, fuzzes the ledger, and
+    /// completes the report.
     fn conclude(self, report: &mut Report) {
         let at_ms = self.world.now_ms();
         let failure = self.world.clients_failed();
@@ -405,8 +410,8 @@ impl<'a> Run<'a> {
             .watch
             .set_services(std::mem::take(&mut *self.services.lock()));
 
-        // Both the checkers and the fuzzer apply logs to the ledger. If one of them panics, the panic is recorded as a violation and
-        // the other still runs.
+        // Both the checkers and the fuzzer apply logs to the ledger. If one of them panics, the panic is
+        // recorded as a violation and the other still runs.
         let conclusion = catch_unwind(AssertUnwindSafe(|| {
             observer.conclude_with_evidence(at_ms, &history, is_complete)
         }));
@@ -462,7 +467,8 @@ fn new_observer(case: &RunSpec, view: &Arc<Mutex<ClusterView>>, roster: &roster:
     observer.grace_ms = case.grace_ms();
     observer.timing = case.timing;
 
-    // Of the dishonest nodes with a correct ledger, only those that forge snapshots are still trusted to sign.
+    // Of the dishonest nodes with a correct ledger, only those that forge snapshots are still trusted to
+    // sign.
     for (&node, _) in case.corrupt.iter().filter(|(_, how)| !how.is_of_ledger()) {
         if case.is_forger(node) {
             observer.forgers.insert(node);
@@ -507,7 +513,8 @@ fn workload_options(
     }
 }
 
-/// The time limit for the selected final checks. [`READ_STATE_MS`] is added only when the clients begin to read the final state.
+/// The time limit for the selected final checks. [`READ_STATE_MS`] is added only when the clients begin to
+/// read the final state.
 fn time_limit_ms(options: &workload::Options, final_faults: &FinalPhaseFaults, grace_ms: u64) -> u64 {
     FINAL_CHECKS_MS
         + 6 * grace_ms

@@ -1,4 +1,5 @@
-//! Follows one seal through the nodes, by their debug events and their disks. It only watches, so the run stays the same.
+//! Follows one seal through the nodes, by their debug events and their disks. It only watches, so the run
+//! stays the same.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -221,7 +222,8 @@ impl SealFollower {
         let mut certifying_entry = None;
         for event in logged.iter().filter(is_about_block) {
             let Advance { node, stage, .. } = event.advance;
-            // The signer skips a block that is certified already, and logs that with the same fields as a signature.
+            // The signer skips a block that is certified already, and logs that with the same fields as a
+            // signature.
             if stage == Stage::Signed && first.contains_key(&(node, Stage::Certified)) {
                 continue;
             }

@@ -9,7 +9,8 @@ use crate::support::cargo;
 /// Builds the simulator with the planted bugs and returns the path of the binary.
 ///
 /// # Errors
-/// A patch no longer applies to the sources, or cargo is missing or fails. Cargo's messages go to standard error.
+/// A patch no longer applies to the sources, or cargo is missing or fails. Cargo's messages go to standard
+/// error.
 pub(super) fn build() -> io::Result<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let target = root.join("target/mutants");
@@ -22,8 +23,9 @@ pub(super) fn build() -> io::Result<PathBuf> {
     }
     fs::create_dir_all(&copy)?;
     write(&root, &copy, &changed)?;
-    // This deliberately selects the same targets as the tests, including one test target. The dependencies then get the same features as
-    // in a test build, so their compiled artifacts can be copied here instead of rebuilt (as `.ci/release` does).
+    // This deliberately selects the same targets as the tests, including one test target. The dependencies
+    // then get the same features as in a test build, so their compiled artifacts can be copied here instead
+    // of rebuilt (as `.ci/release` does).
     let manifest = copy.join("Cargo.toml").to_string_lossy().into_owned();
     let mut selection = vec!["--manifest-path", &manifest];
     selection.extend("--quiet --config checked.toml --workspace --bin sim --test fits".split(' '));
@@ -44,8 +46,8 @@ fn manifests(root: &Path, files: &BTreeMap<String, String>) -> Vec<String> {
     found
 }
 
-/// Copies the sources from `root` to `copy`, using the contents in `changed` where given. Files that are already up to date are not
-/// rewritten, so that cargo rebuilds only what is necessary.
+/// Copies the sources from `root` to `copy`, using the contents in `changed` where given. Files that are
+/// already up to date are not rewritten, so that cargo rebuilds only what is necessary.
 fn write(root: &Path, copy: &Path, changed: &BTreeMap<String, String>) -> io::Result<()> {
     let files = files(root, Path::new(""))?;
     for file in &files {

@@ -1,4 +1,5 @@
-//! Cases: short scenarios in `sim/planted/cases` that have just the faults and operations that their bugs need.
+//! Cases: short scenarios in `sim/planted/cases` that have just the faults and operations that their bugs
+//! need.
 
 /// Each case with the bugs that it exposes. All other bugs run with faults generated from the seed.
 #[rustfmt::skip]

@@ -23,7 +23,8 @@ pub(super) const EXPECTATION: &str = "expectation";
 /// A planted bug.
 #[derive(Debug)]
 pub struct Mutant {
-    /// The name that the patched code passes to `planted::is`, and the name of the patch in `sim/planted/bugs`.
+    /// The name that the patched code passes to `planted::is`, and the name of the patch in
+    /// `sim/planted/bugs`.
     pub name: &'static str,
     /// One of [`FAMILIES`].
     pub family: &'static str,
@@ -200,7 +201,8 @@ mod tests {
 
     #[test]
     fn each_checker_is_the_only_one_named_for_some_bug() {
-        // `books` and `one history` run only in communities and disasters. The others check the oracle's own results.
+        // `books` and `one history` run only in communities and disasters. The others check the oracle's own
+        // results.
         let exempt = [
             "books",
             "one history",

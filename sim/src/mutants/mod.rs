@@ -1,8 +1,8 @@
 //! `sim mutants`: shows that the checkers detect planted bugs.
 //!
-//! [`list`] names the bugs (see the crate `planted`) and the checkers that must detect each. [`build`] builds a simulator from a patched
-//! copy of the sources. [`search`] runs that simulator, one process per seed: first without a bug, where no checker may fire, and then
-//! with each bug until it is caught.
+//! [`list`] names the bugs (see the crate `planted`) and the checkers that must detect each. [`build`] builds
+//! a simulator from a patched copy of the sources. [`search`] runs that simulator, one process per seed:
+//! first without a bug, where no checker may fire, and then with each bug until it is caught.
 
 mod build;
 mod cases;
@@ -132,7 +132,8 @@ pub fn checkers() -> BTreeSet<&'static str> {
         .collect()
 }
 
-/// Returns how often this process reached the code of each bug, whether or not it was enabled. Empty in a build without planted bugs.
+/// Returns how often this process reached the code of each bug, whether or not it was enabled. Empty in a
+/// build without planted bugs.
 pub fn reached() -> BTreeMap<&'static str, u64> {
     planted::reached()
 }

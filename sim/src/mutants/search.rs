@@ -1,7 +1,8 @@
 //! Runs seeds, one child process each, until a bug is detected.
 //!
-//! Each seed first runs once without a bug, and no checker may fire. Runs are deterministic, so a bug whose code that run never reached
-//! is skipped for the seed. A bug runs in its [case](super::cases), or else with faults generated from the seed.
+//! Each seed first runs once without a bug, and no checker may fire. Runs are deterministic, so a bug whose
+//! code that run never reached is skipped for the seed. A bug runs in its [case](super::cases), or else with
+//! faults generated from the seed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -139,7 +140,8 @@ pub(super) fn in_case(
 /// # Errors
 /// The simulator can't be started, or rejects the bug's name.
 pub(super) fn run(binary: &Path, (seed, joiner): Run, plant: Option<&str>) -> io::Result<Outcome> {
-    // Always use five nodes. If the seed also chose the cluster size, bugs that few seeds expose would be exposed by even fewer.
+    // Always use five nodes. If the seed also chose the cluster size, bugs that few seeds expose would be
+    // exposed by even fewer.
     let mut args: Vec<_> = ["run", "--nodes", "5", "--seed"].map(Into::into).into();
     args.push(seed.to_string().into());
     if joiner {
@@ -158,7 +160,8 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
         inconclusive,
         ..
     } = child::run_case(binary, &args, RUN_TIMEOUT)?;
-    // Some seeds give an expectation nothing to check. That neither detects a bug nor is a failure without one.
+    // Some seeds give an expectation nothing to check. That neither detects a bug nor is a failure without
+    // one.
     unmet.retain(|what| !inconclusive.contains(what));
     outcome
         .violations
@@ -247,8 +250,8 @@ mod tests {
         known.expect("a bug of that name")
     }
 
-    /// Fakes a run in which `sealed-twice` is reached from seed 2 on and detected from seed 3 on. `stale-leader-read` is always reached
-    /// but never detected, and no other bug is reached.
+    /// Fakes a run in which `sealed-twice` is reached from seed 2 on and detected from seed 3 on.
+    /// `stale-leader-read` is always reached but never detected, and no other bug is reached.
     fn fake_run(run: Run, plant: Option<&str>) -> Outcome {
         let mut outcome = Outcome::default();
         outcome.bugs.insert("stale-leader-read".into(), 1);

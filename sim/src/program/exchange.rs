@@ -1,6 +1,8 @@
-//! `POST /sim/exchange`, through which one program has requests open for several members at once (docs/reference/scenarios.md).
+//! `POST /sim/exchange`, through which one program has requests open for several members at once
+//! (docs/reference/scenarios.md).
 //!
-//! The program hands over its new requests and waits in a single call, so the simulator still knows when it computes.
+//! The program hands over its new requests and waits in a single call, so the simulator still knows when it
+//! computes.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -15,7 +17,8 @@ use super::relay::{Outgoing, Relay};
 
 /// An agent reads its fills on one channel while it may be waiting on the other to place orders.
 const CHANNELS_PER_MEMBER: usize = 2;
-/// Responses are handed over at multiples of this virtual time, so that a burst of them resumes the program once.
+/// Responses are handed over at multiples of this virtual time, so that a burst of them resumes the program
+/// once.
 const BATCH_MS: u64 = 10;
 
 #[derive(Deserialize)]
@@ -61,7 +64,8 @@ impl Exchange {
         self.open.is_empty()
     }
 
-    /// Sends all calls in a request's body, or none. Returns their number, and the Unix time until which the program waits.
+    /// Sends all calls in a request's body, or none. Returns their number, and the Unix time until which the
+    /// program waits.
     pub(super) fn submit(&mut self, body: &[u8]) -> Result<(u64, u64), String> {
         let submission: Submission = serde_json::from_slice(body).map_err(|error| error.to_string())?;
         let mut open = self.open.clone();

@@ -1,4 +1,5 @@
-//! One running program: resumes it when its response or its time has come, and waits in real time for its next request.
+//! One running program: resumes it when its response or its time has come, and waits in real time for its
+//! next request.
 
 use std::collections::BTreeSet;
 use std::fmt;

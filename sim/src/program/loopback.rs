@@ -1,7 +1,7 @@
 //! The real HTTP server that one program calls: a loopback port for each node, and one for the clock.
 //!
-//! It makes progress only while it is polled, and spawns no tasks: their ids are process-wide, and would change the simulated
-//! runtimes' order (see `align_task_ids` in [`crate::env::world`]).
+//! It makes progress only while it is polled, and spawns no tasks: their ids are process-wide, and would
+//! change the simulated runtimes' order (see `align_task_ids` in [`crate::env::world`]).
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -83,7 +83,8 @@ impl Loopback {
     /// Returns a request that has arrived already, and notices closed connections.
     pub(super) fn arrived(&mut self) -> Option<Call> {
         self.runtime.block_on(async {
-            // The runtime polls the sockets at each yield. A request takes one poll to be accepted, and another to be read.
+            // The runtime polls the sockets at each yield. A request takes one poll to be accepted, and
+            // another to be read.
             for _ in 0..3 {
                 tokio::task::yield_now().await;
                 if let Some(call) = std::future::poll_fn(|cx| self.server.poll_call(cx)).now_or_never() {
@@ -111,7 +112,8 @@ impl Server {
     }
 }
 
-/// Serves one request. Connections aren't reused, because many HTTP libraries silently resend a request if a reused one closes.
+/// Serves one request. Connections aren't reused, because many HTTP libraries silently resend a request if a
+/// reused one closes.
 async fn serve(stream: TcpStream, node: Option<u64>, calls: Rc<RefCell<VecDeque<Call>>>) {
     let service = service_fn(move |request: Request<Incoming>| {
         let calls = Rc::clone(&calls);

@@ -1,4 +1,5 @@
-//! Users' programs: real processes that call the simulated cluster over loopback HTTP, in lockstep with virtual time.
+//! Users' programs: real processes that call the simulated cluster over loopback HTTP, in lockstep with
+//! virtual time.
 //!
 //! ```text
 //! process ─ loopback ─ service ─┬─ the clock, nonces, and the members' sites
@@ -6,11 +7,12 @@
 //!                                    └─ recorder ─ history
 //! ```
 //!
-//! Virtual time stands still while a program computes. It advances only while every program waits for a response or has ended, and
-//! programs are resumed one at a time, in the scenario's order. Real time therefore never affects a run, unless it fails it.
+//! Virtual time stands still while a program computes. It advances only while every program waits for a
+//! response or has ended, and programs are resumed one at a time, in the scenario's order. Real time
+//! therefore never affects a run, unless it fails it.
 //!
-//! Deliberately absent: streams and concurrent requests, since a program that has one open may be waiting or computing. A
-//! program that acts for several members overlaps their requests through `exchange` instead.
+//! Deliberately absent: streams and concurrent requests, since a program that has one open may be waiting or
+//! computing. A program that acts for several members overlaps their requests through `exchange` instead.
 
 mod exchange;
 mod lockstep;
@@ -84,7 +86,8 @@ impl Programs {
         }
     }
 
-    /// Gives each program its turn, after a step of the world, and returns their failures. They start once there is a leader, or at their own `start`.
+    /// Gives each program its turn, after a step of the world, and returns their failures. They start once
+    /// there is a leader, or at their own `start`.
     ///
     /// # Errors
     /// A program can't be started.

@@ -14,7 +14,8 @@ use server::keys::identity;
 use super::spec::ProgramSpec;
 use crate::workload::genesis::key;
 
-/// The leader of a program's process group. Its input closes when the simulator dies, even by SIGKILL, and it then cleans up.
+/// The leader of a program's process group. Its input closes when the simulator dies, even by SIGKILL, and it
+/// then cleans up.
 const GUARD: &str = r#"trap '' HUP INT TERM; read _; rm -rf -- "$1"; kill -s KILL 0"#;
 
 /// A process group and a temporary directory. Dropping it kills the one and removes the other.
@@ -25,7 +26,8 @@ pub(super) struct Process {
 }
 
 impl Process {
-    /// Creates the process group, and a directory with the cluster's genesis and keys, like that of `gridseal up`.
+    /// Creates the process group, and a directory with the cluster's genesis and keys, like that of
+    /// `gridseal up`.
     pub(super) fn prepare(seed: u64, genesis: &Genesis) -> io::Result<Process> {
         let mut suffix = [0; 8];
         identity::os_entropy(&mut suffix)?;
@@ -65,7 +67,8 @@ impl Process {
         &self.data
     }
 
-    /// Starts the program with these additional environment variables. Returns a non-blocking pipe with its output and errors.
+    /// Starts the program with these additional environment variables. Returns a non-blocking pipe with its
+    /// output and errors.
     pub(super) fn start(
         &mut self,
         spec: &ProgramSpec,
@@ -113,9 +116,11 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // The errors mean that there is nothing left to clean up. The group's id can't be reused before the guard is reaped.
+        // The errors mean that there is nothing left to clean up. The group's id can't be reused before the
+        // guard is reaped.
         let _ = kill_process_group(Pid::from_child(&self.guard), Signal::KILL);
-        // The program may have left the group for one of its own, as `timeout` does. Once it is reaped, its id may be another's.
+        // The program may have left the group for one of its own, as `timeout` does. Once it is reaped, its
+        // id may be another's.
         if let Some(program) = &mut self.program
             && matches!(program.try_wait(), Ok(None))
         {

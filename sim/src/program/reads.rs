@@ -19,7 +19,8 @@ pub(super) fn is_local(request: &Request<Bytes>) -> bool {
     query_fields(request).get("consistency").and_then(Json::as_text) == Some("local")
 }
 
-/// The page that a request asks for, still without statements. `None` unless it is a valid request for a journal.
+/// The page that a request asks for, still without statements. `None` unless it is a valid request for a
+/// journal.
 pub(super) fn journal_page(action: &str, request: &Request<Bytes>, epoch_ms: u64) -> Option<JournalPage> {
     let spec = protocol::request::find(action).filter(|spec| spec.name == "balancing.journal")?;
     let mut fields = query_fields(request);

@@ -23,7 +23,8 @@ use crate::workload::http::API_PORT;
 /// The request header that sets a timeout in virtual milliseconds.
 pub(super) const TIMEOUT_HEADER: &str = "gridseal-sim-timeout";
 
-/// Headers that concern only one connection or that depend on real time, and compression, which would hide responses from the history.
+/// Headers that concern only one connection or that depend on real time, and compression, which would hide
+/// responses from the history.
 const DROPPED_HEADERS: [&str; 7] = [
     "accept-encoding",
     "connection",

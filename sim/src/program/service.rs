@@ -1,4 +1,5 @@
-//! Decides what a program's request asks for, and answers those that need no virtual time: the clock, nonces, sites and refusals.
+//! Decides what a program's request asks for, and answers those that need no virtual time: the clock, nonces,
+//! sites and refusals.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -26,7 +27,8 @@ pub(super) enum Decision {
     /// Respond with the time, after this many virtual milliseconds.
     Sleep(u64),
     Forward(Outgoing),
-    /// The exchange has sent `calls` requests. Respond when it has results, or at the virtual time `until_ms`.
+    /// The exchange has sent `calls` requests. Respond when it has results, or at the virtual time
+    /// `until_ms`.
     Exchange {
         calls: u64,
         until_ms: u64,
@@ -40,7 +42,8 @@ pub(super) struct Service {
     /// The virtual time by which the program must have ended.
     pub(super) end_ms: u64,
     pub(super) default_timeout_ms: u64,
-    /// Whether the default also limits a request's own timeout. In a community's compressed time, a client's usual one takes hours.
+    /// Whether the default also limits a request's own timeout. In a community's compressed time, a client's
+    /// usual one takes hours.
     pub(super) caps_timeouts: bool,
     pub(super) exchange: Exchange,
     pub(super) sites: Option<Rc<dyn SiteApi>>,

@@ -147,7 +147,8 @@ fn read_limit(field: &str, text: Option<&DurationText>, default_ms: u64) -> Resu
     ms.ok_or_else(|| format!("`{field}` is `{text}`; expected a time from `1ms` to `24h`"))
 }
 
-/// The way from one existing folder to another. There is none if they share only the root, since they wouldn't be moved together.
+/// The way from one existing folder to another. There is none if they share only the root, since they
+/// wouldn't be moved together.
 fn relative_path(from: &Path, to: &Path) -> Option<PathBuf> {
     // Symbolic links are resolved, because `..` leaves the folder that a link points to.
     let from = from.canonicalize().ok()?;
@@ -185,8 +186,8 @@ impl ProgramSpec {
         shell_words(&self.command)
     }
 
-    /// Returns the program's table for a file in `folder`, which can then be moved together with the program. Without a folder, the
-    /// table works in a file anywhere on this machine.
+    /// Returns the program's table for a file in `folder`, which can then be moved together with the program.
+    /// Without a folder, the table works in a file anywhere on this machine.
     pub(crate) fn to_toml(&self, folder: Option<&Path>) -> String {
         let relative = folder.and_then(|folder| relative_path(folder, &self.directory));
         let directory = relative.as_ref().unwrap_or(&self.directory);

@@ -90,13 +90,15 @@ pub(crate) struct Availability {
     pub(crate) is_of_trade: bool,
     /// The nodes at which writes failed in that time.
     pub(crate) outage_nodes: BTreeSet<u64>,
-    /// The longest wait at a node that was cut off or down while a majority existed elsewhere, which is no outage of the cluster.
+    /// The longest wait at a node that was cut off or down while a majority existed elsewhere, which is no
+    /// outage of the cluster.
     pub(crate) longest_cut_off_wait: Option<WaitAtNode>,
     /// `None` if nothing was sealed, or if this kind of run doesn't record blocks.
     pub(crate) longest_certificate_wait: Option<Wait>,
     pub(crate) elections: u64,
     pub(crate) commonest_warning: Option<Warning>,
-    /// Whether the nodes were real processes. Their warnings aren't collected, and polls measure the wait for their certificates.
+    /// Whether the nodes were real processes. Their warnings aren't collected, and polls measure the wait for
+    /// their certificates.
     #[serde(skip)]
     pub(crate) is_real: bool,
 }

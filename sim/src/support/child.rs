@@ -1,5 +1,5 @@
-//! Runs the simulator in child processes, one per run: only a fresh process is sure to reproduce a seed exactly, and a hang or crash
-//! must not affect other runs.
+//! Runs the simulator in child processes, one per run: only a fresh process is sure to reproduce a seed
+//! exactly, and a hang or crash must not affect other runs.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -70,7 +70,8 @@ impl Outcome {
 
 /// Runs a simulator with these arguments and `--json`.
 ///
-/// A child that crashes or exceeds `limit` also yields an outcome, with a violation of the guarantee that runs terminate.
+/// A child that crashes or exceeds `limit` also yields an outcome, with a violation of the guarantee that
+/// runs terminate.
 pub fn run(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Outcome> {
     run_case(program, args, limit).map(|judged| judged.outcome)
 }
@@ -233,7 +234,8 @@ pub(crate) fn cores() -> u64 {
     std::thread::available_parallelism().map_or(1, |cores| cores.get().min(256) as u64)
 }
 
-/// Runs `work` on each item in `jobs` threads and returns the results in item order. No further item is started after an error.
+/// Runs `work` on each item in `jobs` threads and returns the results in item order. No further item is
+/// started after an error.
 ///
 /// # Errors
 /// Returns the error of the first failed item in item order.

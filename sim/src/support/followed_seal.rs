@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 /// Which seal to follow. It is always the first seal of its epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SealChoice {
-    /// That of the first epoch after epoch 1 in which a PPA delivers. Epoch 1 also waits for the nodes' first connections.
+    /// That of the first epoch after epoch 1 in which a PPA delivers. Epoch 1 also waits for the nodes' first
+    /// connections.
     FirstDelivery,
     Epoch(u64),
 }

@@ -24,7 +24,8 @@ struct History {
 }
 
 impl History {
-    /// The file is emptied only at its first use, because the command may yet find that it is one of its inputs.
+    /// The file is emptied only at its first use, because the command may yet find that it is one of its
+    /// inputs.
     fn writer(&mut self) -> io::Result<&mut BufWriter<File>> {
         if !self.has_begun && self.path.is_file() {
             self.file.get_ref().set_len(0)?;
@@ -76,7 +77,8 @@ pub(crate) fn is_recording() -> bool {
     CURRENT.with_borrow(Option::is_some)
 }
 
-/// A request under way. Its line is written when it is dropped, so that a request that its client abandons has one too.
+/// A request under way. Its line is written when it is dropped, so that a request that its client abandons
+/// has one too.
 pub(crate) struct Request(Value);
 
 impl Request {

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 /// The interval at which real processes are asked for their blocks and certificates.
 pub(crate) const POLL_INTERVAL_MS: u64 = 100;
 
-/// The longest that a wait can have lasted whose start and end were seen by polls this far apart, in whole intervals.
+/// The longest that a wait can have lasted whose start and end were seen by polls this far apart, in whole
+/// intervals.
 pub(crate) fn polled_bound_ms(seen_ms: u64) -> u64 {
     (seen_ms / POLL_INTERVAL_MS + 1) * POLL_INTERVAL_MS
 }
@@ -18,7 +19,8 @@ pub(crate) struct Distribution {
     pub(crate) p95_ms: Option<u64>,
     /// In ascending order. The percentiles of several runs can only be computed from these.
     samples_ms: Vec<u64>,
-    /// If polls measured the samples: their interval. Each sample is then an upper bound; see [`polled_bound_ms`].
+    /// If polls measured the samples: their interval. Each sample is then an upper bound; see
+    /// [`polled_bound_ms`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     resolution_ms: Option<u64>,
 }

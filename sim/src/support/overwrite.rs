@@ -26,7 +26,8 @@ pub(crate) fn check_removal(inputs: &[PathBuf], folder: &Path) -> io::Result<()>
     Ok(())
 }
 
-/// Removes each `new/..` from a path. It leads nowhere yet, but will once the run has created the folder `new`.
+/// Removes each `new/..` from a path. It leads nowhere yet, but will once the run has created the folder
+/// `new`.
 fn without_detours(path: &Path) -> PathBuf {
     let mut direct = PathBuf::new();
     for component in path.components() {

@@ -18,8 +18,8 @@ pub fn quoted(word: &str) -> String {
     }
 }
 
-/// Whether the program or the working directory is inside the checkout that the program was built from. An installed program must not
-/// touch that path, even where it exists.
+/// Whether the program or the working directory is inside the checkout that the program was built from. An
+/// installed program must not touch that path, even where it exists.
 pub fn is_in_checkout() -> bool {
     let Ok(root) = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize() else {
         return false;

@@ -1,7 +1,7 @@
 //! The simulator's only source of randomness: every choice of a run derives from its seed.
 //!
-//! xoshiro256++ gives the same stream on every machine. A stream is *forked* by a label, so that one more draw in one place
-//! (a new fault, another client) doesn't shift the draws of any other.
+//! xoshiro256++ gives the same stream on every machine. A stream is *forked* by a label, so that one more
+//! draw in one place (a new fault, another client) doesn't shift the draws of any other.
 
 use std::ops::RangeInclusive;
 

@@ -1,7 +1,8 @@
-//! The trace: every event of a run in virtual time. It is hashed to compare runs, and its tail is kept for failure reports.
+//! The trace: every event of a run in virtual time. It is hashed to compare runs, and its tail is kept for
+//! failure reports.
 //!
-//! It receives all log lines of the nodes (through [`Layer`]) and all network and disk activity. It is thread-local and records
-//! nothing until it is started.
+//! It receives all log lines of the nodes (through [`Layer`]) and all network and disk activity. It is
+//! thread-local and records nothing until it is started.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -151,7 +152,8 @@ pub fn record(what: fmt::Arguments<'_>) {
 
 fn add(hashed: bool, write: impl FnOnce(&mut String) -> fmt::Result) {
     CURRENT.with(|current| {
-        // A value that logs while it is being formatted re-enters here. That inner line is dropped, identically in every run.
+        // A value that logs while it is being formatted re-enters here. That inner line is dropped,
+        // identically in every run.
         let Ok(mut current) = current.try_borrow_mut() else {
             return;
         };
@@ -186,8 +188,8 @@ fn add(hashed: bool, write: impl FnOnce(&mut String) -> fmt::Result) {
     });
 }
 
-/// Feeds log lines of the code under test into the trace. Spans are left out, since they only give context. openraft's lines are kept
-/// for failure reports but not hashed, because they contain real clock readings.
+/// Feeds log lines of the code under test into the trace. Spans are left out, since they only give context.
+/// openraft's lines are kept for failure reports but not hashed, because they contain real clock readings.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Layer;
 

@@ -11,8 +11,8 @@ use tracing_subscriber::layer::Context;
 
 use super::trace::{self, Origin};
 
-/// The modules whose warnings say nothing about the faults. A real node doesn't show openraft's either, and the other reports the
-/// forgeries that the simulator's own adversary keeps sending.
+/// The modules whose warnings say nothing about the faults. A real node doesn't show openraft's either, and
+/// the other reports the forgeries that the simulator's own adversary keeps sending.
 const IGNORED: [&str; 2] = ["openraft", "gridseal_server::gateway::peer_service"];
 
 /// When each message was logged, in virtual milliseconds. Its fields, such as the peer, are left out.

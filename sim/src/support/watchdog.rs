@@ -1,4 +1,5 @@
-//! Detects code that loops without awaiting, which would block the simulation's only thread. A second thread watches the wall clock.
+//! Detects code that loops without awaiting, which would block the simulation's only thread. A second thread
+//! watches the wall clock.
 
 use std::io::{self, Write as _};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,7 +13,8 @@ use crate::support::trace::Origin;
 /// The checker name under which a run that does not terminate is reported.
 pub const CHECKER: &str = "the run";
 
-/// The wall-clock limit for one turn of one simulated machine. Even under load a turn takes only milliseconds.
+/// The wall-clock limit for one turn of one simulated machine. Even under load a turn takes only
+/// milliseconds.
 const TURN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The interval at which the watchdog checks for progress.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -47,7 +49,8 @@ pub struct Watchdog {
     _alive: mpsc::Sender<()>,
 }
 
-/// Starts the watchdog. If a turn exceeds the limit, the process prints a report, as JSON or text, and exits with status 1.
+/// Starts the watchdog. If a turn exceeds the limit, the process prints a report, as JSON or text, and exits
+/// with status 1.
 pub fn begin(seed: u64, json: bool) -> Watchdog {
     let (alive, dropped) = mpsc::channel();
     std::thread::spawn(move || {

@@ -46,7 +46,8 @@ pub struct Speed {
     pub virtual_s: f64,
     /// The elapsed real time in seconds.
     pub wall_s: f64,
-    /// The CPU time in seconds, if the system reports it. Unlike `wall_s`, it excludes time that other processes used.
+    /// The CPU time in seconds, if the system reports it. Unlike `wall_s`, it excludes time that other
+    /// processes used.
     pub cpu_s: Option<f64>,
     /// Virtual seconds per CPU second.
     pub cpu_speed: Option<f64>,

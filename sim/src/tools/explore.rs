@@ -218,7 +218,8 @@ impl fmt::Display for Exploration {
     }
 }
 
-/// Runs all seeds and combines their results. `states` lists the states to reach. Progress goes to standard error.
+/// Runs all seeds and combines their results. `states` lists the states to reach. Progress goes to standard
+/// error.
 pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
     #[expect(clippy::disallowed_methods, reason = "wall time is reported, never acted on")]
     let began = std::time::Instant::now();

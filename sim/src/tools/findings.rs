@@ -1,4 +1,5 @@
-//! Renders an [`Assessment`] as text: the nodes' agreement, availability, violations, expectations, guarantees, and last the verdict.
+//! Renders an [`Assessment`] as text: the nodes' agreement, availability, violations, expectations,
+//! guarantees, and last the verdict.
 
 use std::collections::BTreeMap;
 
@@ -324,7 +325,8 @@ pub(super) fn fault_heading(fault: &AroundFault, moments: &Moments) -> String {
     )
 }
 
-/// The lines of a sentence about the seals that had no certificate when a fault ended. It has none if there were no such seals.
+/// The lines of a sentence about the seals that had no certificate when a fault ended. It has none if there
+/// were no such seals.
 pub(super) fn uncertified(fault: &AroundFault, moments: &Moments) -> Vec<String> {
     let Some(waiting) = &fault.uncertified else {
         return Vec::new();

@@ -11,7 +11,8 @@ use crate::case::RunSpec;
 use crate::case::assessment::Assessment;
 use crate::case::run_report::RunReport;
 
-/// Prints text or one JSON object, and returns whether the scenario passed. `notes` are about the run's options.
+/// Prints text or one JSON object, and returns whether the scenario passed. `notes` are about the run's
+/// options.
 pub(crate) fn print(
     file: &Path,
     case: &RunSpec,

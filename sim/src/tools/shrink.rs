@@ -1,7 +1,9 @@
-//! `sim shrink`: minimizes a failing case by removing every step, node, client and operation that the failure doesn't need.
+//! `sim shrink`: minimizes a failing case by removing every step, node, client and operation that the failure
+//! doesn't need.
 //!
-//! It uses delta debugging: chunks are removed, largest first, as long as the same checker still reports a violation, or the same
-//! expectation or program still fails in the same way. Each candidate runs in a child process, exactly as a replay would. The search has a time budget.
+//! It uses delta debugging: chunks are removed, largest first, as long as the same checker still reports a
+//! violation, or the same expectation or program still fails in the same way. Each candidate runs in a child
+//! process, exactly as a replay would. The search has a time budget.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -45,7 +47,8 @@ pub struct ShrinkArgs {
     /// Time budget, in real seconds.
     #[arg(long, default_value_t = 600)]
     pub budget_s: u64,
-    /// Maximum number of candidates; unlimited by default. The same limit gives the same result on any machine.
+    /// Maximum number of candidates; unlimited by default. The same limit gives the same result on any
+    /// machine.
     #[arg(long, default_value_t = u64::MAX, hide_default_value = true)]
     pub tries: u64,
 }
@@ -76,7 +79,8 @@ impl ShrinkArgs {
         }
     }
 
-    /// Shrinks the case, writes the result to a file, and returns both the result and the path. Returns `None` if the case doesn't fail.
+    /// Shrinks the case, writes the result to a file, and returns both the result and the path. Returns
+    /// `None` if the case doesn't fail.
     pub fn run(&self) -> io::Result<Option<(Case, PathBuf)>> {
         self.case()?;
         Ok(self.shrink()?.map(|(case, out)| (Case::of(case), out)))
@@ -91,7 +95,8 @@ impl ShrinkArgs {
         let out = if let Some(out) = &self.out {
             out.clone()
         } else if study::overwritten_input(&inputs, std::slice::from_ref(&usual)).is_some() {
-            // A search that stopped early is continued by shrinking its result, which must work without further options.
+            // A search that stopped early is continued by shrinking its result, which must work without
+            // further options.
             PathBuf::from(format!("failed-{}-shrunk.toml", case.seed))
         } else {
             usual
@@ -201,8 +206,8 @@ struct ProgramFailure {
     name: String,
     kind: String,
     exit_code: Option<i32>,
-    /// The words without digits in its last line of output. Many languages exit with 1 after any exception, so that nothing else
-    /// tells a failed assertion from a crash.
+    /// The words without digits in its last line of output. Many languages exit with 1 after any exception,
+    /// so that nothing else tells a failed assertion from a crash.
     last_words: Vec<String>,
 }
 
@@ -223,8 +228,9 @@ impl ProgramFailure {
 }
 
 impl Goal {
-    /// Returns the failure of a run, if any. A program's failure comes first, since a dishonest leader violates guarantees on purpose.
-    /// Other violations come next, because they end the run early, which fails expectations as a side effect.
+    /// Returns the failure of a run, if any. A program's failure comes first, since a dishonest leader
+    /// violates guarantees on purpose. Other violations come next, because they end the run early, which
+    /// fails expectations as a side effect.
     fn of(case: &RunSpec, run: &CaseOutcome) -> Option<Goal> {
         let violations = &run.outcome.violations;
         let failed = run.programs.iter().filter(|program| program.failure.is_some());
@@ -253,8 +259,9 @@ impl Goal {
         }
     }
 
-    /// Gives the shrunk case expectations with which it fails now, and passes once the bug is mended. They never include the violation that
-    /// was preserved. Other violations that the `original` expected stay expected, if they still occur in its `run`.
+    /// Gives the shrunk case expectations with which it fails now, and passes once the bug is mended. They
+    /// never include the violation that was preserved. Other violations that the `original` expected stay
+    /// expected, if they still occur in its `run`.
     fn regression_test(&self, shrunk: &RunSpec, original: &[Expect], run: &CaseOutcome) -> RunSpec {
         let own = self.expectation();
         let occurs = |checker: &str| {
@@ -299,8 +306,9 @@ impl Goal {
         }
     }
 
-    /// Whether the program or the expectation succeeds without the case's faults. If that is true of the original, it must be true of
-    /// each candidate. Otherwise one could fail for a trivial reason, such as a write that is missing because no client writes.
+    /// Whether the program or the expectation succeeds without the case's faults. If that is true of the
+    /// original, it must be true of each candidate. Otherwise one could fail for a trivial reason, such as a
+    /// write that is missing because no client writes.
     fn needs_faults(&self, case: &RunSpec, draft: &Path, limit: Duration) -> io::Result<bool> {
         if matches!(self, Goal::Violation(_)) {
             return Ok(false);
@@ -336,9 +344,9 @@ fn run_candidate(case: &RunSpec, draft: &Path, limit: Duration) -> io::Result<Ca
     child::run_case(&executable, &[OsString::from("replay"), draft.into()], limit)
 }
 
-/// Minimizes a case that fails at `at_ms` and performs `operations` client operations. `fails` runs a candidate and returns the time at
-/// which it shows the same failure, if it does. To stop the search, `fails` can return `None` from then on: no further candidate is
-/// accepted, so the search ends quickly.
+/// Minimizes a case that fails at `at_ms` and performs `operations` client operations. `fails` runs a
+/// candidate and returns the time at which it shows the same failure, if it does. To stop the search, `fails`
+/// can return `None` from then on: no further candidate is accepted, so the search ends quickly.
 pub fn smaller(case: Case, at_ms: u64, operations: u64, fails: &mut dyn FnMut(&Case) -> Option<u64>) -> Case {
     let mut fails = |candidate: &RunSpec| fails(&Case::of(candidate.clone()));
     Case::of(minimize_case((&case).into(), at_ms, operations, &mut fails))
@@ -350,7 +358,8 @@ fn minimize_case(
     operations: u64,
     fails: &mut dyn FnMut(&RunSpec) -> Option<u64>,
 ) -> RunSpec {
-    // Try dropping the steps at the very end. Most of them heal faults and are added to every plan anyway, but some may be real faults.
+    // Try dropping the steps at the very end. Most of them heal faults and are added to every plan anyway,
+    // but some may be real faults.
     let mut trimmed = case.clone();
     trimmed.steps.retain(|(at, _)| *at < case.duration_ms);
     let at_ms = match fails(&trimmed) {
@@ -448,7 +457,8 @@ impl Shrinker<'_> {
         });
     }
 
-    /// Tries to remove bad links and clock skew, generated faults, Byzantine nodes, and each kind of operation in turn.
+    /// Tries to remove bad links and clock skew, generated faults, Byzantine nodes, and each kind of
+    /// operation in turn.
     fn simplify_environment(&mut self) {
         self.try_edit("no generated logs", |case| case.mix.generated_logs = false);
         self.try_edit("no faults in the final checks", |case| case.mix.thorough = false);
@@ -520,7 +530,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Mutes as many client operations as possible. Muting a key that no client reaches has no effect on the run.
+    /// Mutes as many client operations as possible. Muting a key that no client reaches has no effect on the
+    /// run.
     fn mute_operations(&mut self, operations: u64) {
         let max_per_client = operations.min(2_000);
         let keys: Vec<String> = (1..=self.case.clients)
@@ -541,8 +552,8 @@ impl Shrinker<'_> {
     }
 }
 
-/// Whether a fault still applies to a cluster of `nodes` founders and these `joiners`. Removes nodes that no longer exist from a
-/// partition.
+/// Whether a fault still applies to a cluster of `nodes` founders and these `joiners`. Removes nodes that no
+/// longer exist from a partition.
 fn fit_to_cluster(fault: &mut Fault, nodes: u64, joiners: &BTreeSet<u64>) -> bool {
     let exists = |node: &u64| *node <= nodes || joiners.contains(node);
     match fault {
@@ -633,7 +644,8 @@ mod tests {
         let mut steps = case.steps.clone();
         steps.insert(0, (3_123, crash.clone()));
         let mut runs = 0;
-        // The failure needs a crash of node 2, at least three nodes, two clients, seal operations, 3.5 s, and operation c2-7.
+        // The failure needs a crash of node 2, at least three nodes, two clients, seal operations, 3.5 s, and
+        // operation c2-7.
         let mut fails = |candidate: &RunSpec| {
             runs += 1;
             let needed = !candidate.mute.contains("c2-7")

@@ -32,7 +32,8 @@ pub(crate) fn read_money(text: &str) -> Option<(i64, u32)> {
     Some((millionths, u32::try_from(decimals.max(2)).ok()?))
 }
 
-/// Splits `at least` or `at most` off an amount. Returns the rest, and a function from its value to the allowed values.
+/// Splits `at least` or `at most` off an amount. Returns the rest, and a function from its value to the
+/// allowed values.
 pub(crate) fn read_relation(text: &str) -> (&str, fn(i64) -> RangeInclusive<i64>) {
     match (text.strip_prefix("at least "), text.strip_prefix("at most ")) {
         (Some(amount), _) => (amount, |least| least..=i64::MAX),

@@ -51,8 +51,9 @@ impl Posting {
 }
 
 impl Trade {
-    /// Returns an epoch's correction, if it had one. `seen_block` is the earliest block in which a client saw the epoch sealed. The
-    /// journals alone don't tell that, because a seal that delivers nothing leaves no posting.
+    /// Returns an epoch's correction, if it had one. `seen_block` is the earliest block in which a client saw
+    /// the epoch sealed. The journals alone don't tell that, because a seal that delivers nothing leaves no
+    /// posting.
     pub(crate) fn correction(
         &self,
         epoch: u64,

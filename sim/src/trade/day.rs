@@ -1,4 +1,5 @@
-//! The calendar day of a trade. Its quarter-hours are the trade's epochs, so each lasts a second and is reported at its end.
+//! The calendar day of a trade. Its quarter-hours are the trade's epochs, so each lasts a second and is
+//! reported at its end.
 
 use std::ops::Range;
 
@@ -114,7 +115,8 @@ pub(crate) fn to_virtual_step(day: Option<&Day>, step: &Step) -> Result<Step, St
     Ok(step)
 }
 
-/// Describes a step if its length is on the day's clock. `in_virtual_time` is the result of [`to_virtual_step`].
+/// Describes a step if its length is on the day's clock. `in_virtual_time` is the result of
+/// [`to_virtual_step`].
 pub(crate) fn fault_on_clock(step: &Step, in_virtual_time: &Step) -> Option<FaultOnClock> {
     if !is_time_of_day(&step.at.0) {
         return None;

@@ -23,7 +23,8 @@ pub(crate) struct Statement {
 }
 
 impl Trade {
-    /// The journal of the first PPA's seller, or else of the first upstream. Returns `None` if no meter has an upstream.
+    /// The journal of the first PPA's seller, or else of the first upstream. Returns `None` if no meter has
+    /// an upstream.
     pub(crate) fn sample_journal(&self, journals: &Journals) -> Option<Journal> {
         let upstream = self.meters.iter().find_map(|meter| meter.upstream.as_ref())?;
         let asset = self.ppas.first().map_or(upstream, |ppa| &ppa.seller);

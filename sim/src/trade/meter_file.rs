@@ -170,7 +170,8 @@ fn read_file(path: &Path, layout: &Layout, sink: &mut dyn FnMut(&meters::Value))
     }
 }
 
-/// The file's summary, what was skipped or guessed, and the warnings. Their advice names a layout's keys, and no flags.
+/// The file's summary, what was skipped or guessed, and the warnings. Their advice names a layout's keys, and
+/// no flags.
 fn describe(report: &Report) -> Vec<String> {
     let mut reworded = Report::default();
     reworded.skipped.clone_from(&report.skipped);

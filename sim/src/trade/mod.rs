@@ -1,6 +1,7 @@
 //! A scenario's own trade: its meters, its PPAs, and timed changes of them.
 //!
-//! The final deliveries and bills follow from these lists alone. Faults only decide how many corrections it takes to get there.
+//! The final deliveries and bills follow from these lists alone. Faults only decide how many corrections it
+//! takes to get there.
 
 pub(crate) mod amounts;
 pub(crate) mod bills;
@@ -27,7 +28,8 @@ use crate::faults::moments::Moments;
 pub(crate) const EPOCH_INTERVAL_MS: u64 = 1_000;
 /// How the names of the clients that send a trade's changes begin, and so the keys of their requests.
 pub(crate) const CHANGE_CLIENT: &str = "change";
-/// One GWh. Together with the limits of prices and of the lists' lengths, it keeps every sum within the ledger's range.
+/// One GWh. Together with the limits of prices and of the lists' lengths, it keeps every sum within the
+/// ledger's range.
 const MAX_WH: i64 = 1_000_000_000;
 /// The meter to which the final checks write, so that they leave the trade as it is.
 pub(crate) const FINAL_CHECKS_METER: &str = "final-checks";
@@ -44,12 +46,14 @@ pub(crate) struct Trade {
     pub(crate) ppas: Vec<Ppa>,
     /// In chronological order.
     pub(crate) changes: Vec<Change>,
-    /// Whether test writes measure the outage. With `None`, the scenario leaves that open, and only `exhaust` sends them.
+    /// Whether test writes measure the outage. With `None`, the scenario leaves that open, and only `exhaust`
+    /// sends them.
     pub(crate) test_writes: Option<bool>,
     pub(crate) sources: Sources,
 }
 
-/// Where the meters' values and the times came from. A saved scenario has the values themselves instead, and virtual times.
+/// Where the meters' values and the times came from. A saved scenario has the values themselves instead, and
+/// virtual times.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Sources {
     /// The meter files and their layouts.
@@ -133,7 +137,8 @@ pub(crate) enum ChangeKind {
     Order(Vec<usize>),
 }
 
-/// What a change concerns. The result of several changes depends on their order only if they have the same subject.
+/// What a change concerns. The result of several changes depends on their order only if they have the same
+/// subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Subject<'a> {
     Ppa(usize),
@@ -182,7 +187,8 @@ impl Trade {
         self.sources.moments = self.sources.moments.starting_at(start_ms);
     }
 
-    /// How much longer the final checks may take: a second for each request that can still be due after the faults.
+    /// How much longer the final checks may take: a second for each request that can still be due after the
+    /// faults.
     pub(crate) fn final_work_ms(&self, nodes: u64) -> u64 {
         let values_and_seals = 3 * self.epochs;
         let bills = nodes * self.meters.len() as u64;
@@ -193,7 +199,8 @@ impl Trade {
         names::find("meter", name, self.meters.iter().map(|meter| &meter.name))
     }
 
-    /// A meter's name, and then those of the meters above it. It never ends if they form a cycle, which reading refuses.
+    /// A meter's name, and then those of the meters above it. It never ends if they form a cycle, which
+    /// reading refuses.
     fn chain<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
         std::iter::successors(Some(name), |name| {
             let meter = self.meters.iter().find(|meter| meter.name == *name)?;

@@ -1,4 +1,5 @@
-//! Validates the lists `meter`, `ppa` and `change`, so that the cluster has no reason to refuse any of their requests.
+//! Validates the lists `meter`, `ppa` and `change`, so that the cluster has no reason to refuse any of their
+//! requests.
 
 use std::path::Path;
 
@@ -15,11 +16,13 @@ use crate::faults::duration::{DurationText, duration, read_duration};
 
 /// The limit of each list's length.
 const MAX_ENTRIES: usize = 200;
-/// The limit of meters times epochs, and of PPAs times epochs. The final checks hold every journal of every node in memory.
+/// The limit of meters times epochs, and of PPAs times epochs. The final checks hold every journal of every
+/// node in memory.
 const MAX_VALUES: u64 = 20_000;
 /// 10,000 ct per kWh.
 const MAX_PRICE: i64 = 100_000_000;
-/// A request may be repeated throughout a run, and the ledger remembers its idempotency key for only fifteen minutes.
+/// A request may be repeated throughout a run, and the ledger remembers its idempotency key for only fifteen
+/// minutes.
 pub(crate) const MAX_DURATION_MS: u64 = 600_000;
 /// The latest start, for the same reason.
 const MAX_START_MS: u64 = 180_000;
@@ -127,7 +130,8 @@ impl Lists<'_> {
         }
     }
 
-    /// The length of the day, or else of the first list of values. Without either, there are as many epochs as fit into the scenario.
+    /// The length of the day, or else of the first list of values. Without either, there are as many epochs
+    /// as fit into the scenario.
     fn count_epochs(&self, start_ms: u64) -> Result<u64, Mistake> {
         let fitting = self.duration_ms.saturating_sub(start_ms + 1) / EPOCH_INTERVAL_MS;
         let mut meters = self.meters.iter();

@@ -127,7 +127,8 @@ impl Trade {
         })
     }
 
-    /// The changes with their requests. Those in one queue must wait for each other, and the queues are independent.
+    /// The changes with their requests. Those in one queue must wait for each other, and the queues are
+    /// independent.
     pub(crate) fn change_queues(&self) -> Vec<Vec<(&Change, Request)>> {
         let mut versions = Vec::from_iter(
             self.ppas

@@ -1,8 +1,8 @@
-//! The admin client. It executes the plan's orders one at a time, each once it is due and the previous one is answered. Overdue
-//! snapshots go last, and are skipped after one has failed.
+//! The admin client. It executes the plan's orders one at a time, each once it is due and the previous one is
+//! answered. Overdue snapshots go last, and are skipped after one has failed.
 //!
-//! Membership and key changes are log actions, retried through any node until answered. Leader transfers and snapshots are commands
-//! to one node, abandoned after a few attempts.
+//! Membership and key changes are log actions, retried through any node until answered. Leader transfers and
+//! snapshots are commands to one node, abandoned after a few attempts.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -38,7 +38,8 @@ const ABSENT_NODE: u64 = 98;
 const UNUSED_KEY: u64 = 1_000;
 /// The maximum number of attempts at a command to one node.
 const ATTEMPTS: usize = 3;
-/// The interval at which the admin looks for missing endorsements. It leaves the nodes time to give their own.
+/// The interval at which the admin looks for missing endorsements. It leaves the nodes time to give their
+/// own.
 const STATUS_INTERVAL: Duration = Duration::from_secs(2);
 /// The timeout of a request.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -79,8 +80,8 @@ impl Admin {
         self.submit_invalid(self.load.until_ms, &renewed).await;
     }
 
-    /// Like [`Self::work`], but also submits invalid actions amid the faults, at a time that the orders don't affect. Trades and
-    /// communities do without that, because it would disturb the waits that they measure.
+    /// Like [`Self::work`], but also submits invalid actions amid the faults, at a time that the orders don't
+    /// affect. Trades and communities do without that, because it would disturb the waits that they measure.
     pub(super) async fn work_with_early_mistakes(&mut self) {
         // A second client sends them, so that they delay no order.
         let mut second = Admin {
@@ -118,8 +119,8 @@ impl Admin {
         let mut orders = std::mem::take(&mut self.orders);
         let mut on_leader = Vec::new();
         while !orders.is_empty() {
-            // Other overdue orders go first: a snapshot waits for certificates, which may need the key or voter that such an order
-            // adds.
+            // Other overdue orders go first: a snapshot waits for certificates, which may need the key or
+            // voter that such an order adds.
             let now = self.time.now_ms();
             let urgent =
                 |(at, order): &(u64, Fault)| *at <= now && !matches!(order.effect(), Fault::Snapshot(_));
@@ -151,8 +152,8 @@ impl Admin {
                     refused(self.submit(action, "a key was replaced").await)
                 }
                 Fault::Transfer(to) => self.transfer(to).await.err(),
-                // Skip overdue snapshots after a failure. Blocks may stay uncertified until the next seal, for example if their
-                // signers were a Byzantine node and two nodes whose keys were revoked.
+                // Skip overdue snapshots after a failure. Blocks may stay uncertified until the next seal,
+                // for example if their signers were a Byzantine node and two nodes whose keys were revoked.
                 Fault::Snapshot(_) if failed && at < now => {
                     Some("it was skipped after an earlier snapshot had failed")
                 }
@@ -176,8 +177,8 @@ impl Admin {
         renewed
     }
 
-    /// If an order names the leader, waits until the world has found one and inserts its id. `earlier` collects such orders. An order
-    /// that finds no leader before the faults end is returned unchanged.
+    /// If an order names the leader, waits until the world has found one and inserts its id. `earlier`
+    /// collects such orders. An order that finds no leader before the faults end is returned unchanged.
     async fn resolve(&self, order: Fault, earlier: &mut Vec<Fault>) -> Fault {
         let Fault::OnLeader(fault, _) = &order else {
             return order;
@@ -208,7 +209,8 @@ impl Admin {
         }
     }
 
-    /// Endorses the voters that the nodes couldn't, as `gridseal member endorse` does, if checkpoints need that.
+    /// Endorses the voters that the nodes couldn't, as `gridseal member endorse` does, if checkpoints need
+    /// that.
     pub(super) async fn endorse(&mut self, node: u64) {
         let body = self.read(node, "cluster.unlinked").await;
         if self.read(node, "cluster.status").await["checkpoints"]["required"] == true {
@@ -216,8 +218,8 @@ impl Admin {
         }
     }
 
-    /// Once the faults have ended or are frozen, endorses the voters whenever a node's status asks for it. Until then no checkpoint is
-    /// certified, so a node that needs a snapshot may be unable to catch up.
+    /// Once the faults have ended or are frozen, endorses the voters whenever a node's status asks for it.
+    /// Until then no checkpoint is certified, so a node that needs a snapshot may be unable to catch up.
     pub(super) async fn endorse_on_request(&mut self) -> Infallible {
         let remaining_ms = self.load.busy_until_ms().saturating_sub(self.time.now_ms());
         tokio::time::sleep(Duration::from_millis(remaining_ms)).await;
@@ -288,12 +290,14 @@ impl Admin {
             .await;
     }
 
-    /// Orders each of these healthy nodes to take a snapshot, and gives them time to purge the log that it covers.
+    /// Orders each of these healthy nodes to take a snapshot, and gives them time to purge the log that it
+    /// covers.
     pub async fn tidy(&mut self, nodes: Vec<u64>) -> Result<(), String> {
         self.compact(nodes, &Rest::default()).await.map(drop)
     }
 
-    /// Like [`Admin::tidy`], but waits only until the nodes are seen to have finished. Returns whether they were.
+    /// Like [`Admin::tidy`], but waits only until the nodes are seen to have finished. Returns whether they
+    /// were.
     pub(super) async fn compact(&mut self, nodes: Vec<u64>, rest: &Rest) -> Result<bool, String> {
         // An order can cause a checkpoint, and thus a newer snapshot on the nodes that have already purged.
         for _ in 0..ATTEMPTS {
@@ -313,8 +317,8 @@ impl Admin {
         Ok(rest.wait(Goal::Compacted, TIMEOUT).await)
     }
 
-    /// Returns actions that must be refused, each with the violation to report if it is accepted. `renewed` counts each node's key
-    /// rotations.
+    /// Returns actions that must be refused, each with the violation to report if it is accepted. `renewed`
+    /// counts each node's key rotations.
     fn invalid_actions(&mut self, renewed: &BTreeMap<u64, u64>) -> Vec<(Action, String)> {
         let (never_rotated, left) = {
             let roster = self.load.roster.lock();
@@ -419,8 +423,8 @@ impl Admin {
         tokio::time::sleep(Duration::from_millis(self.rng.within(ms))).await;
     }
 
-    /// Picks a member that is expected to be running. While other clients wait for the admin, each request to a stopped node would
-    /// cost them seconds.
+    /// Picks a member that is expected to be running. While other clients wait for the admin, each request to
+    /// a stopped node would cost them seconds.
     fn any_member(&mut self) -> u64 {
         let members: Vec<u64> = {
             let roster = self.load.roster.lock();
@@ -486,7 +490,8 @@ impl Admin {
                     self.count(counter);
                     return true;
                 }
-                // A majority's clocks are wrong, and so is the ledger's time. Sign again relative to that time.
+                // A majority's clocks are wrong, and so is the ledger's time. Sign again relative to that
+                // time.
                 Some(Response {
                     body,
                     now: Some(ledger_ms),
@@ -502,7 +507,8 @@ impl Admin {
                     self.count("a change was refused that would have stopped the cluster");
                     return false;
                 }
-                // Retry after `no_genesis`: a node that lost its disk knows no cluster, but another node does.
+                // Retry after `no_genesis`: a node that lost its disk knows no cluster, but another node
+                // does.
                 Some(Response {
                     status: 403..=409,
                     body,
@@ -520,7 +526,8 @@ impl Admin {
     async fn order(&mut self, node: u64, task: AdminTask, counter: &'static str) -> Option<Value> {
         trace::record(format_args!("admin orders n{node} {task:?}"));
         for _ in 0..ATTEMPTS {
-            // Base the expiry on the ledger's time, which follows a majority's clocks. An expiry a minute beyond it would be refused.
+            // Base the expiry on the ledger's time, which follows a majority's clocks. An expiry a minute
+            // beyond it would be refused.
             let status = self.call(node, "cluster.status", &json!({})).await;
             let Some(now) = status.and_then(|answer| answer.now) else {
                 self.pause(50..=500).await;
@@ -581,7 +588,8 @@ impl Admin {
         admin_command::issue(&order, &public(&self.key), sign)
     }
 
-    /// Sends a command with the signature of another command, and one for another cluster. Both must be refused.
+    /// Sends a command with the signature of another command, and one for another cluster. Both must be
+    /// refused.
     async fn order_forged(&mut self, node: u64, task: AdminTask, now: u64) {
         let not_after = now + admin_command::LIFETIME_MS / 2;
         let [one, other] = [(); 2].map(|()| self.token(self.load.cluster, node, task, not_after));
@@ -604,7 +612,8 @@ impl Admin {
 
     /// Sends commands that expired long ago or expire too far in the future. Both must be refused.
     async fn order_with_invalid_expiry(&mut self, node: u64, task: AdminTask, now: u64) {
-        // Use a wide margin, because the ledger time of a node that has just restarted may be a minute behind.
+        // Use a wide margin, because the ledger time of a node that has just restarted may be a minute
+        // behind.
         let far = 10 * admin_command::LIFETIME_MS;
         for not_after in [now.saturating_sub(far), now + far] {
             let body = self.signed_body(node, task, not_after);
@@ -629,7 +638,8 @@ impl Admin {
         }
     }
 
-    /// Resends an executed command. A process must not execute it twice, but a restarted one does not remember it.
+    /// Resends an executed command. A process must not execute it twice, but a restarted one does not
+    /// remember it.
     async fn repeat(&mut self, node: u64, body: &Value, starts: usize) {
         let answer = self.call(node, "cluster.order", body).await;
         let executed = answer.is_some_and(|answer| answer.status == 200);

@@ -1,5 +1,5 @@
-//! A malicious client. Its envelopes have an unknown signer, an invalid expiry, or a trusted key's valid signature for another
-//! cluster. All must be refused.
+//! A malicious client. Its envelopes have an unknown signer, an invalid expiry, or a trusted key's valid
+//! signature for another cluster. All must be refused.
 //!
 //! It also signs one request again with another expiry. That may be accepted, but must not take effect twice.
 
@@ -109,8 +109,9 @@ impl Adversary {
         answer.ok()?.now
     }
 
-    /// Submits one request three times: with a short and a long expiry, in either order, and with the long one again after the short
-    /// one has passed. The checkers decide which submissions count as retries, because time may jump.
+    /// Submits one request three times: with a short and a long expiry, in either order, and with the long
+    /// one again after the short one has passed. The checkers decide which submissions count as retries,
+    /// because time may jump.
     async fn sign_again(&mut self, attempt: u64, until_ms: u64) {
         let Some(now) = self.ledger_ms().await else { return };
         let action = self.metadata_update("renewed", attempt);
@@ -137,8 +138,8 @@ impl Adversary {
         self.history.lock().count("envelopes signed anew");
     }
 
-    /// Appoints an auditor, who immediately approves through a random node. That node may not have applied the appointment yet, and
-    /// must not refuse the approval for that reason.
+    /// Appoints an auditor, who immediately approves through a random node. That node may not have applied
+    /// the appointment yet, and must not refuse the approval for that reason.
     async fn appoint_and_approve(&mut self, attempt: u64) {
         let mut seed = [0; 32];
         self.rng.fill(&mut seed);
@@ -183,7 +184,8 @@ impl Adversary {
         }
     }
 
-    /// Submits an envelope that expires at the current ledger time. No node may refuse it as expired before time has advanced.
+    /// Submits an envelope that expires at the current ledger time. No node may refuse it as expired before
+    /// time has advanced.
     async fn submit_at_expiry(&mut self, attempt: u64) {
         let Some(now) = self.ledger_ms().await else { return };
         let action = self.metadata_update("came last", attempt);
@@ -205,8 +207,8 @@ impl Adversary {
         }
     }
 
-    /// Submits one envelope over HTTP and on a binary stream, in either order. It is one request, so both must get the same result,
-    /// whether it is accepted or refused.
+    /// Submits one envelope over HTTP and on a binary stream, in either order. It is one request, so both
+    /// must get the same result, whether it is accepted or refused.
     async fn submit_on_both_transports(&mut self, attempt: u64) {
         let Some(now) = self.ledger_ms().await else { return };
         let Ok(epoch) = Epoch::new(1) else { return };

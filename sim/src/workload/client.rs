@@ -68,8 +68,8 @@ struct Sent {
 }
 
 impl Client {
-    /// The epoch that the built-in clients work on. Without any it never advances, so the final checks seal and read no unused epochs.
-    /// For the same reason it stands still while only probes work.
+    /// The epoch that the built-in clients work on. Without any it never advances, so the final checks seal
+    /// and read no unused epochs. For the same reason it stands still while only probes work.
     pub(super) fn epoch(&self) -> u64 {
         let now_ms = self.time.now_ms();
         let busy_until_ms = self.load.busy_until_ms();
@@ -129,7 +129,8 @@ impl Client {
         tokio::time::sleep(Duration::from_millis(self.rng.within(ms))).await;
     }
 
-    /// Sends an operation, retries it until its outcome is known or the attempts run out, and records it in the history.
+    /// Sends an operation, retries it until its outcome is known or the attempts run out, and records it in
+    /// the history.
     pub(super) async fn operate(&mut self, action: &str, body: Value, settles: Vec<Reported>) -> Outcome {
         self.operation_count += 1;
         let key = format!("{}-{}", self.name, self.operation_count);
@@ -140,7 +141,8 @@ impl Client {
         let mut outcome = Outcome::Unknown;
         let mut parsed = None;
         let mut ended = asked;
-        // `uncertain` is set once an attempt may have had an effect, which is the case unless its response rules that out.
+        // `uncertain` is set once an attempt may have had an effect, which is the case unless its response
+        // rules that out.
         let mut uncertain = false;
         let mut refusal = Outcome::Unknown;
         let mut node = self.any_node();
@@ -152,7 +154,8 @@ impl Client {
                 duplicate,
             } = self.send(node, action, &key, &body).await;
             ended = self.moment();
-            // A reading first waits for a read barrier, which it may share with earlier requests, and so fail sooner.
+            // A reading first waits for a read barrier, which it may share with earlier requests, and so fail
+            // sooner.
             if action != "metering.updateReading" {
                 self.check_early_failure(&key, node, sent_ms..received_ms, &answer);
             }
@@ -173,7 +176,8 @@ impl Client {
                 .flatten()
             {
                 match response.as_ref().ok().and_then(rejection) {
-                    // A `rules_too_old` refusal may have been committed, so keep it if a later attempt never reaches the log.
+                    // A `rules_too_old` refusal may have been committed, so keep it if a later attempt never
+                    // reaches the log.
                     Some(_) if matches!(refusal, Outcome::Refused(409, _)) => {}
                     Some(why) => refusal = why,
                     None => uncertain = true,
@@ -245,9 +249,11 @@ impl Client {
         outcome
     }
 
-    /// Makes one attempt, with a random timeout. Sometimes the same request goes to a second node concurrently.
+    /// Makes one attempt, with a random timeout. Sometimes the same request goes to a second node
+    /// concurrently.
     async fn send(&mut self, node: u64, action: &str, key: &str, body: &Value) -> Sent {
-        // The longest timeout exceeds the node's, so that the client receives `no_leader`, which guarantees that nothing was done.
+        // The longest timeout exceeds the node's, so that the client receives `no_leader`, which guarantees
+        // that nothing was done.
         let beyond_node_timeout = self.load.request_ms + 500;
         let timeout = Duration::from_millis(*self.rng.pick(&[50, 300, 1_500, 5_000, beyond_node_timeout]));
         trace::record(format_args!("{key} sends to n{node}: {action} {body}"));
@@ -275,7 +281,8 @@ impl Client {
         }
     }
 
-    /// Resends an answered operation. Every second successful single settlement is resent on a stream, where the same key applies.
+    /// Resends an answered operation. Every second successful single settlement is resent on a stream, where
+    /// the same key applies.
     async fn resend(
         &mut self,
         action: &str,
@@ -344,7 +351,8 @@ impl Client {
         }
     }
 
-    /// Reports a node that fails with `no_leader` before its request timeout. Until then it must keep waiting for a leader.
+    /// Reports a node that fails with `no_leader` before its request timeout. Until then it must keep waiting
+    /// for a leader.
     pub(super) fn check_early_failure(
         &self,
         key: &str,
@@ -372,7 +380,8 @@ impl Client {
         }
     }
 
-    /// Records two responses to one operation. If both state an outcome, the checkers require them to be equal.
+    /// Records two responses to one operation. If both state an outcome, the checkers require them to be
+    /// equal.
     fn record_repeat(
         &self,
         (action, body): (&str, &Value),
@@ -505,7 +514,8 @@ pub(crate) fn attempt_of(
     }
 }
 
-/// Whether a node gave up waiting for a leader. A node that was removed or has a hung disk answers with the same code, and at once.
+/// Whether a node gave up waiting for a leader. A node that was removed or has a hung disk answers with the
+/// same code, and at once.
 pub(crate) fn lacks_leader(answer: &Response) -> bool {
     use server::backend::RequestError::{DiskHung, Removed};
     let error = &answer.body["error"];

@@ -43,7 +43,8 @@ impl Community {
         roster_id(&meters.collect::<Vec<_>>())
     }
 
-    /// Draws two streets below one district, each with some producers and consumers who trade with each other.
+    /// Draws two streets below one district, each with some producers and consumers who trade with each
+    /// other.
     pub(super) fn draw(rng: &mut Rng) -> Self {
         let mut community = Community {
             meters: Vec::new(),
@@ -96,14 +97,14 @@ impl Community {
         community
     }
 
-    /// The community if probes are the only clients: their assets, and a meter without contracts for the final checks to write to.
-    /// Every delivery of the run is then one of the probes'.
+    /// The community if probes are the only clients: their assets, and a meter without contracts for the
+    /// final checks to write to. Every delivery of the run is then one of the probes'.
     pub(super) fn of_probes() -> Self {
         Community::around("street-light", &PROBED_METERS.map(|(meter, _)| meter))
     }
 
-    /// The community beside a scenario's own trade. It has none of the user's names, because the final checks write to its meters,
-    /// cancel its contracts, and search for its assets by regular expressions.
+    /// The community beside a scenario's own trade. It has none of the user's names, because the final checks
+    /// write to its meters, cancel its contracts, and search for its assets by regular expressions.
     pub(super) fn of_trade() -> Self {
         Community::around(crate::trade::FINAL_CHECKS_METER, &[])
     }
@@ -172,8 +173,8 @@ impl Community {
     }
 }
 
-/// Draws a price in millionths of the currency per kWh. Some prices are negative, and round ones produce values that end in a half,
-/// which tests rounding.
+/// Draws a price in millionths of the currency per kWh. Some prices are negative, and round ones produce
+/// values that end in a half, which tests rounding.
 fn price(rng: &mut Rng) -> i64 {
     let (step, max) = *rng.pick(&[(1, 300_000), (500, 600)]);
     let price = step * i64::try_from(rng.within(0..=max)).unwrap_or(0);

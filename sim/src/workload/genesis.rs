@@ -26,7 +26,8 @@ pub fn peer(node: NodeId) -> String {
     format!("{}:{PEER_PORT}", ip(node))
 }
 
-/// Derives a key from the seed. `owner` and `id` are `node` and a node id, `gateway` and 0, or `admin` and 0 to 2.
+/// Derives a key from the seed. `owner` and `id` are `node` and a node id, `gateway` and 0, or `admin` and 0
+/// to 2.
 pub fn key(seed: u64, owner: &str, id: u64) -> SigningKey {
     let mut bytes = [0; 32];
     Rng::fork(seed, &format!("key of {owner} {id}")).fill(&mut bytes);

@@ -80,7 +80,8 @@ pub(crate) fn outcome_of(answer: &Response) -> Outcome {
         200 => Outcome::Done,
         // The node is overloaded. This attempt had no effect, but an earlier one may have had one.
         429 => Outcome::Unknown,
-        // A node may refuse because of the rules without asking the log, and another attempt may still succeed.
+        // A node may refuse because of the rules without asking the log, and another attempt may still
+        // succeed.
         409 if rejection(answer).is_some() => Outcome::Unknown,
         400..500 => {
             let code = answer.body["error"]["code"].as_str().unwrap_or("none");
@@ -153,7 +154,8 @@ impl Http {
         }
     }
 
-    /// Calls `service.action` on a node. A body with `rows` is sent as a packed batch, any other as JSON or in an equivalent encoding.
+    /// Calls `service.action` on a node. A body with `rows` is sent as a packed batch, any other as JSON or
+    /// in an equivalent encoding.
     pub async fn call(
         &mut self,
         node: u64,
@@ -284,7 +286,8 @@ impl Http {
         opened.map_err(|error| NoResponse::NotSent(error.to_string()))
     }
 
-    /// Opens the event stream of a node after the event `last_id`, optionally for one asset. Dropping the body closes the connection.
+    /// Opens the event stream of a node after the event `last_id`, optionally for one asset. Dropping the
+    /// body closes the connection.
     pub(super) async fn events(&self, node: u64, asset: Option<&str>, last_id: &str) -> Option<Incoming> {
         let filter = asset.map_or_else(String::new, |asset| format!("?assetId={}", escaped(asset)));
         let request = Request::get(format!("/api/events{filter}"))
@@ -334,8 +337,9 @@ pub(crate) fn end_history_line(line: history_file::Request, result: &Result<Resp
     );
 }
 
-/// Returns the content type and the encoded body. About half of the lists are sent as NDJSON, and about half of the objects with only
-/// scalar fields as forms. The choice depends only on the body, so that a retry is identical.
+/// Returns the content type and the encoded body. About half of the lists are sent as NDJSON, and about half
+/// of the objects with only scalar fields as forms. The choice depends only on the body, so that a retry is
+/// identical.
 fn encode(action: &str, body: &Value) -> (&'static str, Bytes) {
     if let Some(batch) = packed(body) {
         return ("application/vnd.gridseal.batch", Bytes::from(batch.to_bytes()));

@@ -34,8 +34,8 @@ const KINDS: [(&str, u64); OPERATIONS + SERVICES.len()] = [
     ("tardy", 0),
     // Invalid requests, which must be refused.
     ("blunder", 2),
-    // Features of rules 2: totals, dated terms and shared pools. A cluster without initial rules adopts newer ones first,
-    // unless `adopt` is enabled too.
+    // Features of rules 2: totals, dated terms and shared pools. A cluster without initial rules adopts newer
+    // ones first, unless `adopt` is enabled too.
     ("newer", 0),
     // Adoptions of newer rules.
     ("adopt", 0),
@@ -52,7 +52,8 @@ const KINDS: [(&str, u64); OPERATIONS + SERVICES.len()] = [
 /// How many of [`KINDS`] are operations, which clients draw by weight.
 const OPERATIONS: usize = 15;
 
-/// The services, each with the oldest initial rules that it needs. Any weight above 0 adds one client for a service.
+/// The services, each with the oldest initial rules that it needs. Any weight above 0 adds one client for a
+/// service.
 const SERVICES: [(&str, Option<u32>); 8] = [
     ("bills", None),
     ("events", None),
@@ -70,11 +71,13 @@ const SERVICES: [(&str, Option<u32>); 8] = [
 #[serde(try_from = "BTreeMap<Kind, u64>")]
 pub struct Mix {
     weights: [u64; KINDS.len()],
-    /// The initial rules of a public [`Case`](crate::case::Case), which has no field for them. Always `None` within the simulator.
+    /// The initial rules of a public [`Case`](crate::case::Case), which has no field for them. Always `None`
+    /// within the simulator.
     rules: Option<u32>,
     /// Whether the run also tests the ledger alone on generated logs, as random seeds do.
     pub(crate) generated_logs: bool,
-    /// Whether the final checks may cut power, keep a node down and leave the cluster idle, as those of random seeds do.
+    /// Whether the final checks may cut power, keep a node down and leave the cluster idle, as those of
+    /// random seeds do.
     pub(crate) thorough: bool,
     /// The virtual time at which probes replace the other clients, if they do.
     pub(crate) probes_from_ms: Option<u64>,
@@ -151,10 +154,11 @@ impl IndexMut<&str> for Mix {
 }
 
 impl Mix {
-    /// The mix for a seed: the default weights, plus large batches (10% of seeds), the community week (10%), occasional (30%) or
-    /// constant (20%) reads after writes, late values (20%), or many concurrent settlements without keys (10%). Seven in ten seeds
-    /// have the newest rules; the others adopt newer rules first, adopt them during the run, or stay with rules 1. All use bills and
-    /// events, and three in ten the other services too, except `isolation`. All that can reach rules 4 have a market.
+    /// The mix for a seed: the default weights, plus large batches (10% of seeds), the community week (10%),
+    /// occasional (30%) or constant (20%) reads after writes, late values (20%), or many concurrent
+    /// settlements without keys (10%). Seven in ten seeds have the newest rules; the others adopt newer rules
+    /// first, adopt them during the run, or stay with rules 1. All use bills and events, and three in ten the
+    /// other services too, except `isolation`. All that can reach rules 4 have a market.
     pub fn of_seed(seed: u64) -> Self {
         let extra: &[(&str, u64)] = match Rng::fork(seed, "mix").below(10) {
             0 => &[("large", 1)],
@@ -204,8 +208,8 @@ impl Mix {
         (self.with_rules(None), self.rules)
     }
 
-    /// The default operations with bills and events. The other services book far newer epochs, so that the nodes archive all others at
-    /// once, or keep the log, which slows snapshots down.
+    /// The default operations with bills and events. The other services book far newer epochs, so that the
+    /// nodes archive all others at once, or keep the log, which slows snapshots down.
     pub(crate) fn standard() -> Self {
         let mut mix = Mix::default();
         mix["bills"] = 1;
@@ -243,7 +247,8 @@ impl Mix {
         }
     }
 
-    /// The mix of a scenario file, from its `[workload]` and `rules`. A file without either has the default operations only.
+    /// The mix of a scenario file, from its `[workload]` and `rules`. A file without either has the default
+    /// operations only.
     pub(crate) fn of_scenario(listed: Option<Mix>, rules: Option<u32>) -> Result<Self, String> {
         let mix = match (listed, rules) {
             (Some(listed), _) => listed,

@@ -1,12 +1,13 @@
 //! The workload: clients of a seeded community settle, trade, seal and correct through random nodes.
 //!
-//! The clients work concurrently on the same assets and epochs, so seals race and values arrive late. An operation has an idempotency
-//! key and is retried a few times on other nodes; after that its outcome is unknown. Some answered operations are resent and must get
-//! the same response. Meanwhile the [`admin`] executes the plan's orders and the [`adversary`] sends forgeries. [`stand_in`] clients
-//! keep working where the others are stalled, and [`services`] have clients of their own.
+//! The clients work concurrently on the same assets and epochs, so seals race and values arrive late. An
+//! operation has an idempotency key and is retried a few times on other nodes; after that its outcome is
+//! unknown. Some answered operations are resent and must get the same response. Meanwhile the [`admin`]
+//! executes the plan's orders and the [`adversary`] sends forgeries. [`stand_in`] clients keep working where
+//! the others are stalled, and [`services`] have clients of their own.
 //!
-//! After the faults, [`run`] checks that every node accepts writes, everything can be sealed and every block is certified, and
-//! records each node's final state.
+//! After the faults, [`run`] checks that every node accepts writes, everything can be sealed and every block
+//! is certified, and records each node's final state.
 
 pub mod admin;
 pub mod adversary;
@@ -71,7 +72,8 @@ const LATE_EPOCHS: u64 = 3;
 const DRAIN_TIME: Duration = Duration::from_secs(12);
 /// That margin.
 const IN_FLIGHT_MS: u64 = 2_000;
-/// The time within which an interrupted transfer between nodes times out. Until then it prevents files from being deleted.
+/// The time within which an interrupted transfer between nodes times out. Until then it prevents files from
+/// being deleted.
 const TRANSFER_TIMEOUT: Duration = Duration::from_millis(22_500);
 
 /// The name of the phase in which nothing changes any more and the clients read the final state.
@@ -102,8 +104,8 @@ pub struct Options {
     pub mix: Mix,
     /// The keys of operations to skip. Shrinking adds those that a failure does not need.
     pub mute: BTreeSet<String>,
-    /// Nodes that may be irreparable after the faults, and are therefore exempt from the final checks. A node that a fault
-    /// damages or makes wrong is exempt from then on, without being listed.
+    /// Nodes that may be irreparable after the faults, and are therefore exempt from the final checks. A node
+    /// that a fault damages or makes wrong is exempt from then on, without being listed.
     pub excused: BTreeSet<u64>,
     /// Nodes with a corrupt ledger. Their responses are meaningless, so clients avoid them.
     pub distrusted: BTreeSet<u64>,
@@ -111,11 +113,13 @@ pub struct Options {
     pub request_ms: u64,
     /// The grace period in epochs, if the leader seals automatically.
     pub seals_after: Option<u64>,
-    /// Whether all founding nodes remain voters and a quorum can sign. Every block must then be certified without a later one.
+    /// Whether all founding nodes remain voters and a quorum can sign. Every block must then be certified
+    /// without a later one.
     pub unmoved: bool,
     /// Whether the final checks cut power. All disks must then be undamaged, so that every node comes back.
     pub whole: bool,
-    /// Whether the run ends with an idle period, in which ledger time must still advance. It must be false if clocks jump.
+    /// Whether the run ends with an idle period, in which ledger time must still advance. It must be false if
+    /// clocks jump.
     pub idle: bool,
     /// The admin's orders, each with its virtual time in milliseconds. With `None`, the run has no admin.
     pub orders: Option<Vec<(u64, Fault)>>,
@@ -124,7 +128,8 @@ pub struct Options {
 }
 
 impl Options {
-    /// The virtual time at which the ordinary clients and the services stop. Only probes work from then until the faults end.
+    /// The virtual time at which the ordinary clients and the services stop. Only probes work from then until
+    /// the faults end.
     fn busy_until_ms(&self) -> u64 {
         self.until_ms.min(self.mix.probes_from_ms.unwrap_or(u64::MAX))
     }
@@ -151,11 +156,13 @@ impl Options {
 pub(crate) struct ClusterSettings {
     /// The rules that the genesis names.
     pub(crate) rules: Option<u32>,
-    /// How much longer than usual the final checks wait for a leader. The usual time suffices for `network = "wan"`.
+    /// How much longer than usual the final checks wait for a leader. The usual time suffices for
+    /// `network = "wan"`.
     pub(crate) extra_patience: Duration,
     /// The scenario's own trade, whose clients replace all others.
     pub(crate) trade: Option<OwnTrade>,
-    /// Whether a scenario runs on real processes, whose keys don't follow from the seed and whose disks no harness watches.
+    /// Whether a scenario runs on real processes, whose keys don't follow from the seed and whose disks no
+    /// harness watches.
     pub(crate) is_real: bool,
 }
 
@@ -176,7 +183,8 @@ pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
     program_with(options, settings, history, Arc::default(), Rest::default())
 }
 
-/// Like [`program`], and records the responses of the services. The harness ends the final waits through `rest`.
+/// Like [`program`], and records the responses of the services. The harness ends the final waits through
+/// `rest`.
 pub(crate) fn program_with(
     options: Options,
     settings: ClusterSettings,
@@ -203,8 +211,8 @@ pub(crate) fn program_with(
     })
 }
 
-/// Runs the workload and the final checks over a simulated network or TCP. `gateway` is the key of the cluster's gateways, which the
-/// adversary holds too.
+/// Runs the workload and the final checks over a simulated network or TCP. `gateway` is the key of the
+/// cluster's gateways, which the adversary holds too.
 ///
 /// # Errors
 /// A final check got no response or a wrong one.
@@ -400,7 +408,8 @@ impl Workload {
         founder
     }
 
-    /// Runs the clients, the adversary, the readiness probe and the admin concurrently. Returns the admin, if the run has one.
+    /// Runs the clients, the adversary, the readiness probe and the admin concurrently. Returns the admin, if
+    /// the run has one.
     async fn work(&self) -> Result<Option<Admin>, String> {
         if let Some(trade) = &self.settings.trade {
             self.begin_phase("the trade's PPAs, meter values and changes are confirmed");
@@ -496,7 +505,8 @@ impl Workload {
     async fn check_membership_and_certificates(&self, verifier: &mut Client) -> Result<(), String> {
         self.begin_phase("the membership matches the admin's orders");
         verifier.await_members().await?;
-        // A later block would certify the earlier ones too, so a lost signature is visible only before the next block.
+        // A later block would certify the earlier ones too, so a lost signature is visible only before the
+        // next block.
         if self.load.unmoved {
             self.begin_phase("every earlier block is certified on every node");
             verifier.await_certificates().await;
@@ -530,7 +540,8 @@ impl Workload {
         Ok(())
     }
 
-    /// If one node was kept down, changes the membership without it, then lets it restart and checks that it catches up.
+    /// If one node was kept down, changes the membership without it, then lets it restart and checks that it
+    /// catches up.
     async fn check_catch_up(&self, verifier: &mut Client, admin: Option<&mut Admin>) -> Result<(), String> {
         let away = self.load.roster.lock().away;
         if let Some(node) = away {
@@ -538,7 +549,8 @@ impl Workload {
                 .lock()
                 .count("all sealed and certified without one node");
             if let Some(admin) = admin {
-                // The node that is down will learn of these changes only from a snapshot, and takes a snapshot of its own at the end.
+                // The node that is down will learn of these changes only from a snapshot, and takes a
+                // snapshot of its own at the end.
                 self.begin_phase("the membership changes while one node is down");
                 admin.remove_the_wrong_node().await;
                 admin.expect_guest().await;
@@ -556,14 +568,15 @@ impl Workload {
         Ok(())
     }
 
-    /// Leaves some values unsealed, waits until nothing changes any more, and records the state of every node.
+    /// Leaves some values unsealed, waits until nothing changes any more, and records the state of every
+    /// node.
     async fn record_final_state(&self, verifier: &mut Client) -> Result<(), String> {
         if self.load.seals_after.is_none() {
             self.begin_phase("late values are accepted");
             verifier.leave_values_unsealed().await?;
         }
-        // A node keeps proposing a request until its own timeout, even if the client has given up. Only after that is the state stable
-        // enough to compare nodes that are read one after the other.
+        // A node keeps proposing a request until its own timeout, even if the client has given up. Only after
+        // that is the state stable enough to compare nodes that are read one after the other.
         let own_time = Duration::from_millis(self.load.request_ms + IN_FLIGHT_MS);
         // All requests of a trade have been answered, so real processes need not sit out that time.
         if !(self.settings.is_real && self.settings.trade.is_some()) {
@@ -574,7 +587,8 @@ impl Workload {
         Ok(())
     }
 
-    /// Checks that ledger time advances without requests, and has every node take a snapshot and purge its log.
+    /// Checks that ledger time advances without requests, and has every node take a snapshot and purge its
+    /// log.
     async fn check_idle_cluster(
         &self,
         verifier: &mut Client,
@@ -587,7 +601,8 @@ impl Workload {
         if let Some(admin) = admin {
             self.begin_phase("every node takes a snapshot and purges its log");
             if !admin.compact(verifier.healthy_nodes(), &self.rest).await? {
-                // A transfer may still hold files. The first snapshot after its end deletes them, and a snapshot needs a new entry.
+                // A transfer may still hold files. The first snapshot after its end deletes them, and a
+                // snapshot needs a new entry.
                 tokio::time::sleep(TRANSFER_TIMEOUT).await;
                 verifier.log_a_refusal().await?;
                 admin.compact(verifier.healthy_nodes(), &self.rest).await?;

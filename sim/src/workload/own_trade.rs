@@ -1,8 +1,10 @@
-//! The clients of a scenario's own trade. Unlike the others they never give a request up, so faults can't change the final bills.
+//! The clients of a scenario's own trade. Unlike the others they never give a request up, so faults can't
+//! change the final bills.
 //!
-//! They create the upstreams, and then the PPAs. A client at each node then reports and seals the epochs in order, however late it is.
-//! It stays at that node until the faults end, unless the node is removed, damaged or made to compute wrongly. Once everything is
-//! confirmed, every epoch is sealed again, and every healthy node must return the same final bill for each meter.
+//! They create the upstreams, and then the PPAs. A client at each node then reports and seals the epochs in
+//! order, however late it is. It stays at that node until the faults end, unless the node is removed, damaged
+//! or made to compute wrongly. Once everything is confirmed, every epoch is sealed again, and every healthy
+//! node must return the same final bill for each meter.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -47,7 +49,8 @@ impl OwnTrade {
         }
     }
 
-    /// Returns when the faults have ended and all PPAs, meter values and changes are confirmed. `client` makes a client with a name.
+    /// Returns when the faults have ended and all PPAs, meter values and changes are confirmed. `client`
+    /// makes a client with a name.
     pub(super) async fn run(
         &self,
         client: impl Fn(&str) -> Client,
@@ -227,7 +230,8 @@ impl Client {
         }
     }
 
-    /// The client's own node while the faults last, unless that is removed, damaged or dishonest. Otherwise the healthy ones take turns.
+    /// The client's own node while the faults last, unless that is removed, damaged or dishonest. Otherwise
+    /// the healthy ones take turns.
     fn node_for(&self, attempts: usize) -> u64 {
         let healthy = self.healthy_nodes();
         if let Some(home) = self.home

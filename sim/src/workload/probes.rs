@@ -1,7 +1,9 @@
-//! Probes: a light load that shows whether writes, trades and certificates go on, at a fraction of the ordinary clients' cost.
+//! Probes: a light load that shows whether writes, trades and certificates go on, at a fraction of the
+//! ordinary clients' cost.
 //!
-//! Each node has a probe that uses only this node, because in a partial partition only some nodes reach the leader. The probes report
-//! the meters of a seller that has too little energy for its two PPAs, so every delivery depends on the merit order.
+//! Each node has a probe that uses only this node, because in a partial partition only some nodes reach the
+//! leader. The probes report the meters of a seller that has too little energy for its two PPAs, so every
+//! delivery depends on the merit order.
 
 use std::time::Duration;
 
@@ -16,10 +18,12 @@ use super::community::PROBED_METERS;
 const INTERVAL_MS: u64 = 3_000;
 /// A probe's client number is this plus its node.
 pub(super) const FIRST_NUMBER: u64 = 200;
-/// The turns go round this many epochs and then correct them, because the final checks read every epoch on every node.
+/// The turns go round this many epochs and then correct them, because the final checks read every epoch on
+/// every node.
 const EPOCHS: u64 = 12;
 
-/// The parameters of `contract.add` for each PPA. The merit order is neither that of their ids nor that of their creation.
+/// The parameters of `contract.add` for each PPA. The merit order is neither that of their ids nor that of
+/// their creation.
 pub(super) fn contracts() -> [Value; 2] {
     let [(seller, _), (second, _), (first, _)] = PROBED_METERS;
     [(second, 2, 150_000), (first, 1, 200_000)].map(|(buyer, priority, price)| {

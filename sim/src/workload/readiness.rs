@@ -1,7 +1,8 @@
 //! Probes `/readyz` as a load balancer would, and reads from a restarted node as soon as it is ready.
 //!
-//! A ready node must return everything acknowledged before its start, even to local reads. It may lag for only a fraction of a
-//! second, so it is polled continuously. Nodes without a leader are sought mainly after faults and elections.
+//! A ready node must return everything acknowledged before its start, even to local reads. It may lag for
+//! only a fraction of a second, so it is polled continuously. Nodes without a leader are sought mainly after
+//! faults and elections.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -56,8 +57,8 @@ impl Client {
         }
     }
 
-    /// Checks that a node without a known leader does not report ready, since it could not forward requests. Returns whether it
-    /// found such a node.
+    /// Checks that a node without a known leader does not report ready, since it could not forward requests.
+    /// Returns whether it found such a node.
     async fn probe_leaderless_node(&mut self) -> bool {
         let node = self.any_node();
         let starts = timeline::starts(node);

@@ -14,7 +14,8 @@ pub(super) fn repeatable_part(action: &str, request: &Value, response: &Value) -
     }
 }
 
-/// A merit order shows the figures of each PPA's present version, which a replacement may change between two attempts.
+/// A merit order shows the figures of each PPA's present version, which a replacement may change between two
+/// attempts.
 fn without_version(item: &Value) -> Value {
     let mut item = without_volatile_fields(item);
     if let Some(fields) = item.as_object_mut() {
@@ -23,8 +24,9 @@ fn without_version(item: &Value) -> Value {
     item
 }
 
-/// A response body without the fields that may differ between nodes that agree: the convenience token, which each node signs itself,
-/// the current time, and a contract's note, whose advice depends on that time and on what has been sealed since.
+/// A response body without the fields that may differ between nodes that agree: the convenience token, which
+/// each node signs itself, the current time, and a contract's note, whose advice depends on that time and on
+/// what has been sealed since.
 fn without_volatile_fields(body: &Value) -> Value {
     match body {
         Value::Object(fields) => {

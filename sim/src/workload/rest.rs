@@ -17,7 +17,8 @@ pub(crate) enum Goal {
 
 type Waiter = (Goal, oneshot::Sender<()>);
 
-/// Shared by the clients and the harness. If no harness watches, as with real processes, every wait lasts until its limit.
+/// Shared by the clients and the harness. If no harness watches, as with real processes, every wait lasts
+/// until its limit.
 #[derive(Clone, Default)]
 pub(crate) struct Rest(Arc<Mutex<Option<Waiter>>>);
 

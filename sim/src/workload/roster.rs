@@ -21,7 +21,8 @@ pub struct Roster {
     pub away: Option<u64>,
     /// Whether the leader is to lose power as soon as another node has applied an uncertified block.
     pub doomed: bool,
-    /// Members that may never restart: they need an archive file of which no intact copy exists, or a fault has damaged their disk.
+    /// Members that may never restart: they need an archive file of which no intact copy exists, or a fault
+    /// has damaged their disk.
     pub halted: BTreeSet<u64>,
 }
 

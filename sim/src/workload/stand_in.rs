@@ -1,8 +1,9 @@
 //! Stand-in clients, which keep the load on the reachable nodes while the ordinary clients wait for others.
 //!
-//! An ordinary client picks nodes at random, so during a partition it soon waits for seconds at a node of the minority. Each node
-//! therefore has a client that uses only this node, and works only while ordinary clients are stalled. Those on the majority's side keep
-//! trading, and those on the minority's side test that it acknowledges nothing.
+//! An ordinary client picks nodes at random, so during a partition it soon waits for seconds at a node of the
+//! minority. Each node therefore has a client that uses only this node, and works only while ordinary clients
+//! are stalled. Those on the majority's side keep trading, and those on the minority's side test that it
+//! acknowledges nothing.
 
 use std::cell::Cell;
 use std::time::Duration;
@@ -45,7 +46,8 @@ impl Activity {
 }
 
 impl Client {
-    /// Works at `node` until the faults end. All stand-ins together are about as fast as the stalled clients would be.
+    /// Works at `node` until the faults end. All stand-ins together are about as fast as the stalled clients
+    /// would be.
     pub(super) async fn stand_in(mut self, node: u64, activity: &Activity) {
         self.home = Some(node);
         while self.time.now_ms() < self.load.busy_until_ms() {

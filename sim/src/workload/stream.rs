@@ -1,4 +1,5 @@
-//! Settlements over the binary stream, and resends of HTTP requests on it: an idempotency key applies to both.
+//! Settlements over the binary stream, and resends of HTTP requests on it: an idempotency key applies to
+//! both.
 
 use std::time::Duration;
 
@@ -118,8 +119,8 @@ fn to_http(reply: &StreamResponse) -> Response {
     }
 }
 
-/// Settles on a stream and converts the result to an HTTP response. A stream returns only the statement's id, so the statement is
-/// looked up in the meter's journal.
+/// Settles on a stream and converts the result to an HTTP response. A stream returns only the statement's id,
+/// so the statement is looked up in the meter's journal.
 pub(super) async fn settle_on(
     stream: &StreamClient,
     settled: (&Reported, &Value),

@@ -1,7 +1,7 @@
 //! Sends the test writes that measure an outage, for which a trade's own writes are too rare.
 //!
-//! Every node gets one at each tick. None waits for an earlier one or is retried, so no client's timeout enters the result. They appear
-//! in no history, and in the timeline only as ticks.
+//! Every node gets one at each tick. None waits for an earlier one or is retried, so no client's timeout
+//! enters the result. They appear in no history, and in the timeline only as ticks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +21,8 @@ use crate::faults::timeline::{self, EventKind};
 use crate::trade::requests::Request;
 
 const TICK_MS: u64 = 100;
-/// After this long without a disturbance or a slow tick, most ticks are skipped, which saves most of their cost.
+/// After this long without a disturbance or a slow tick, most ticks are skipped, which saves most of their
+/// cost.
 const CALM_AFTER_MS: u64 = 5_000;
 /// The interval of the remaining ticks, which notice an outage that no event announces.
 const CALM_TICK_MS: u64 = 1_000;
@@ -134,7 +135,8 @@ impl<'a> TestWrites<'a> {
         }
     }
 
-    /// Returns some time after another write has ended this tick's wait, so that connections don't pile up at a cut-off node.
+    /// Returns some time after another write has ended this tick's wait, so that connections don't pile up at
+    /// a cut-off node.
     async fn superseded(&self, tick_ms: u64) -> NoResponse {
         while self.is_waiting(tick_ms) {
             sleep(GIVE_UP_INTERVAL).await;

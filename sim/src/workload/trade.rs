@@ -1,4 +1,5 @@
-//! Client operations on terms: contracts and their status, merit orders, upstreams, metadata, audit rules and approvals.
+//! Client operations on terms: contracts and their status, merit orders, upstreams, metadata, audit rules and
+//! approvals.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,7 +69,8 @@ impl Client {
         }
     }
 
-    /// Shuffles one owner's merit order. Occasionally the order includes another owner's contract and must be refused.
+    /// Shuffles one owner's merit order. Occasionally the order includes another owner's contract and must be
+    /// refused.
     async fn set_merit_order(&mut self) {
         let community = Arc::clone(&self.community);
         let Some(owner) = community.contracts.first().map(|contract| &contract["assetId"]) else {
@@ -89,8 +91,8 @@ impl Client {
         }
     }
 
-    /// Changes an asset's upstream. Usually a meter moves to another street. Occasionally any asset moves below any other, which must
-    /// be refused if it creates a cycle.
+    /// Changes an asset's upstream. Usually a meter moves to another street. Occasionally any asset moves
+    /// below any other, which must be refused if it creates a cycle.
     async fn move_asset(&mut self) {
         let community = Arc::clone(&self.community);
         let (asset, upstreams) = if self.rng.below(5) > 0 {
@@ -117,7 +119,8 @@ impl Client {
         }
     }
 
-    /// Reports late values for a moved asset and corrects its seals. Energy delivered before the move must not be delivered again.
+    /// Reports late values for a moved asset and corrects its seals. Energy delivered before the move must
+    /// not be delivered again.
     async fn correct_moved(&mut self, asset: &str) {
         for epochs_back in 1..=LATE_EPOCHS {
             let epoch = self.epoch().saturating_sub(epochs_back);
@@ -134,8 +137,8 @@ impl Client {
         }
     }
 
-    /// Updates the metadata of an asset that only this client uses, and immediately reads it back from a random node. Any other value
-    /// than the one written is a stale read.
+    /// Updates the metadata of an asset that only this client uses, and immediately reads it back from a
+    /// random node. Any other value than the one written is a stale read.
     async fn write_and_read_note(&mut self) {
         self.notes_written += 1;
         let n = self.notes_written;
@@ -173,8 +176,8 @@ impl Client {
         }
     }
 
-    /// Changes an audit rule, with the gateways' key as the admin. The rule requires no approval, the auditor's, the idle auditor's,
-    /// both, or more approvals than there are auditors, which must be refused.
+    /// Changes an audit rule, with the gateways' key as the admin. The rule requires no approval, the
+    /// auditor's, the idle auditor's, both, or more approvals than there are auditors, which must be refused.
     async fn set_audit_rule(&mut self) {
         let community = Arc::clone(&self.community);
         let Some(asset) = community.audited.first() else {

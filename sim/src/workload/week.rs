@@ -1,5 +1,5 @@
-//! The bundled community week as a workload: quarter-hourly readings of 170 meters in one low-voltage grid, and contracts between its
-//! PV plants and their neighbours.
+//! The bundled community week as a workload: quarter-hourly readings of 170 meters in one low-voltage grid,
+//! and contracts between its PV plants and their neighbours.
 
 use data::WEEK;
 use serde_json::{Value, json};
@@ -66,7 +66,8 @@ impl Week {
             .collect()
     }
 
-    /// Each meter's id and reading in Wh for a quarter-hour, positive for production. `quarter` wraps around at the end of the week.
+    /// Each meter's id and reading in Wh for a quarter-hour, positive for production. `quarter` wraps around
+    /// at the end of the week.
     pub(super) fn readings(&self, quarter: usize) -> impl Iterator<Item = (&str, i64)> {
         let row = &self.rows[quarter % self.rows.len()];
         self.meters.iter().zip(row).map(|(meter, wh)| {

@@ -1,4 +1,5 @@
-//! Tests scenarios with a community through the built binary, on four houses of the example and about an hour.
+//! Tests scenarios with a community through the built binary, on four houses of the example and about an
+//! hour.
 
 mod inputs;
 mod market;
@@ -49,8 +50,8 @@ quarter_hour = "2s"
 members = { House_12 = 2 }
 "#;
 
-/// Isolates node 1. Its member can't report the quarter-hour from 12:00 before the seal, which is due at 12:30, and can't bid for the
-/// quarter-hours from 12:30.
+/// Isolates node 1. Its member can't report the quarter-hour from 12:00 before the seal, which is due at
+/// 12:30, and can't bid for the quarter-hours from 12:30.
 const PARTITION: &str = "[[fault]]\nat = \"12:10 to 12:55\"\ndo = \"partition\"\nnodes = [1]\n";
 /// 9 June 2016, 12:00 in Berlin.
 const NOON: u64 = 1_465_466_400 / 900;
@@ -78,7 +79,8 @@ impl Folder {
         std::fs::read_to_string(self.path(name)).expect(name)
     }
 
-    /// Runs a program in this folder, asserts its exit code, and returns its standard output and standard error.
+    /// Runs a program in this folder, asserts its exit code, and returns its standard output and standard
+    /// error.
     #[track_caller]
     fn call(&self, program: &Path, args: &str, code: i32) -> String {
         let mut command = Command::new(program);
@@ -188,7 +190,8 @@ fn bids_that_miss_the_gate_change_the_bills_permanently() {
 
     let members = Folder::with(&format!("{scenario}{PARTITION}")).members("--json");
     assert_eq!(column(&members, "missed_bids"), json([2, 0, 0, 0]));
-    // With one seller fewer the price rises, and the largest buyer pays it although its own node had no fault.
+    // With one seller fewer the price rises, and the largest buyer pays it although its own node had no
+    // fault.
     let bill = |stage: &str| members[2][stage]["amount"].as_i64().unwrap();
     assert!(bill("corrected") > bill("fault_free"), "{}", members[2]);
 }
@@ -487,8 +490,9 @@ fn gate_errors_are_reported_with_the_line_and_the_remedy() {
 #[test]
 fn an_installed_program_writes_examples_and_knows_its_name() {
     let folder = Folder::with("");
-    // The program is a copy because a link would resolve into the checkout. `cp` makes the copy because, if this process wrote it,
-    // children spawned by other threads could inherit the open file and keep it from being executed.
+    // The program is a copy because a link would resolve into the checkout. `cp` makes the copy because, if
+    // this process wrote it, children spawned by other threads could inherit the open file and keep it from
+    // being executed.
     let program = folder.path("gridseal-sim");
     assert!(
         Command::new("cp")

@@ -28,7 +28,8 @@ do = 'partition'
 nodes = ['{cut}']
 ";
 
-/// In each quarter-hour, the mill on node 3 needs 1,000 Wh. The weir on node 1 has 900 Wh. The roof has 900 Wh, and 800 Wh a day later.
+/// In each quarter-hour, the mill on node 3 needs 1,000 Wh. The weir on node 1 has 900 Wh. The roof has 900
+/// Wh, and 800 Wh a day later.
 fn hollow(scenario: &str) -> Folder {
     let mut values = "meter,start,consumption (Wh),production (Wh)\n".to_owned();
     for (day, roof) in [(11, 900), (12, 800)] {
@@ -111,8 +112,8 @@ fn a_sweep_pairs_cutting_off_the_seller_with_cutting_off_the_buyer() {
         [2_900.0, 2_800.0, 2_000.0, 2_000.0]
     );
     assert_eq!(numbers(&runs, &[], "final_traded_wh"), [3_000.0; 4]);
-    // Without the weir, 800 Wh less are fed in at 8 ct, and 100 Wh are bought at 30 ct; a day later, 700 and 200 Wh.
-    // Without the mill, 1,000 Wh more are fed in.
+    // Without the weir, 800 Wh less are fed in at 8 ct, and 100 Wh are bought at 30 ct; a day later, 700 and
+    // 200 Wh. Without the mill, 1,000 Wh more are fed in.
     assert_eq!(
         numbers(&runs, &[], "first_seal_net_loss"),
         [0.094, 0.116, -0.08, -0.08]

@@ -1,4 +1,5 @@
-//! The flags and scenario words of a release work in every later build. Each folder holds those of one release and never changes.
+//! The flags and scenario words of a release work in every later build. Each folder holds those of one
+//! release and never changes.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

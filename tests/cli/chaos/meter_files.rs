@@ -1,4 +1,5 @@
-//! A day of meter files gives the same bill in the simulator, on real processes, and through `import` and `bill`.
+//! A day of meter files gives the same bill in the simulator, on real processes, and through `import` and
+//! `bill`.
 
 use std::path::Path;
 
@@ -10,7 +11,8 @@ use crate::common::Plan;
 const ZONE: &str = "Europe/Vienna";
 const PRICE_PER_WH: i64 = 120;
 
-/// Writes both files in local time, with a row for each of these hours. Returns the sawmill's bill in millionths.
+/// Writes both files in local time, with a row for each of these hours. Returns the sawmill's bill in
+/// millionths.
 fn write_files(folder: &Path, day: &str, hours: &[i64]) -> i64 {
     let mut solar = "start,production (Wh)\n".to_owned();
     let mut sawmill = "start,consumption (Wh)\n".to_owned();

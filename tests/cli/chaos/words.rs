@@ -1,4 +1,5 @@
-//! Each word of a scenario takes effect on real processes. Times have only lower bounds, which a busy machine keeps too.
+//! Each word of a scenario takes effect on real processes. Times have only lower bounds, which a busy machine
+//! keeps too.
 
 use serde_json::Value;
 use tempfile::TempDir;

@@ -1,4 +1,5 @@
-//! A seller's invoices add up despite slips at its desk. [`slips`] has single cases, and [`year`] generates whole years.
+//! A seller's invoices add up despite slips at its desk. [`slips`] has single cases, and [`year`] generates
+//! whole years.
 
 mod slips;
 mod year;

@@ -1,6 +1,8 @@
-//! A seller bills three buyers for a year. It repeats, skips and reorders commands, and does whatever a message tells it to.
+//! A seller bills three buyers for a year. It repeats, skips and reorders commands, and does whatever a
+//! message tells it to.
 //!
-//! `ann` pays a fee and is sometimes idle, `ben` has an odd price, and `cyd` is a customer from March to September.
+//! `ann` pays a fee and is sometimes idle, `ben` has an odd price, and `cyd` is a customer from March to
+//! September.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

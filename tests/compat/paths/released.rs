@@ -1,4 +1,5 @@
-//! The public Rust items of all releases. `../paths.py` adds to this list; a line that no longer compiles is a break.
+//! The public Rust items of all releases. `../paths.py` adds to this list; a line that no longer compiles is
+//! a break.
 
 use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::Correction, billing::Day, billing::Details, billing::Difference,
     billing::Energy, billing::Gap, billing::Head, billing::Invoice, billing::Invoicing, billing::Item, billing::Line, billing::Meter, billing::Month,

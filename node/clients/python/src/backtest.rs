@@ -1,4 +1,5 @@
-//! A cluster's market without the cluster, which `gridseal/_trading/backtest.py` steps through. Money is in millionths.
+//! A cluster's market without the cluster, which `gridseal/_trading/backtest.py` steps through. Money is in
+//! millionths.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -131,8 +132,8 @@ impl Backtest {
         members.map(|member| self.0.cut(epoch, member)).collect()
     }
 
-    /// Returns the welfare of a finished backtest and its three parts, the watt-hours that count at the feed-in price, and those
-    /// that are unserved beyond the run without a market.
+    /// Returns the welfare of a finished backtest and its three parts, the watt-hours that count at the
+    /// feed-in price, and those that are unserved beyond the run without a market.
     fn welfare(&self) -> PyResult<([i64; 4], [i64; 2])> {
         let welfare = self.0.welfare().map_err(raised)?;
         Ok((
@@ -141,7 +142,8 @@ impl Backtest {
         ))
     }
 
-    /// Returns the orders, the fills and the batteries' steps of a finished backtest. Each row begins with its epoch and its member.
+    /// Returns the orders, the fills and the batteries' steps of a finished backtest. Each row begins with
+    /// its epoch and its member.
     fn tables<'py>(&self, py: Python<'py>) -> PyResult<Vec<Buffer<'py>>> {
         let [mut orders, mut fills, mut batteries]: [Vec<i64>; 3] = Default::default();
         for epoch in self.0.replay().epochs() {

@@ -1,4 +1,5 @@
-//! The stepped market, with actions, observations and settlements as flat lists of numbers: one agent after another.
+//! The stepped market, with actions, observations and settlements as flat lists of numbers: one agent after
+//! another.
 
 use std::path::PathBuf;
 

@@ -10,8 +10,8 @@ use study::{PreparedStudy, TradingRound};
 
 use crate::{StudyError, currency, raised};
 
-/// By name, two functions. The first takes the fields of a `gridseal.Quarter`, and returns an iterable of trades. The second converts
-/// an item in any other than the plain forms to a list of tuples.
+/// By name, two functions. The first takes the fields of a `gridseal.Quarter`, and returns an iterable of
+/// trades. The second converts an item in any other than the plain forms to a list of tuples.
 pub(crate) type Mechanisms<'py> = BTreeMap<String, [Bound<'py, PyAny>; 2]>;
 
 struct Failure(PyErr);

@@ -1,4 +1,5 @@
-//! Runs long work on its own thread, without the GIL, while the calling thread waits for the result or for Ctrl-C.
+//! Runs long work on its own thread, without the GIL, while the calling thread waits for the result or for
+//! Ctrl-C.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -34,7 +35,8 @@ impl Interrupt {
     }
 }
 
-/// Returns the result of `work`, or the exception of a signal handler. In that case the work ends at its next check.
+/// Returns the result of `work`, or the exception of a signal handler. In that case the work ends at its next
+/// check.
 pub(crate) fn run<T: Send + 'static>(
     py: Python<'_>,
     work: impl FnOnce(&Interrupt) -> Result<T, Error> + Send + 'static,

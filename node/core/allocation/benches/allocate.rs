@@ -1,5 +1,6 @@
-//! Benchmarks the allocation for a group that trades with every member, and for a trader between sellers and buyers. Time should
-//! grow linearly with the number of assets, and rules 3 should take at most 1.5 times as long as rules 2.
+//! Benchmarks the allocation for a group that trades with every member, and for a trader between sellers and
+//! buyers. Time should grow linearly with the number of assets, and rules 3 should take at most 1.5 times as
+//! long as rules 2.
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use gridseal_deal::{
@@ -63,7 +64,8 @@ fn group(members: i64, delivery: Delivery, group_owns: bool) -> Community {
     community
 }
 
-/// A trader who buys from as many as he sells to, at many prices; who owns the contracts changes from one to the next.
+/// A trader who buys from as many as he sells to, at many prices; who owns the contracts changes from one to
+/// the next.
 fn trader(sides: i64) -> Community {
     let mut community = Community::new();
     let grid = community.asset(ROOT, 0, 0);

@@ -1,7 +1,8 @@
 //! Every asset's running account during the allocation, and what it passes upstream.
 //!
-//! Changes propagate bottom-up as differences, once per asset. Propagation is deferred until an asset with downstream assets is
-//! read ([`Accounts::propagate`]). A leaf's account is always current, because nothing arrives from below it.
+//! Changes propagate bottom-up as differences, once per asset. Propagation is deferred until an asset with
+//! downstream assets is read ([`Accounts::propagate`]). A leaf's account is always current, because nothing
+//! arrives from below it.
 
 use crate::flows::{AssetFlows, EnergyCo2};
 use crate::network::{Network, Trade};
@@ -134,7 +135,8 @@ pub(crate) struct Accounts<'a> {
     passed: Vec<Passed>,
     /// Indexed like the network's sibling groups.
     siblings: Vec<Siblings>,
-    /// Whether `siblings` is kept up to date. It only decides the quantities of contracts with one side above the other.
+    /// Whether `siblings` is kept up to date. It only decides the quantities of contracts with one side above
+    /// the other.
     counts_siblings: bool,
     /// Per asset, the changes from below that are not applied yet.
     arrived: Vec<Arrived>,
@@ -157,7 +159,8 @@ fn refill<T: Clone + Default>(vector: &mut Vec<T>, length: usize) {
 }
 
 impl<'a> Accounts<'a> {
-    /// Starts from the metered values and the firm contracts; nothing is passed upstream before [`Self::propagate_all`].
+    /// Starts from the metered values and the firm contracts; nothing is passed upstream before
+    /// [`Self::propagate_all`].
     pub(crate) fn new(network: &'a Network, values: &Values) -> Accounts<'a> {
         let mut accounts = Accounts {
             network,
@@ -235,8 +238,8 @@ impl<'a> Accounts<'a> {
         self.sold[trade.pair as usize] += energy;
     }
 
-    /// Whether this is an as-available sale that can't return energy to its source: the partner's surplus doesn't reach the owner,
-    /// and the partner hasn't sold to the owner.
+    /// Whether this is an as-available sale that can't return energy to its source: the partner's surplus
+    /// doesn't reach the owner, and the partner hasn't sold to the owner.
     pub(crate) fn ignores_demand(&self, trade: &Trade) -> bool {
         trade.is_as_available_sale()
             && !trade.reaches_owner
@@ -251,7 +254,8 @@ impl<'a> Accounts<'a> {
         &self.accounts[asset as usize]
     }
 
-    /// Whether an asset above the seller has sold, or one above the buyer has bought, through non-firm contracts.
+    /// Whether an asset above the seller has sold, or one above the buyer has bought, through non-firm
+    /// contracts.
     pub(crate) fn has_traded_above(&self, trade: &Trade) -> bool {
         let of = |asset: u32| &self.accounts[asset as usize];
         self.network
@@ -280,7 +284,8 @@ impl<'a> Accounts<'a> {
         }
     }
 
-    /// Gives access to an account, and defers all effects to [`Self::propagate`], which must precede the next [`Self::change`].
+    /// Gives access to an account, and defers all effects to [`Self::propagate`], which must precede the next
+    /// [`Self::change`].
     pub(crate) fn edit(&mut self, asset: u32) -> &mut Account {
         if !std::mem::replace(&mut self.is_edited[asset as usize], true) {
             self.count_in_siblings(asset, -1);

@@ -1,9 +1,10 @@
 //! The pass that assigns CO2: owners take turns, and each serves its contracts and pools in merit order.
 //!
-//! - From rules 3 on, the energy comes from [`quantities`]. Under rules 2 it is determined here, as each contract is reached.
+//! - From rules 3 on, the energy comes from [`quantities`]. Under rules 2 it is determined here, as each
+//!   contract is reached.
 //! - Every contract is served exactly once, in its owner's turn.
-//! - An owner is detached during its turn, so its upstreams see its deliveries only together with their counters. A *counter* is
-//!   the statement between owner and upstream that offsets a delivery.
+//! - An owner is detached during its turn, so its upstreams see its deliveries only together with their
+//!   counters. A *counter* is the statement between owner and upstream that offsets a delivery.
 
 use crate::accounts::Accounts;
 use crate::apportion::{apportion_in, fixed_total};
@@ -45,7 +46,8 @@ struct Allocator<'a> {
     network: &'a Network,
     values: &'a Values,
     accounts: Accounts<'a>,
-    /// Under rules 3, the energy of the non-firm contracts. One that is below `load_min` delivers nothing. `None` under rules 2.
+    /// Under rules 3, the energy of the non-firm contracts. One that is below `load_min` delivers nothing.
+    /// `None` under rules 2.
     energies: Option<Vec<i64>>,
     /// Empty under rules 3.
     resale: ResaleDemand,
@@ -140,7 +142,8 @@ impl Allocator<'_> {
         offered.min(position.demand).min(part.unwrap_or(cap))
     }
 
-    /// Applies a delivery to the accounts of partner and owner. A firm contract's energy is there from the start, so it adds only CO2.
+    /// Applies a delivery to the accounts of partner and owner. A firm contract's energy is there from the
+    /// start, so it adds only CO2.
     fn book(&mut self, trade: &Trade, amount: EnergyCo2) {
         let to_partner = trade.partner_inflow(amount);
         let firm = trade.is_firm();
@@ -191,15 +194,16 @@ impl Allocator<'_> {
         position
     }
 
-    /// Whether supply and demand are just the two sides' own surplus and deficit. This is the fast path for the common contract
-    /// between a roof and a flat.
+    /// Whether supply and demand are just the two sides' own surplus and deficit. This is the fast path for
+    /// the common contract between a roof and a flat.
     fn is_independent(&self, trade: &Trade) -> bool {
         trade.between_leaves
             && self.resale.has_no_customers(trade.buyer)
             && !self.accounts.has_traded_above(trade)
     }
 
-    /// Returns the seller's supply and the buyer's demand, including resale to the buyer's customers other than `except`.
+    /// Returns the seller's supply and the buyer's demand, including resale to the buyer's customers other
+    /// than `except`.
     fn evaluate(&mut self, trade: &Trade, except: Option<u32>) -> Position {
         self.accounts.propagate();
 
@@ -237,7 +241,8 @@ impl Allocator<'_> {
         }
     }
 
-    /// Divides the owner's supply (or demand, if the pool buys) among a pool's contracts, by share or by need.
+    /// Divides the owner's supply (or demand, if the pool buys) among a pool's contracts, by share or by
+    /// need.
     fn parts_under_rules_2(&mut self, pool: &[usize]) -> Vec<i128> {
         let trades = &self.network.trades;
         let first = &trades[pool[0]];
@@ -267,8 +272,8 @@ impl Allocator<'_> {
         parts
     }
 
-    /// Returns a delivery's CO2. The energy is taken from the seller's foreign inflow, then from its generation; the rest has the
-    /// intensity of the buyer's `used` and `gave`.
+    /// Returns a delivery's CO2. The energy is taken from the seller's foreign inflow, then from its
+    /// generation; the rest has the intensity of the buyer's `used` and `gave`.
     fn co2(&mut self, trade: &Trade, energy: i128) -> i128 {
         if !trade.between_leaves {
             self.accounts.propagate();
@@ -283,8 +288,8 @@ impl Allocator<'_> {
         supplied.co2.wrapping_add(rest)
     }
 
-    /// Ends the owner's turn and reattaches it. Each contract's counter carries the change that the contract makes to the CO2 of
-    /// the owner's residual.
+    /// Ends the owner's turn and reattaches it. Each contract's counter carries the change that the contract
+    /// makes to the CO2 of the owner's residual.
     fn reattach(&mut self, owner: u32, own: &[u32]) {
         if !self.network.is_leaf[owner as usize] {
             self.accounts.propagate();
@@ -335,7 +340,8 @@ fn reason_to_deliver_nothing(trade: &Trade, cap: i128, energy: i128) -> Option<R
     }
 }
 
-/// Returns the pool that starts at `own[0]`: the shared contracts with its direction, priority and kind of key. `own` is in merit order.
+/// Returns the pool that starts at `own[0]`: the shared contracts with its direction, priority and kind of
+/// key. `own` is in merit order.
 fn first_pool(network: &Network, own: &[u32]) -> Vec<usize> {
     let terms = |number: usize| &network.trades[number].terms;
     let first = terms(own[0] as usize);

@@ -1,6 +1,7 @@
 //! Largest-remainder apportionment, which divides a pool's energy among its contracts.
 //!
-//! Unless all weights are 0, the parts add up to exactly the total, and each is its exact proportion rounded down or up.
+//! Unless all weights are 0, the parts add up to exactly the total, and each is its exact proportion rounded
+//! down or up.
 
 use std::cmp::Reverse;
 use std::iter::Sum;
@@ -39,8 +40,8 @@ pub(crate) trait Integer:
 impl Integer for i64 {}
 impl Integer for i128 {}
 
-/// Divides `total` in proportion to `weights` (each ≥ 0) and writes the result to `parts`. Among equal remainders, index `epoch
-/// mod n` is first and the others follow cyclically.
+/// Divides `total` in proportion to `weights` (each ≥ 0) and writes the result to `parts`. Among equal
+/// remainders, index `epoch mod n` is first and the others follow cyclically.
 pub fn apportion(total: i64, weights: &[i64], epoch: u64, parts: &mut Vec<i64>) {
     let largest = weights.iter().max().copied().unwrap_or(0);
     if total.checked_mul(largest).is_some() {
@@ -69,7 +70,8 @@ pub(crate) fn apportion_in<N: Integer>(total: N, weights: &[N], epoch: u64, part
         return;
     }
 
-    // Among equal remainders the lowest `turn` wins. Index `first` has turn 0 and moves with the epoch, so no contract is always favoured.
+    // Among equal remainders the lowest `turn` wins. Index `first` has turn 0 and moves with the epoch, so no
+    // contract is always favoured.
     let count = weights.len();
     let first = usize::try_from(epoch % count as u64).unwrap_or(0);
     let mut turn = count - first;

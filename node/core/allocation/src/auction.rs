@@ -1,7 +1,8 @@
 //! The double auction: clears one order book, at a uniform price or pay-as-bid.
 //!
-//! The volume is the most that can be traded at one price. Each side is filled best price first. Orders at the last price share what is
-//! left in proportion to their energy, by [`apportion`] in the order of the book. The book is never sorted, so the time is linear.
+//! The volume is the most that can be traded at one price. Each side is filled best price first. Orders at
+//! the last price share what is left in proportion to their energy, by [`apportion`] in the order of the
+//! book. The book is never sorted, so the time is linear.
 
 use std::fmt;
 use std::hint::select_unpredictable;
@@ -64,9 +65,11 @@ pub enum Pricing {
 pub struct Clearing<'a> {
     /// Watt-hours traded.
     pub volume: i64,
-    /// The uniform price, or for pay-as-bid the buyers' mean price weighted by energy, rounded down. `None` without trade.
+    /// The uniform price, or for pay-as-bid the buyers' mean price weighted by energy, rounded down. `None`
+    /// without trade.
     pub price: Option<i64>,
-    /// The sum of `payments`, 0 at a uniform price. Where bids equal offers, rounding can make it slightly negative.
+    /// The sum of `payments`, 0 at a uniform price. Where bids equal offers, rounding can make it slightly
+    /// negative.
     pub surplus: i64,
     /// Watt-hours bought or sold, by order.
     pub fills: &'a [i64],
@@ -74,7 +77,8 @@ pub struct Clearing<'a> {
     pub payments: &'a [i64],
 }
 
-/// Why a book was refused. Orders are given by their index in the book, so that the caller can name file and line.
+/// Why a book was refused. Orders are given by their index in the book, so that the caller can name file and
+/// line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Error {
     /// A member would trade with itself: its bid is at or above its offer.
@@ -211,11 +215,12 @@ impl Auction {
         Ok(())
     }
 
-    /// Returns the lowest price p at which the supply at ≤ p covers the demand at > p. The volume is largest there: orders that are
-    /// better than p are served in full, and worse ones not at all.
+    /// Returns the lowest price p at which the supply at ≤ p covers the demand at > p. The volume is largest
+    /// there: orders that are better than p are served in full, and worse ones not at all.
     ///
-    /// Adding the demand at ≤ p to both sides shows that p is a weighted quantile of all orders: the lowest price up to which their
-    /// energy reaches the total demand. Radix selection finds it in at most nine rounds, and usually in one for a few distinct prices.
+    /// Adding the demand at ≤ p to both sides shows that p is a weighted quantile of all orders: the lowest
+    /// price up to which their energy reaches the total demand. Radix selection finds it in at most nine
+    /// rounds, and usually in one for a few distinct prices.
     fn marginal_price(&mut self, book: &[Order], summary: &Summary) -> i64 {
         self.candidates.clear();
         self.candidates

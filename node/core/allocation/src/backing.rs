@@ -1,4 +1,5 @@
-//! Finds the part of each market fill that meters and contracts back (docs/reference/rules.md, "Backing and imbalance").
+//! Finds the part of each market fill that meters and contracts back (docs/reference/rules.md, "Backing and
+//! imbalance").
 //!
 //! The contracts' deliveries are its input, so no fill can change them.
 
@@ -29,7 +30,8 @@ pub(crate) struct Backing {
     network: Network,
     pub(crate) values: Values,
     fills: Vec<Fill>,
-    /// Whether a fill is also bounded by the surplus that its member would have without contracts, as under rules 4.
+    /// Whether a fill is also bounded by the surplus that its member would have without contracts, as under
+    /// rules 4.
     pub(crate) metered_only: bool,
     /// By fill; `None` after the values have changed.
     pub(crate) backed: Option<Vec<Flow>>,
@@ -138,8 +140,8 @@ struct MarketTotals {
     purchases: EnergyCo2,
 }
 
-/// Returns the part of a sale that its member's surplus backs, or the part of a purchase that its deficit backs. `above` are the
-/// assets above the member.
+/// Returns the part of a sale that its member's surplus backs, or the part of a purchase that its deficit
+/// backs. `above` are the assets above the member.
 fn backed_part(
     fill: Fill,
     above: &[u32],

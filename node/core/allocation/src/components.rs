@@ -1,7 +1,7 @@
 //! Splits a community into connected components, which are allocated independently.
 //!
-//! No contract or upstream link crosses between components, except at the root, so allocating them one by one gives the same result as
-//! allocating the whole.
+//! No contract or upstream link crosses between components, except at the root, so allocating them one by one
+//! gives the same result as allocating the whole.
 
 use crate::network::{InputError, Network};
 use crate::types::{Contract, ROOT, Terms};
@@ -30,7 +30,8 @@ struct Location {
     index: u32,
 }
 
-/// A community's components that have contracts. They depend on the terms alone, so epochs with equal terms can share them.
+/// A community's components that have contracts. They depend on the terms alone, so epochs with equal terms
+/// can share them.
 #[derive(Debug, Default)]
 pub struct Components {
     terms: Terms,
@@ -49,7 +50,8 @@ impl Components {
         let assets = terms.upstream_from.len();
         let mut sets = UnionFind::connect(&terms);
 
-        // Only a set with a contract becomes a component. `component_of` is indexed by the set's representative.
+        // Only a set with a contract becomes a component. `component_of` is indexed by the set's
+        // representative.
         let mut component_of = vec![NONE; assets];
         let mut members = Vec::<Members>::new();
         for (index, contract) in (0..).zip(&terms.contracts) {

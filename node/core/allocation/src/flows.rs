@@ -1,6 +1,8 @@
-//! An asset's four flows and its residual (docs/reference/rules.md, "An asset's flows" and "Targets of an asset's postings").
+//! An asset's four flows and its residual (docs/reference/rules.md, "An asset's flows" and "Targets of an
+//! asset's postings").
 //!
-//! Sums wrap and products saturate at 128 bits, far beyond the ledger's limits. Wrapping keeps sums independent of their order.
+//! Sums wrap and products saturate at 128 bits, far beyond the ledger's limits. Wrapping keeps sums
+//! independent of their order.
 
 /// An amount of energy and its CO2.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -20,7 +22,8 @@ impl EnergyCo2 {
         }
     }
 
-    /// Returns the proportional CO2 of `energy`, rounded half away from zero, or 0 if this amount's energy is ≤ 0.
+    /// Returns the proportional CO2 of `energy`, rounded half away from zero, or 0 if this amount's energy is
+    /// ≤ 0.
     pub fn of(self, energy: i128) -> i128 {
         if self.energy <= 0 || energy == 0 || self.co2 == 0 {
             return 0;
@@ -139,7 +142,8 @@ impl AssetFlows {
         self
     }
 
-    /// Splits the residual: it is netted against the asset's own metered flow first, and the rest is passed on.
+    /// Splits the residual: it is netted against the asset's own metered flow first, and the rest is passed
+    /// on.
     pub fn close(&self) -> Residual {
         let residual = self.residual();
         let AssetFlows {

@@ -1,7 +1,8 @@
 //! Incremental allocation: reallocates only the [components](crate::components) whose values changed.
 //!
-//! Components can also be allocated ahead, while an epoch's values arrive. A component becomes *ready* for that at most twice: when
-//! all its leaves have a value, and when the caller expects no more values. Work ahead is thus at most two full allocations.
+//! Components can also be allocated ahead, while an epoch's values arrive. A component becomes *ready* for
+//! that at most twice: when all its leaves have a value, and when the caller expects no more values. Work
+//! ahead is thus at most two full allocations.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -49,7 +50,8 @@ impl IncrementalAllocation {
         IncrementalAllocation::of(Arc::new(Components::new(terms.clone())?), values)
     }
 
-    /// Like [`Self::new`], but takes the components from `cache` if their terms are equal, and otherwise leaves the new ones there.
+    /// Like [`Self::new`], but takes the components from `cache` if their terms are equal, and otherwise
+    /// leaves the new ones there.
     ///
     /// # Errors
     /// As [`Self::new`].
@@ -114,8 +116,8 @@ impl IncrementalAllocation {
         self
     }
 
-    /// Also computes what is [backed](Self::backed) of these fills, by the values that are [added](Self::add_metered) from now on.
-    /// Among members of equal depth, earlier fills go first.
+    /// Also computes what is [backed](Self::backed) of these fills, by the values that are
+    /// [added](Self::add_metered) from now on. Among members of equal depth, earlier fills go first.
     ///
     /// # Errors
     /// A fill's asset doesn't exist, or the upstreams form a cycle.
@@ -126,8 +128,8 @@ impl IncrementalAllocation {
         Ok(self)
     }
 
-    /// Sets whether energy that contracts delivered backs the fills [given before](Self::with_fills), as it does from rules 5 on.
-    /// By default only metered energy does.
+    /// Sets whether energy that contracts delivered backs the fills [given before](Self::with_fills), as it
+    /// does from rules 5 on. By default only metered energy does.
     #[doc(hidden)]
     #[must_use]
     pub fn backed_by_contracts(mut self, is_allowed: bool) -> IncrementalAllocation {

@@ -11,7 +11,8 @@ impl Multimap {
     pub(crate) fn new(keys: usize, members: impl Iterator<Item = (u32, u32)>) -> Multimap {
         let pairs: Vec<(u32, u32)> = members.collect();
 
-        // A counting sort: each offset starts at its key's end, and the members are placed from the last to the first.
+        // A counting sort: each offset starts at its key's end, and the members are placed from the last to
+        // the first.
         let mut offsets = vec![0; keys + 1];
         for (key, _) in &pairs {
             offsets[*key as usize] += 1;

@@ -1,7 +1,8 @@
-//! Validates an epoch's terms and precomputes what depends on them alone: bottom-up order, merit orders and each contract's
-//! sides.
+//! Validates an epoch's terms and precomputes what depends on them alone: bottom-up order, merit orders and
+//! each contract's sides.
 //!
-//! In a [`Network`] every index is valid and the upstreams form no cycle, so the rest of the crate checks neither.
+//! In a [`Network`] every index is valid and the upstreams form no cycle, so the rest of the crate checks
+//! neither.
 
 use crate::flows::EnergyCo2;
 use crate::multimap::Multimap;
@@ -255,7 +256,8 @@ impl Network {
     /// Returns, per asset, the length of its longest path to the root.
     pub(crate) fn depths(&self) -> Vec<u32> {
         let mut depths = vec![0_u32; self.order.len()];
-        // Going from the top down, the depths of an asset's upstreams are known. The root has no entry, and depth 0.
+        // Going from the top down, the depths of an asset's upstreams are known. The root has no entry, and
+        // depth 0.
         for asset in self.order.iter().rev().map(|asset| *asset as usize) {
             let depth = |upstream: u32| depths.get(upstream as usize).copied().unwrap_or(0);
             let deeper = depth(self.upstream_from[asset]).max(depth(self.upstream_to[asset]));

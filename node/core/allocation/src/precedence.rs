@@ -1,7 +1,9 @@
-//! Contracted parties take precedence over uncontracted ones, and nothing is sold twice (docs/reference/rules.md, "Supply and demand").
+//! Contracted parties take precedence over uncontracted ones, and nothing is sold twice
+//! (docs/reference/rules.md, "Supply and demand").
 //!
-//! A house's surplus is net of all its flats. If it sells to one of them, the other flats' deficits must not reduce its supply, so they
-//! count as detached. The accounts stay as they are: a [`Precedence`] holds only the differences that detaching would make.
+//! A house's surplus is net of all its flats. If it sells to one of them, the other flats' deficits must not
+//! reduce its supply, so they count as detached. The accounts stay as they are: a [`Precedence`] holds only
+//! the differences that detaching would make.
 
 use crate::accounts::Accounts;
 use crate::network::{Network, Trade};
@@ -17,7 +19,8 @@ pub(crate) struct Position {
     pub(crate) demand: i128,
 }
 
-/// The change in each asset's surplus while the competing assets are detached. Energy only; the accounts are not modified.
+/// The change in each asset's surplus while the competing assets are detached. Energy only; the accounts are
+/// not modified.
 #[derive(Debug, Default)]
 pub(crate) struct Precedence {
     /// Keyed by bottom-up rank.
@@ -25,8 +28,9 @@ pub(crate) struct Precedence {
 }
 
 impl Precedence {
-    /// If one side of the contract is above the other, detaches the competing assets directly below the upper side: those that
-    /// draw from it and have a deficit if it sells, those that deliver to it and have a surplus if it buys.
+    /// If one side of the contract is above the other, detaches the competing assets directly below the upper
+    /// side: those that draw from it and have a deficit if it sells, those that deliver to it and have a
+    /// surplus if it buys.
     pub(crate) fn new(network: &Network, accounts: &Accounts<'_>, trade: &Trade) -> Precedence {
         let mut precedence = Precedence::default();
         let Some(upper) = trade.upper else {
@@ -34,7 +38,8 @@ impl Precedence {
         };
         let upper_sells = trade.seller == upper;
 
-        // Take back what the competitors pass upstream. The accounts have it summed by sibling group, so none is visited.
+        // Take back what the competitors pass upstream. The accounts have it summed by sibling group, so none
+        // is visited.
         let siblings = if upper_sells {
             &network.draw_from
         } else {
@@ -66,7 +71,8 @@ impl Precedence {
 
     /// Passes the changes upstream. A detached or competing asset passes nothing on.
     fn pass_upstream(&mut self, network: &Network, accounts: &Accounts<'_>, competes: impl Fn(u32) -> bool) {
-        // Upstreams have higher ranks, so an asset's change is complete when it is reached, and new entries are still ahead.
+        // Upstreams have higher ranks, so an asset's change is complete when it is reached, and new entries
+        // are still ahead.
         let mut next = self.delta.first_key_value();
         while let Some((&rank, &delta)) = next {
             let asset = network.order[rank as usize];
@@ -96,13 +102,14 @@ impl Precedence {
         accounts.of(asset).surplus() + delta.copied().unwrap_or(0)
     }
 
-    /// Returns the seller's surplus and the buyer's deficit, less what assets above them have traded of it. Both may be negative.
+    /// Returns the seller's surplus and the buyer's deficit, less what assets above them have traded of it.
+    /// Both may be negative.
     pub(crate) fn position(&self, network: &Network, accounts: &Accounts<'_>, trade: &Trade) -> Position {
         let Trade { seller, buyer, .. } = *trade;
         let surplus = |asset: u32| self.surplus(network, accounts, asset);
 
-        // An asset above the seller that has sold, and would be in deficit without the seller, has already sold that much of its energy.
-        // The same holds for purchases above the buyer.
+        // An asset above the seller that has sold, and would be in deficit without the seller, has already
+        // sold that much of its energy. The same holds for purchases above the buyer.
         let sold_above = network
             .receivers(seller)
             .take_while(|asset| *asset != buyer)

@@ -1,6 +1,7 @@
 //! Resale demand under rules 2: a reseller buys up to its customers' unmet demand.
 //!
-//! A few customers are scanned one by one. For a seller with many, their demand is kept in prefix sums by price.
+//! A few customers are scanned one by one. For a seller with many, their demand is kept in prefix sums by
+//! price.
 
 use crate::accounts::Accounts;
 use crate::multimap::Multimap;
@@ -110,7 +111,8 @@ impl ResaleDemand {
         demand
     }
 
-    /// Appends a sale. Sales must arrive sorted, so that each seller's customers and each customer's offers are contiguous.
+    /// Appends a sale. Sales must arrive sorted, so that each seller's customers and each customer's offers
+    /// are contiguous.
     fn add_sale(&mut self, sale: &Sale, cap: i64) {
         let Sale {
             seller,
@@ -153,7 +155,8 @@ impl ResaleDemand {
         });
     }
 
-    /// Gives each seller with many customers an empty tree. They start as stale, so the first [`Self::refresh`] fills it.
+    /// Gives each seller with many customers an empty tree. They start as stale, so the first
+    /// [`Self::refresh`] fills it.
     fn build_trees(&mut self, assets: usize) {
         let mut bought_by = Vec::new();
         for range in &self.of_seller {
@@ -205,7 +208,8 @@ impl ResaleDemand {
         self.of_seller[seller as usize].is_empty()
     }
 
-    /// Returns the unmet demand of `seller`'s customers other than `except`, under contracts priced at `price` or higher.
+    /// Returns the unmet demand of `seller`'s customers other than `except`, under contracts priced at
+    /// `price` or higher.
     pub(crate) fn unmet_demand(
         &mut self,
         network: &Network,
@@ -217,7 +221,8 @@ impl ResaleDemand {
     ) -> i128 {
         let begin = self.of_seller[seller as usize].start as usize;
         let end = self.of_seller[seller as usize].end as usize;
-        // What a customer with this surplus would take: its deficit, up to the caps of its contracts that pay enough.
+        // What a customer with this surplus would take: its deficit, up to the caps of its contracts that pay
+        // enough.
         let takes = |demand: &ResaleDemand, buyer: &Customer, surplus: i128| -> i128 {
             let offers = demand.offers[buyer.offers.clone()].iter();
             let caps: i128 = offers
@@ -238,7 +243,8 @@ impl ResaleDemand {
         self.refresh(accounts);
         let mut sum = self.trees[&seller].at_least(price);
 
-        // The tree counts every customer at its plain surplus. Take out `except`, and correct those whose surplus precedence changes.
+        // The tree counts every customer at its plain surplus. Take out `except`, and correct those whose
+        // surplus precedence changes.
         let find = |asset: u32| {
             let customers = &self.customers[begin..end];
             customers
@@ -272,7 +278,8 @@ impl ResaleDemand {
             let deficit = (-accounts.of(buyer.buyer).surplus()).max(0);
             let sums = self.trees.entry(buyer.seller).or_default();
 
-            // The deficit goes to the highest prices first, so that the sum down to any price is the demand at that price.
+            // The deficit goes to the highest prices first, so that the sum down to any price is the demand
+            // at that price.
             let mut caps = 0;
             for offer in &mut self.offers[buyer.offers.clone()] {
                 let before = deficit.min(caps);

@@ -1,8 +1,10 @@
-//! The order in which owners serve their contracts (docs/reference/rules.md, "Turns"): energy arrives before it is resold, and demand is
-//! known before it is served. It depends on the terms and the epoch, but not on the values.
+//! The order in which owners serve their contracts (docs/reference/rules.md, "Turns"): energy arrives before
+//! it is resold, and demand is known before it is served. It depends on the terms and the epoch, but not on
+//! the values.
 //!
-//! Each [`Test`] is a reason for an owner to wait for the others. The next turn goes to the owner with the least serious reasons, and among
-//! those to the best priority. Every owner gets exactly one turn, even if all have a reason to wait.
+//! Each [`Test`] is a reason for an owner to wait for the others. The next turn goes to the owner with the
+//! least serious reasons, and among those to the best priority. Every owner gets exactly one turn, even if
+//! all have a reason to wait.
 //!
 //! The tests are kept as counters that only decrease, so no turn has to re-evaluate all remaining owners.
 
@@ -12,7 +14,8 @@ use crate::types::ROOT;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-/// The contracts whose owners take turns, with their parties and all assets above these. The fields are those of a [`Network`].
+/// The contracts whose owners take turns, with their parties and all assets above these. The fields are those
+/// of a [`Network`].
 pub(crate) struct Graph<'a> {
     pub(crate) upstreams: [&'a [u32]; 2],
     pub(crate) is_leaf: &'a [bool],
@@ -27,7 +30,8 @@ enum Test {
     UnconditionalSupply,
     /// Counts the sellers in its contracts that another remaining owner supplies by any contract.
     AnySupply,
-    /// Counts the parties to its contracts that are above an outside party to another remaining owner's contract.
+    /// Counts the parties to its contracts that are above an outside party to another remaining owner's
+    /// contract.
     Hierarchy,
 }
 
@@ -42,7 +46,8 @@ struct Rank {
 }
 
 impl Rank {
-    /// Returns the queue key, least first. The tests only distinguish zero from non-zero; the low half is the position.
+    /// Returns the queue key, least first. The tests only distinguish zero from non-zero; the low half is the
+    /// position.
     fn key(&self) -> u64 {
         let failed = self
             .tests
@@ -152,8 +157,8 @@ impl SupplyTest {
     }
 }
 
-/// [`Test::Hierarchy`]. It holds for one of an owner's parties exactly if more parties are below it than the owner's own, all of
-/// which count as parties until the owner's turn.
+/// [`Test::Hierarchy`]. It holds for one of an owner's parties exactly if more parties are below it than the
+/// owner's own, all of which count as parties until the owner's turn.
 struct HierarchyTest {
     /// Per owner, itself and its partners.
     parties_of: Multimap,
@@ -234,7 +239,8 @@ impl HierarchyTest {
         })
     }
 
-    /// Removes an owner that has had its turn. An asset stops counting as a party when its last owner is removed.
+    /// Removes an owner that has had its turn. An asset stops counting as a party when its last owner is
+    /// removed.
     fn remove(&mut self, owner: u32, graph: &Graph<'_>, queue: &mut Queue) {
         for party in self.parties_of.of(owner) {
             self.parties[*party as usize] -= 1;

@@ -1,7 +1,7 @@
 //! The allocation's input and output types.
 //!
-//! Assets and contracts are identified by their index in the vectors. Results don't depend on the order of assets; contracts are
-//! listed oldest first.
+//! Assets and contracts are identified by their index in the vectors. Results don't depend on the order of
+//! assets; contracts are listed oldest first.
 
 /// The index that stands for the root, which has no entry in the vectors.
 pub const ROOT: u32 = u32::MAX;

@@ -7,8 +7,8 @@ use gridseal_deal::{
 
 /// Checks the energy of each contract, in several epochs.
 ///
-/// An asset is `name drawn [upstream]`. A contract is `owner to|from partner`, followed by the terms in which it differs from a
-/// matched contract of priority 1.
+/// An asset is `name drawn [upstream]`. A contract is `owner to|from partner`, followed by the terms in which
+/// it differs from a matched contract of priority 1.
 #[track_caller]
 fn check(assets: &str, contracts: &str, expected: &[i64]) {
     let [assets, contracts] = [assets, contracts].map(|text| {

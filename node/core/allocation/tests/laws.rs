@@ -1,4 +1,5 @@
-//! The four laws of docs/reference/rules.md in random markets, and properties of resale that they don't cover.
+//! The four laws of docs/reference/rules.md in random markets, and properties of resale that they don't
+//! cover.
 
 use std::collections::BTreeSet;
 
@@ -73,8 +74,9 @@ fn delivering_every_cap_breaks_the_first_law() {
     assert!((0..100).filter(oversells).count() > 50);
 }
 
-/// The laws would allow a trader to resell nothing. Rules 2 are right where one trader owns one contract with each party, at one
-/// priority and price, and has no fixed selling key; with such a key they buy energy that the key then withholds.
+/// The laws would allow a trader to resell nothing. Rules 2 are right where one trader owns one contract with
+/// each party, at one priority and price, and has no fixed selling key; with such a key they buy energy that
+/// the key then withholds.
 #[test]
 fn a_single_trader_resells_as_much_as_under_rules_2() {
     let mut resales = 0;
@@ -110,7 +112,8 @@ fn a_single_trader_resells_as_much_as_under_rules_2() {
                 .map(|(_, energy)| energy)
                 .sum()
         };
-        // A pool may be apportioned several times, and rounds each time. Rules 2 also buy for customers who then get nothing.
+        // A pool may be apportioned several times, and rounds each time. Rules 2 also buy for customers who
+        // then get nothing.
         let sells = sum(&old, Direction::To) > 0;
         let is_close = old.iter().zip(&new).all(|(old, new)| (old - new).abs() <= 2);
         assert!(

@@ -1,4 +1,5 @@
-//! Compares the allocation with the oracle, which recomputes everything from scratch, on thousands of random communities.
+//! Compares the allocation with the oracle, which recomputes everything from scratch, on thousands of random
+//! communities.
 
 use crate::common::{generate, oracle};
 use gridseal_deal::{Delivered, IncrementalAllocation, Network, Rules, Terms, Values, allocate_under};

@@ -1,4 +1,5 @@
-//! Local days and months. The terms list their zone's offsets, so that no bill depends on a node's time zone data.
+//! Local days and months. The terms list their zone's offsets, so that no bill depends on a node's time zone
+//! data.
 
 use std::fmt;
 use std::ops::Range;

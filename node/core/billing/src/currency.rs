@@ -29,7 +29,8 @@ fn find(text: &str) -> Option<(&'static str, u32)> {
     })
 }
 
-/// Returns the ISO 4217 code that `text` is, ignoring case and surrounding spaces. Some codes are also words, such as `ALL` and `TOP`.
+/// Returns the ISO 4217 code that `text` is, ignoring case and surrounding spaces. Some codes are also words,
+/// such as `ALL` and `TOP`.
 pub fn code(text: &str) -> Option<&'static str> {
     find(text).map(|(code, _)| code)
 }

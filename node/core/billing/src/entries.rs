@@ -6,7 +6,8 @@ use crate::calendar::overlap;
 use crate::invoice::{Entry, Item};
 use crate::terms::{Member, Meter, Terms};
 
-/// Returns the changes that lead from the `billed` lines to those that are `due`. Nothing is rounded, so a reversal is exact.
+/// Returns the changes that lead from the `billed` lines to those that are `due`. Nothing is rounded, so a
+/// reversal is exact.
 pub(crate) fn difference(billed: Vec<Entry>, due: Vec<Entry>) -> Vec<Entry> {
     let reversed = billed.into_iter().map(|mut entry| {
         for figure in [&mut entry.line.energy, &mut entry.line.amount, &mut entry.vat] {
@@ -57,7 +58,8 @@ pub(crate) fn difference(billed: Vec<Entry>, due: Vec<Entry>) -> Vec<Entry> {
     changes
 }
 
-/// Whether a member was `billed` for a meter at a time that is now another member's, or outside its membership.
+/// Whether a member was `billed` for a meter at a time that is now another member's, or outside its
+/// membership.
 pub(crate) fn was_another_tenants(id: &str, billed: &[Meter], terms: &Terms) -> bool {
     // A later start or an earlier end of the whole community is no change of tenant.
     let end = terms.members.iter().map(|member| member.span.end).max();

@@ -1,4 +1,5 @@
-//! The contents of an invoice. Amounts are in the currency's minor unit, and positive if the member pays. Dates are written as `2026-11-03`.
+//! The contents of an invoice. Amounts are in the currency's minor unit, and positive if the member pays.
+//! Dates are written as `2026-11-03`.
 
 use std::ops::AddAssign;
 
@@ -14,7 +15,8 @@ pub(crate) fn minor_unit(decimals: u32) -> i128 {
     10_i128.pow(6_u32.saturating_sub(decimals))
 }
 
-/// Rounds millionths of the currency to minor units, halves away from zero. The limit leaves room for sums of the results.
+/// Rounds millionths of the currency to minor units, halves away from zero. The limit leaves room for sums of
+/// the results.
 pub(crate) fn round(amount: i128, decimals: u32) -> Result<i64, Error> {
     if amount.unsigned_abs() < 1 << 56 {
         Ok(divide(amount, minor_unit(decimals)) as i64)
@@ -78,7 +80,8 @@ pub struct Details {
     pub decimals: u32,
     /// The member's meters in the month.
     pub meters: Vec<String>,
-    /// The watt-hours that they drew and also fed in within one quarter-hour. The invoice's `energy` leaves them out.
+    /// The watt-hours that they drew and also fed in within one quarter-hour. The invoice's `energy` leaves
+    /// them out.
     pub netted: i64,
     /// The lines, and then the corrections line by line, by month.
     pub entries: Vec<Entry>,

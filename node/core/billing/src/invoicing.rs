@@ -1,4 +1,5 @@
-//! What a run of version 2 needs beyond the amounts billed to date: its numbering, its decimals and the earlier invoices.
+//! What a run of version 2 needs beyond the amounts billed to date: its numbering, its decimals and the
+//! earlier invoices.
 
 use crate::billed::{Billed, Due};
 use crate::calendar::Month;
@@ -44,7 +45,8 @@ impl Invoicing {
         }
     }
 
-    /// Adds an earlier run, oldest first: its prefix, or `None` in version 1; the member of each invoice; and its changes.
+    /// Adds an earlier run, oldest first: its prefix, or `None` in version 1; the member of each invoice; and
+    /// its changes.
     pub fn add_run(&mut self, prefix: Option<String>, members: Vec<String>, changes: Billed) {
         let month = changes.last_month.unwrap_or_default();
         self.earlier.push(EarlierRun {
@@ -79,8 +81,9 @@ impl Invoicing {
             .any(|months| months.contains_key(&month))
     }
 
-    /// Version 1 rounded each correction as one sum, so its invoices can be cents away from the month's `billed` lines. This adds
-    /// those cents to a line, unless version 2 has settled them. `original` are the lines of the month's own invoice.
+    /// Version 1 rounded each correction as one sum, so its invoices can be cents away from the month's
+    /// `billed` lines. This adds those cents to a line, unless version 2 has settled them. `original` are the
+    /// lines of the month's own invoice.
     pub(crate) fn add_lump_rounding(
         &self,
         member: &str,

@@ -1,15 +1,18 @@
-//! An energy community's money, as a pure function of its [`Terms`] and the [`Quantities`] that the ledger has sealed.
+//! An energy community's money, as a pure function of its [`Terms`] and the [`Quantities`] that the ledger
+//! has sealed.
 //!
-//! A [`Run`] bills each member what is due to date less what was [`Billed`] to date, and gives it an [`Invoice`] with a [`Proof`].
-//! `docs/guides/invoices.md` has the rules. Studies use the same arithmetic, in [`money`].
+//! A [`Run`] bills each member what is due to date less what was [`Billed`] to date, and gives it an
+//! [`Invoice`] with a [`Proof`]. `docs/guides/invoices.md` has the rules. Studies use the same arithmetic, in
+//! [`money`].
 //! [`Proof::verify`] says what a member can check offline.
 //!
 //! ```text
 //! statements ─ layout::Reader ─ Quantities ─ QuarterHour ─ MonthRun ─ Run ─ Invoice, Proof
 //! ```
 //!
-//! Energy is in watt-hours and prices are in millionths of the currency per kWh. Amounts are in millionths too, except on invoices,
-//! where they are in its minor unit, such as cents. A positive amount is one that the member pays.
+//! Energy is in watt-hours and prices are in millionths of the currency per kWh. Amounts are in millionths
+//! too, except on invoices, where they are in its minor unit, such as cents. A positive amount is one that
+//! the member pays.
 
 mod billed;
 mod calendar;

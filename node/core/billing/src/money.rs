@@ -17,7 +17,8 @@ pub(crate) fn divide(amount: i128, divisor: i128) -> i128 {
     (amount.abs() + divisor / 2) / divisor * amount.signum()
 }
 
-/// Returns the value of some energy, rounded as the ledger rounds a contract's: halves away from zero. An overflow gives `i64::MAX`.
+/// Returns the value of some energy, rounded as the ledger rounds a contract's: halves away from zero. An
+/// overflow gives `i64::MAX`.
 #[inline]
 pub fn cost(watt_hours: i64, price: i64) -> i64 {
     match watt_hours.checked_mul(price) {
@@ -47,7 +48,8 @@ pub fn part_of(amount: i64, part: i64, whole: i64) -> i64 {
     i64::try_from(i128::from(amount) * i128::from(part) / i128::from(whole)).unwrap_or(i64::MAX)
 }
 
-/// Divides an amount by weights whose sum is positive. Each part is the difference of two running totals, so they add up exactly.
+/// Divides an amount by weights whose sum is positive. Each part is the difference of two running totals, so
+/// they add up exactly.
 pub fn split(amount: i64, weights: &[i64]) -> impl Iterator<Item = i64> {
     let whole: i64 = weights.iter().sum();
     let mut weight_so_far = 0;
@@ -60,7 +62,8 @@ pub fn split(amount: i64, weights: &[i64]) -> impl Iterator<Item = i64> {
     })
 }
 
-/// Returns the part of a monthly fee that falls on one of the epochs of a `day`. The parts of a month add up to the fee.
+/// Returns the part of a monthly fee that falls on one of the epochs of a `day`. The parts of a month add up
+/// to the fee.
 pub fn part_of_month(fee: i64, date: Date, day: &Range<u64>, epoch: u64) -> i64 {
     // As in `split`, a part is the difference of two running totals: first of days, then of the day's epochs.
     let part = |amount: i128, index: i128, count: i128| amount * (index + 1) / count - amount * index / count;

@@ -248,7 +248,8 @@ impl MonthRun {
         self.remaining.clone()
     }
 
-    /// Notes missing or estimated values in the quarter-hours that were added, for a caller that knows them only afterwards.
+    /// Notes missing or estimated values in the quarter-hours that were added, for a caller that knows them
+    /// only afterwards.
     ///
     /// Meters are numbered as by [`Terms::expected_meters`], and the spans of each must ascend.
     pub fn note_gaps(&mut self, gaps: &[((usize, usize), Span)], are_estimates: bool) {

@@ -1,7 +1,8 @@
 //! A member's proof of its invoice, and the offline check.
 //!
-//! The invoice and its quarter-hours are a salted leaf of a Merkle tree. The tree's root is in the run's [`Head`], whose digest is in
-//! the header that the voters sign. Of other members, a proof has only salted hashes.
+//! The invoice and its quarter-hours are a salted leaf of a Merkle tree. The tree's root is in the run's
+//! [`Head`], whose digest is in the header that the voters sign. Of other members, a proof has only salted
+//! hashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -89,7 +90,8 @@ pub struct Certificate {
     pub header: Option<RunHeader>,
     /// By the voter's key.
     pub signatures: BTreeMap<PublicKey, Signature>,
-    /// The endorsements and recoveries that lead from the genesis to these voters: canonical bytes in base64url.
+    /// The endorsements and recoveries that lead from the genesis to these voters: canonical bytes in
+    /// base64url.
     pub links: String,
 }
 

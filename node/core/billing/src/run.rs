@@ -24,7 +24,8 @@ use crate::terms::Terms;
 
 /// A run that is being computed.
 ///
-/// It needs its own month, and every earlier one that may have changed, in any order. An unchanged month has no effect on the result.
+/// It needs its own month, and every earlier one that may have changed, in any order. An unchanged month has
+/// no effect on the result.
 #[derive(Debug)]
 pub struct Run {
     head: Head,
@@ -52,7 +53,8 @@ fn move_gaps(from: Invoice, to: &mut Invoice) {
 }
 
 impl Run {
-    /// Begins the run after those that have `billed`. The invoices' salts derive from `secret`, which members must not learn.
+    /// Begins the run after those that have `billed`. The invoices' salts derive from `secret`, which members
+    /// must not learn.
     pub fn new(head: Head, billed: &Billed, secret: Digest) -> Result<Self, Error> {
         if let Some(last) = billed.last_month.filter(|last| head.month <= *last) {
             return Err(Error::Run(format!(
@@ -79,7 +81,8 @@ impl Run {
         })
     }
 
-    /// Makes it a run of version 2, whose invoices have [`Details`]. Billed months must then be added with [`Self::correct`].
+    /// Makes it a run of version 2, whose invoices have [`Details`]. Billed months must then be added with
+    /// [`Self::correct`].
     #[must_use]
     pub fn with(self, invoicing: Invoicing) -> Self {
         Self {
@@ -97,7 +100,8 @@ impl Run {
         (self.invoicing.as_ref()).is_some_and(|invoicing| invoicing.has_lump_corrections(month))
     }
 
-    /// Adds a month. `read` fills in an epoch's quantities, or returns `false` to end a draft of the run's own month before it.
+    /// Adds a month. `read` fills in an epoch's quantities, or returns `false` to end a draft of the run's
+    /// own month before it.
     pub fn add_month<E: From<Error>>(
         &mut self,
         month: Month,
@@ -431,7 +435,8 @@ impl Run {
     }
 }
 
-/// Returns a Merkle tree's hashes from the leaves upwards, without the root. With them a path takes logarithmic time.
+/// Returns a Merkle tree's hashes from the leaves upwards, without the root. With them a path takes
+/// logarithmic time.
 fn levels(leaves: &[Digest]) -> Vec<Vec<Digest>> {
     let mut levels = Vec::new();
     let mut level = leaves.iter().map(merkle::leaf).collect::<Vec<_>>();

@@ -1,6 +1,8 @@
-//! The canonical bytes of what is recorded or hashed: a version byte, then the value in the postcard wire format.
+//! The canonical bytes of what is recorded or hashed: a version byte, then the value in the postcard wire
+//! format.
 //!
-//! Fields and variants are encoded by position. Changing them, or any result of the billing rules, needs a new version.
+//! Fields and variants are encoded by position. Changing them, or any result of the billing rules, needs a
+//! new version.
 
 use ledger::Digest;
 use ledger::crypto::digest::digest;
@@ -21,7 +23,8 @@ const SUPPLEMENTED: u8 = 3;
 pub trait Stored: Serialize + DeserializeOwned {
     /// The domain of its digests.
     const KIND: &'static str;
-    /// Whether it has a version 2, which adds a list as the last field. A value in which that list is empty is stored as version 1.
+    /// Whether it has a version 2, which adds a list as the last field. A value in which that list is empty
+    /// is stored as version 1.
     const IS_EXTENDED: bool = false;
 
     /// Whether the value needs version 2.
@@ -29,7 +32,8 @@ pub trait Stored: Serialize + DeserializeOwned {
         false
     }
 
-    /// The encoding of the fields that serde skips, or nothing if they have their defaults. With it the value is stored as version 3.
+    /// The encoding of the fields that serde skips, or nothing if they have their defaults. With it the value
+    /// is stored as version 3.
     #[doc(hidden)]
     fn supplement(&self) -> Vec<u8> {
         Vec::new()

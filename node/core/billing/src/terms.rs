@@ -36,14 +36,16 @@ pub struct Terms {
     pub agreements: Vec<Agreement>,
     /// `None` if the members share nothing.
     pub sharing: Option<Sharing>,
-    /// The members' meters that report several values per quarter-hour, such as drawn and fed-in energy, and how many.
+    /// The members' meters that report several values per quarter-hour, such as drawn and fed-in energy, and
+    /// how many.
     pub registers: Vec<(Meter, u8)>,
     /// Begins the numbers of new invoices.
     #[serde(skip)]
     pub invoice_prefix: String,
 }
 
-/// A member's net prices. Those of the supplier and the grid are not billed, but enter price rules and the saving.
+/// A member's net prices. Those of the supplier and the grid are not billed, but enter price rules and the
+/// saving.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Tariff {
@@ -512,7 +514,8 @@ impl Terms {
         Ok(())
     }
 
-    /// Returns only what concerns a month, with new indexes. An edit that is dated in other months leaves it unchanged.
+    /// Returns only what concerns a month, with new indexes. An edit that is dated in other months leaves it
+    /// unchanged.
     pub fn in_month(&self, month: Month) -> Self {
         let epochs = self.epochs(month);
         let mut terms = Self::new(self.currency.clone(), self.calendar.within(&epochs), epochs.start);

@@ -1,4 +1,5 @@
-//! Billing runs whose amounts can be checked by hand. The study's tests compare random communities with their studies.
+//! Billing runs whose amounts can be checked by hand. The study's tests compare random communities with their
+//! studies.
 
 use billing::layout::{self, Ids, Reader};
 use billing::{
@@ -446,7 +447,8 @@ fn damaged_terms_are_refused_or_billed_without_a_panic() {
     assert!((100..2_900).contains(&accepted), "{accepted}");
 }
 
-/// October is billed, corrected three times and reversed. The runs change from version 1 to version 2 at any point.
+/// October is billed, corrected three times and reversed. The runs change from version 1 to version 2 at any
+/// point.
 #[test]
 fn a_reversal_returns_exactly_the_net_amount_and_the_vat_that_were_stated() {
     let (mut terms, mut rng) = (street(2), Rng(3));

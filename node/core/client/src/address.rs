@@ -1,7 +1,7 @@
 //! The address of a node's API, and the addresses of a node that only dials out.
 //!
-//! Such a node has no address that another host could use. Its card has names under two reserved domains (RFC 6761) instead, so that
-//! cards, cluster files and the log keep their formats.
+//! Such a node has no address that another host could use. Its card has names under two reserved domains
+//! (RFC 6761) instead, so that cards, cluster files and the log keep their formats.
 
 /// The domain of the API of a node that only dials out. Its names mean this host, also to browsers and curl.
 pub const DIAL_OUT_API_DOMAIN: &str = ".dial-out.localhost";

@@ -53,7 +53,8 @@ impl Reply {
         }
     }
 
-    /// Rejects a success that isn't a node's, and a write's acknowledgement that was cut short, which could hide that it is pending.
+    /// Rejects a success that isn't a node's, and a write's acknowledgement that was cut short, which could
+    /// hide that it is pending.
     pub(crate) fn checked(self, address: &str, is_write: bool) -> Result<Self, String> {
         let RawResponse { status, body, now } = &self.response;
         if self.response.is_ok() && now.is_none() {
@@ -87,8 +88,8 @@ impl CallState {
     }
 }
 
-/// Tracks whether a write may have taken effect. An attempt counts from the moment that it gets a connection until it is ruled out,
-/// so one whose future is dropped counts too.
+/// Tracks whether a write may have taken effect. An attempt counts from the moment that it gets a connection
+/// until it is ruled out, so one whose future is dropped counts too.
 #[derive(Debug, Default)]
 pub(crate) struct Effect {
     /// Whether an attempt before the latest one may have taken effect.

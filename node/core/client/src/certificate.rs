@@ -1,4 +1,5 @@
-//! Reads what an X.509 certificate (RFC 5280) may vouch for. rustls takes any trusted certificate for an issuer, and doesn't reveal this.
+//! Reads what an X.509 certificate (RFC 5280) may vouch for. rustls takes any trusted certificate for an
+//! issuer, and doesn't reveal this.
 
 use std::net::IpAddr;
 
@@ -47,7 +48,8 @@ impl Scope {
             let found = extensions.iter().find(|(id, _)| id == wanted);
             found.map(|(_, value)| value)
         };
-        // Like OpenSSL, accept an old root without basic constraints if its key usage allows it, or if it is of version 1.
+        // Like OpenSSL, accept an old root without basic constraints if its key usage allows it, or if it is
+        // of version 1.
         let is_issuer = match (value(BASIC_CONSTRAINTS), value(KEY_USAGE)) {
             (Some(constraints), _) => parse_ber(constraints, items)?
                 .first()

@@ -28,8 +28,9 @@ impl std::fmt::Debug for Credentials {
 }
 
 impl Client {
-    /// Signs every write with this key, and sends a reader token with every request. A node of another cluster than that of
-    /// `genesis` is refused; without a genesis, the first node that responds says which cluster it is.
+    /// Signs every write with this key, and sends a reader token with every request. A node of another
+    /// cluster than that of `genesis` is refused; without a genesis, the first node that responds says which
+    /// cluster it is.
     ///
     /// Writes must be named `service.action`, not by a path.
     #[must_use]

@@ -23,7 +23,8 @@ use crate::{Error, environment};
 const AVOID: Duration = Duration::from_secs(60);
 /// The first timeout at a simulated node, if there are others to try.
 const SIMULATED_TIMEOUT: Duration = Duration::from_secs(1);
-/// The maximum number of JSON values in a size-limited response. A parsed value can take a hundred times its encoded size.
+/// The maximum number of JSON values in a size-limited response. A parsed value can take a hundred times its
+/// encoded size.
 const MAX_VALUES: usize = 100_000;
 /// A response's announced length is reserved at once, up to the endpoint's limit, or else up to this.
 const MAX_RESERVED_BYTES: usize = 256 << 20;
@@ -52,7 +53,8 @@ pub(crate) struct Endpoint {
     pub(crate) limit: Option<usize>,
     /// The time at which the node was found unresponsive; `None` if it has responded since.
     silent_at: Mutex<Option<Instant>>,
-    /// The time at which the node was found unready. Responses don't clear it, because a cut-off node still answers some requests.
+    /// The time at which the node was found unready. Responses don't clear it, because a cut-off node still
+    /// answers some requests.
     unready_at: Mutex<Option<Instant>>,
     /// The number of consecutive simulated requests without a response.
     unanswered: AtomicU32,
@@ -84,7 +86,8 @@ impl Endpoint {
         *self.unready_at.lock() = Some(environment::instant());
     }
 
-    /// When the node was last found silent or unready, if that was recently. Nodes are tried in the order of this value.
+    /// When the node was last found silent or unready, if that was recently. Nodes are tried in the order of
+    /// this value.
     pub(crate) fn avoided_since(&self) -> Option<Instant> {
         let at = (*self.silent_at.lock()).max(*self.unready_at.lock());
         at.filter(|at| environment::instant() - *at < AVOID)
@@ -94,8 +97,8 @@ impl Endpoint {
         &self.address
     }
 
-    /// Sends a request through the simulator, which allows no concurrent health checks. If the caller has an alternative, a short
-    /// timeout replaces them, and doubles with each miss up to `patience`.
+    /// Sends a request through the simulator, which allows no concurrent health checks. If the caller has an
+    /// alternative, a short timeout replaces them, and doubles with each miss up to `patience`.
     pub(crate) fn send_simulated(
         &self,
         simulator: &Simulator,
@@ -119,7 +122,8 @@ impl Endpoint {
         Ok(Ok(response))
     }
 
-    /// Sends a request and reads the whole response. Fails if that doesn't begin within `first_byte`, or pauses for `patience`.
+    /// Sends a request and reads the whole response. Fails if that doesn't begin within `first_byte`, or
+    /// pauses for `patience`.
     pub(crate) async fn send(
         &self,
         mut request: Request<Full<Bytes>>,

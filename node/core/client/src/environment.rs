@@ -1,4 +1,5 @@
-//! A client's clock and randomness: the system's, or the simulator's if the process is one of a scenario's programs.
+//! A client's clock and randomness: the system's, or the simulator's if the process is one of a scenario's
+//! programs.
 
 use std::sync::LazyLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

@@ -31,28 +31,32 @@
 //! # }
 //! ```
 //!
-//! [`Client::call`] does the same with plain JSON. [`Client::send`] makes one attempt and doesn't parse the body.
-//! [`stream::StreamClient`] pipelines requests without HTTP's overhead.
+//! [`Client::call`] does the same with plain JSON. [`Client::send`] makes one attempt and doesn't parse the
+//! body. [`stream::StreamClient`] pipelines requests without HTTP's overhead.
 //!
-//! A write carries the same `Idempotency-Key` to every node, so a retry never applies it twice. A call retries network failures,
-//! timeouts, 408, 429, 503, 504 and a proxy's 5xx. It abandons a silent or unready node within a second, and tries it last for the next
-//! minute. After a 429 or 503 it waits for `Retry-After` before it asks that node again. If a key's limit would outlast the client's
-//! patience, the 429 is returned at once.
+//! A write carries the same `Idempotency-Key` to every node, so a retry never applies it twice. A call
+//! retries network failures, timeouts, 408, 429, 503, 504 and a proxy's 5xx. It abandons a silent or unready
+//! node within a second, and tries it last for the next minute. After a 429 or 503 it waits for `Retry-After`
+//! before it asks that node again. If a key's limit would outlast the client's patience, the 429 is returned
+//! at once.
 //!
-//! A bill or its diagnosis may take minutes. A call waits for one while the node answers health checks, up to a
-//! [timeout of its own](Client::with_bill_timeout). The longer the node has worked, the longer it may stall, up to 15 seconds.
+//! A bill or its diagnosis may take minutes. A call waits for one while the node answers health checks, up to
+//! a [timeout of its own](Client::with_bill_timeout). The longer the node has worked, the longer it may
+//! stall, up to 15 seconds.
 //!
-//! A call succeeds only if a node said so, which the header `GridSeal-Now` shows. It returns a refusal only if no attempt can have
-//! taken effect. Otherwise it fails with [`Error::NoAnswer`], and the write can be repeated with the same key.
+//! A call succeeds only if a node said so, which the header `GridSeal-Now` shows. It returns a refusal only
+//! if no attempt can have taken effect. Otherwise it fails with [`Error::NoAnswer`], and the write can be
+//! repeated with the same key.
 //!
-//! A client made [`with_key`](Client::with_key) signs every write itself and sends a reader token with every request. A write may
-//! then be *pending*, waiting for others' signatures: [`ApiResponse::done`] treats that as an error, and [`ApiResponse::ok`] doesn't.
+//! A client made [`with_key`](Client::with_key) signs every write itself and sends a reader token with every
+//! request. A write may then be *pending*, waiting for others' signatures: [`ApiResponse::done`] treats that
+//! as an error, and [`ApiResponse::ok`] doesn't.
 //!
-//! An address `https://host:port` uses TLS 1.3 or 1.2, and trusts the system's certificates and those of [`trust_ca_file`]. Redirects,
-//! forward proxies and cookies are not supported.
+//! An address `https://host:port` uses TLS 1.3 or 1.2, and trusts the system's certificates and those of
+//! [`trust_ca_file`]. Redirects, forward proxies and cookies are not supported.
 //!
-//! In a program that the simulator started, a client takes its time, timeouts and nonces from the simulator, and sends one request at
-//! a time.
+//! In a program that the simulator started, a client takes its time, timeouts and nonces from the simulator,
+//! and sends one request at a time.
 
 #[doc(hidden)]
 pub mod address;
@@ -104,7 +108,8 @@ use endpoint::{Endpoint, SendError};
 use long_read::LongRead;
 use simulator::Simulator;
 
-/// How long to wait for the next bytes of a response. Longer than the node's own deadline, so that its 504 arrives.
+/// How long to wait for the next bytes of a response. Longer than the node's own deadline, so that its 504
+/// arrives.
 const ATTEMPT: Duration = Duration::from_secs(15);
 
 /// A client of one cluster. Calls may run concurrently; each uses its own connection from a pool.
@@ -128,7 +133,8 @@ impl std::fmt::Debug for Progress {
 }
 
 impl Client {
-    /// A client of the nodes at `host:port` or `https://host:port`; `patience` bounds all attempts of a call together.
+    /// A client of the nodes at `host:port` or `https://host:port`; `patience` bounds all attempts of a call
+    /// together.
     pub fn new(nodes: impl IntoIterator<Item = String>, patience: Duration) -> Self {
         Self {
             nodes: nodes.into_iter().map(Endpoint::new).collect(),
@@ -139,8 +145,8 @@ impl Client {
         }
     }
 
-    /// Sets how long a call waits for a node that is working on a bill or its diagnosis. The default is ten minutes. It never waits less
-    /// than for other requests, so a longer patience wins.
+    /// Sets how long a call waits for a node that is working on a bill or its diagnosis. The default is ten
+    /// minutes. It never waits less than for other requests, so a longer patience wins.
     #[must_use]
     pub fn with_bill_timeout(self, bill_timeout: Duration) -> Self {
         Self { bill_timeout, ..self }
@@ -162,7 +168,8 @@ impl Client {
         Self { credentials, ..self }
     }
 
-    /// Limits responses from untrusted nodes: one with more than `bytes` bytes or 100 000 JSON values is [`Error::Impossible`].
+    /// Limits responses from untrusted nodes: one with more than `bytes` bytes or 100 000 JSON values is
+    /// [`Error::Impossible`].
     #[must_use]
     pub fn with_response_limit(mut self, bytes: usize) -> Self {
         for node in &mut self.nodes {
@@ -192,15 +199,15 @@ impl Client {
     /// Asks the node at position `first` (modulo their number), then the others in turn, until one answers.
     ///
     /// # Errors
-    /// [`Error::NoAnswer`] on timeout, with the last attempt's error, and whenever a write may have taken effect without a node
-    /// saying so; [`Error::Impossible`] if the request is invalid.
+    /// [`Error::NoAnswer`] on timeout, with the last attempt's error, and whenever a write may have taken
+    /// effect without a node saying so; [`Error::Impossible`] if the request is invalid.
     pub async fn call(&self, first: usize, request: &ApiRequest) -> Result<ApiResponse, Error> {
         let (node, response) = self.call_raw(first, request).await?;
         Ok(ApiResponse::of(response, self.address(node)))
     }
 
-    /// Sends a request to one node, once. The inner error describes a network failure, a timeout or a success that isn't a node's:
-    /// a write may have taken effect.
+    /// Sends a request to one node, once. The inner error describes a network failure, a timeout or a success
+    /// that isn't a node's: a write may have taken effect.
     ///
     /// # Errors
     /// [`Error::Impossible`] only.
@@ -254,7 +261,8 @@ impl Client {
         self.exchange(node, request, token, state.effect.as_mut()).await
     }
 
-    /// Sends a request as it is. For a write, it records in `effect` whether the request may have been applied.
+    /// Sends a request as it is. For a write, it records in `effect` whether the request may have been
+    /// applied.
     async fn exchange(
         &self,
         node: usize,
@@ -303,14 +311,15 @@ impl Client {
         }
     }
 
-    /// The position of the leader as reported by the nodes; `None` while none knows a leader. Sending writes there saves a
-    /// forwarding hop.
+    /// The position of the leader as reported by the nodes; `None` while none knows a leader. Sending writes
+    /// there saves a forwarding hop.
     pub async fn leader(&self) -> Option<usize> {
         let answers = self
             .fetch_all(&protocol::request::cluster::Status::new())
             .await
             .ok()?;
-        // The client knows addresses but no node ids, so it looks for the node that names itself as the leader.
+        // The client knows addresses but no node ids, so it looks for the node that names itself as the
+        // leader.
         let leaders = answers.into_iter().enumerate().filter_map(|(node, answer)| {
             let status = answer.ok()?;
             status.leads().then_some((status.term, node))

@@ -1,4 +1,5 @@
-//! Tells a silent or cut-off node from a slow request or a distant node, so that a caller waits less than a second for it.
+//! Tells a silent or cut-off node from a slow request or a distant node, so that a caller waits less than a
+//! second for it.
 
 use std::time::Duration;
 
@@ -20,8 +21,8 @@ const SUSPECT: Duration = Duration::from_millis(50);
 const ROUND_TRIPS: u32 = 6;
 
 impl Client {
-    /// Returns the reason once the node is silent or unready while another one is ready. Each earlier `give_up` in a call extends
-    /// the wait, in case only a distant node can serve it.
+    /// Returns the reason once the node is silent or unready while another one is ready. Each earlier
+    /// `give_up` in a call extends the wait, in case only a distant node can serve it.
     pub(crate) async fn until_unavailable(&self, node: usize, give_ups: u32) -> &'static str {
         if self.len() == 1 {
             return std::future::pending().await;
@@ -58,7 +59,8 @@ impl Client {
         }
     }
 
-    /// Whether the node reports being unready. One that refuses new connections, even behind a proxy, may still finish its requests.
+    /// Whether the node reports being unready. One that refuses new connections, even behind a proxy, may
+    /// still finish its requests.
     async fn is_unready(&self, node: usize) -> bool {
         let reply = self.transmit(node, &ApiRequest::get("/readyz"), None).await;
         matches!(reply, Ok(Ok(reply)) if reply.status == 503 && reply.now.is_some())
@@ -69,7 +71,8 @@ impl Client {
         let others = (0..self.len()).filter(|other| *other != node);
         let mut waits: FuturesUnordered<_> = others
             .map(|other| async move {
-                // A healthy nearby node answers its own check within this delay, which saves checking the others.
+                // A healthy nearby node answers its own check within this delay, which saves checking the
+                // others.
                 sleep(SUSPECT).await;
                 while !matches!(self.transmit(other, check, None).await, Ok(Ok(reply)) if reply.is_ok()) {
                     sleep(CHECK_EVERY).await;
@@ -81,8 +84,8 @@ impl Client {
 
     /// Sends a request to all nodes at once. Results are in node order.
     ///
-    /// It waits at most three seconds. Once half of the nodes have answered it waits less than one, unless they were slow too or
-    /// report long round trips.
+    /// It waits at most three seconds. Once half of the nodes have answered it waits less than one, unless
+    /// they were slow too or report long round trips.
     ///
     /// # Errors
     /// [`Error::Impossible`] only.
@@ -127,8 +130,9 @@ impl Client {
     }
 }
 
-/// How much longer a node may stall after it has worked on a request for this long. Leaving it discards that work, and on a busy
-/// machine a bill of several minutes is likely to meet a pause or an election. Requests of ordinary length get nothing.
+/// How much longer a node may stall after it has worked on a request for this long. Leaving it discards that
+/// work, and on a busy machine a bill of several minutes is likely to meet a pause or an election. Requests
+/// of ordinary length get nothing.
 fn tolerated_stall(worked: Duration) -> Duration {
     (worked.saturating_sub(ATTEMPT) / 5).min(ATTEMPT)
 }

@@ -1,7 +1,8 @@
-//! Waits for a *long read*: a bill or its diagnosis, which a node may compute for minutes before it sends the first byte.
+//! Waits for a *long read*: a bill or its diagnosis, which a node may compute for minutes before it sends the
+//! first byte.
 //!
-//! The request's silence then says nothing about the node, and a retry would only start the work again. So health checks decide
-//! whether the node is alive, and the call has a timeout of its own.
+//! The request's silence then says nothing about the node, and a retry would only start the work again. So
+//! health checks decide whether the node is alive, and the call has a timeout of its own.
 
 use std::time::Duration;
 
@@ -27,7 +28,8 @@ pub(crate) struct LongRead<'a> {
 }
 
 impl<'a> LongRead<'a> {
-    /// `None` for any other request, and in the simulator, where computing takes no time and health checks are impossible.
+    /// `None` for any other request, and in the simulator, where computing takes no time and health checks
+    /// are impossible.
     pub(crate) fn begin(client: &'a Client, request: &'a ApiRequest) -> Option<Self> {
         if !request.is_long_read() || Simulator::detect().is_some() {
             return None;
@@ -57,15 +59,16 @@ impl<'a> LongRead<'a> {
             why = Box::pin(self.until_silent(node, &mut alive_at)) => Err(why?),
         };
 
-        // The node's working time must not use up the patience, or a late crash would leave none for the other nodes.
+        // The node's working time must not use up the patience, or a late crash would leave none for the
+        // other nodes.
         if result.as_ref().map_or(true, is_worth_repeating) {
             self.patience_from = alive_at;
         }
         Ok(result)
     }
 
-    /// Returns the reason once the node has answered no health check for as long as any other request would wait. `alive_at` gets the
-    /// time into the call of each answer.
+    /// Returns the reason once the node has answered no health check for as long as any other request would
+    /// wait. `alive_at` gets the time into the call of each answer.
     async fn until_silent(&self, node: usize, alive_at: &mut Duration) -> Result<String, Error> {
         let address = self.client.address(node);
         let action = self.action;
@@ -105,7 +108,8 @@ fn call_timeout(client: &Client) -> Duration {
     client.bill_timeout.max(client.patience).max(ATTEMPT)
 }
 
-/// How long a connection waits for a response to begin. For a long read, [`LongRead::watch`] ends the wait earlier, and knows why.
+/// How long a connection waits for a response to begin. For a long read, [`LongRead::watch`] ends the wait
+/// earlier, and knows why.
 pub(crate) fn first_byte_timeout(client: &Client, request: &ApiRequest) -> Duration {
     if request.is_long_read() {
         return call_timeout(client).saturating_add(ATTEMPT);
@@ -113,7 +117,8 @@ pub(crate) fn first_byte_timeout(client: &Client, request: &ApiRequest) -> Durat
     ATTEMPT
 }
 
-/// Whether a proxy has lost its node, or the node is occupied with other bills. A proxy's timeout, in contrast, would only recur.
+/// Whether a proxy has lost its node, or the node is occupied with other bills. A proxy's timeout, in
+/// contrast, would only recur.
 fn is_worth_repeating(reply: &Reply) -> bool {
     match reply.response.status {
         502 => true,

@@ -1,6 +1,7 @@
 //! Reader tokens: short-lived JWTs with which a key's holder reads a jointly founded cluster.
 //!
-//! The holder signs the token itself. It only identifies the key; the key's grants at the time of each request decide what it reads.
+//! The holder signs the token itself. It only identifies the key; the key's grants at the time of each
+//! request decide what it reads.
 
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::crypto::jws::{base64url, base64url_decode};
@@ -11,7 +12,8 @@ use serde_json::Number;
 
 /// How far a token's expiry may be ahead of the ledger's time, in milliseconds.
 pub const LONGEST_MS: u64 = 24 * 60 * 60 * 1000;
-/// The leeway for `nbf`, in milliseconds. Libraries set it to the present, and an idle ledger's time lags behind the clocks.
+/// The leeway for `nbf`, in milliseconds. Libraries set it to the present, and an idle ledger's time lags
+/// behind the clocks.
 const LEEWAY_MS: u64 = 60_000;
 /// The maximum length of a token, in bytes.
 const MAX_BYTES: usize = 1024;
@@ -21,7 +23,8 @@ const TYPE: &str = "gridseal-read+jwt";
 struct Header {
     alg: String,
     typ: String,
-    /// Extensions that a verifier must understand (RFC 7515, 4.1.11). None is supported, so any value is an error.
+    /// Extensions that a verifier must understand (RFC 7515, 4.1.11). None is supported, so any value is an
+    /// error.
     #[serde(default, rename = "crit", skip_serializing)]
     _critical: Unsupported,
 }

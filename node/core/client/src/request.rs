@@ -79,7 +79,8 @@ impl ApiRequest {
         Write::find(&self.name()).is_some()
     }
 
-    /// Whether the request may change anything. An action that this build doesn't know counts if it has an idempotency key.
+    /// Whether the request may change anything. An action that this build doesn't know counts if it has an
+    /// idempotency key.
     pub(crate) fn is_write(&self) -> bool {
         let name = self.name();
         is_write(&name) || (self.key.is_some() && protocol::request::find(&name).is_none())

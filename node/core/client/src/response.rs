@@ -13,7 +13,8 @@ pub struct RawResponse {
     pub status: u16,
     /// The response body; empty if there was none.
     pub body: Bytes,
-    /// The ledger's time in milliseconds, on which a client bases its `not_after`. A proxy's responses lack it.
+    /// The ledger's time in milliseconds, on which a client bases its `not_after`. A proxy's responses lack
+    /// it.
     pub now: Option<u64>,
 }
 
@@ -24,7 +25,8 @@ impl RawResponse {
         (200..300).contains(&self.status)
     }
 
-    /// Whether this is an error after which a write may still take effect: a node's 504, or a proxy's 408 or 5xx.
+    /// Whether this is an error after which a write may still take effect: a node's 504, or a proxy's 408 or
+    /// 5xx.
     #[must_use]
     pub fn is_outcome_unknown(&self) -> bool {
         is_outcome_unknown(self.status, self.now)
@@ -45,7 +47,8 @@ pub struct ApiResponse {
     pub body: Value,
     /// The `host:port` of the responding node.
     pub node: String,
-    /// The ledger's time in milliseconds, on which a client bases its `not_after`. A proxy's responses lack it.
+    /// The ledger's time in milliseconds, on which a client bases its `not_after`. A proxy's responses lack
+    /// it.
     pub now: Option<u64>,
 }
 
@@ -67,7 +70,8 @@ impl ApiResponse {
         (200..300).contains(&self.status)
     }
 
-    /// Whether a node says that the requested item doesn't exist. A proxy's 404 doesn't count, nor that of a node without the action.
+    /// Whether a node says that the requested item doesn't exist. A proxy's 404 doesn't count, nor that of a
+    /// node without the action.
     #[must_use]
     pub fn is_not_found(&self) -> bool {
         self.status == 404 && self.now.is_some() && self.code() != "unknown_action"
@@ -117,7 +121,8 @@ impl ApiResponse {
         })
     }
 
-    /// Returns the body of a write that has taken effect, or else an error that describes the refusal or the missing signatures.
+    /// Returns the body of a write that has taken effect, or else an error that describes the refusal or the
+    /// missing signatures.
     pub fn done(self, what: &str) -> Result<Value, Error> {
         match self.pending() {
             Some(waiting) => Err(Error::Refused(format!("{what}: {waiting}"))),
@@ -125,8 +130,8 @@ impl ApiResponse {
         }
     }
 
-    /// Returns the body of a 2xx response, or else an error that describes the refusal. It is [`Error::NoAnswer`] if the status
-    /// leaves the outcome open.
+    /// Returns the body of a 2xx response, or else an error that describes the refusal. It is
+    /// [`Error::NoAnswer`] if the status leaves the outcome open.
     pub fn ok(self, what: &str) -> Result<Value, Error> {
         if self.is_ok() {
             return Ok(self.body);

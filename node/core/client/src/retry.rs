@@ -37,7 +37,8 @@ enum Next {
 }
 
 impl Client {
-    /// Sends one request until a node answers it. The future is boxed, so that callers don't each compile and embed it.
+    /// Sends one request until a node answers it. The future is boxed, so that callers don't each compile and
+    /// embed it.
     pub(crate) fn deliver<'a>(&'a self, first: usize, request: &'a ApiRequest) -> BoxFuture<'a, Answered> {
         Box::pin(async move {
             if self.is_empty() {
@@ -69,7 +70,8 @@ impl Client {
         nodes.sort_by_cached_key(|(node, _)| self.nodes[*node].avoided_since());
         let mut give_ups = 0;
         let mut elapsed = Duration::ZERO;
-        // The nodes whose last attempt got a response, with that response. It says more than another node's silence.
+        // The nodes whose last attempt got a response, with that response. It says more than another node's
+        // silence.
         let mut explanations = BTreeMap::new();
         let mut long_read = LongRead::begin(self, request);
 
@@ -122,7 +124,8 @@ impl Client {
         }
     }
 
-    /// Decides whether a response ends the call. A refusal is returned only if no attempt can have taken effect.
+    /// Decides whether a response ends the call. A refusal is returned only if no attempt can have taken
+    /// effect.
     fn judge(
         &self,
         node: usize,
@@ -174,7 +177,8 @@ impl Client {
         }
     }
 
-    /// Makes one attempt, and abandons it if another node is more likely to answer. `give_ups` counts how often that has happened.
+    /// Makes one attempt, and abandons it if another node is more likely to answer. `give_ups` counts how
+    /// often that has happened.
     fn attempt_while_available<'a>(
         &'a self,
         node: usize,
@@ -217,8 +221,8 @@ impl Client {
     }
 }
 
-/// Whether a node makes this refusal before it looks for an earlier attempt of the write, for a reason that depends on the node or the
-/// time. Any other refusal of a retry is also the outcome of the first attempt.
+/// Whether a node makes this refusal before it looks for an earlier attempt of the write, for a reason that
+/// depends on the node or the time. Any other refusal of a retry is also the outcome of the first attempt.
 fn precedes_deduplication(refusal: &ApiResponse) -> bool {
     const CODES: [&str; 10] = [
         "expired",

@@ -1,7 +1,8 @@
 //! The client's side of the simulator's protocol for programs (docs/guides/programs.md).
 //!
-//! All I/O here blocks, on purpose. The simulator needs one request at a time, and no timeouts in real time. A future that never
-//! yields during a request gives both: its health checks and timers are never polled, and joined requests run in order.
+//! All I/O here blocks, on purpose. The simulator needs one request at a time, and no timeouts in real time.
+//! A future that never yields during a request gives both: its health checks and timers are never polled, and
+//! joined requests run in order.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::TcpStream;
@@ -79,7 +80,8 @@ impl Simulator {
         Ok(())
     }
 
-    /// Sends a request to a simulated node. Returns `None` if the connection fails, or `timeout` passes in virtual time.
+    /// Sends a request to a simulated node. Returns `None` if the connection fails, or `timeout` passes in
+    /// virtual time.
     pub(crate) fn send(
         &self,
         node: &str,

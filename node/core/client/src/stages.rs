@@ -1,7 +1,9 @@
-//! Books a signed reading after a long gap in stages. A node does that for unsigned readings, but it can't sign for the meter.
+//! Books a signed reading after a long gap in stages. A node does that for unsigned readings, but it can't
+//! sign for the meter.
 //!
-//! Only a reading that was refused as too large is split. Each stage is an interpolated reading at the start of an epoch. Repeating a
-//! reading books no energy again, so a call that fails halfway can be repeated, and continues after the last stage.
+//! Only a reading that was refused as too large is split. Each stage is an interpolated reading at the start
+//! of an epoch. Repeating a reading books no energy again, so a call that fails halfway can be repeated, and
+//! continues after the last stage.
 
 use std::collections::BTreeSet;
 

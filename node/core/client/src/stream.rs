@@ -1,7 +1,8 @@
 //! A client of the binary stream ([`protocol::stream`]).
 //!
-//! Concurrent requests share one connection and are written in batches. There is no reconnect: if the connection breaks, or the
-//! node closes it after 90 idle seconds, the outcome is unknown, and the caller retries on a new one with the same nonce.
+//! Concurrent requests share one connection and are written in batches. There is no reconnect: if the
+//! connection breaks, or the node closes it after 90 idle seconds, the outcome is unknown, and the caller
+//! retries on a new one with the same nonce.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -87,7 +88,8 @@ impl StreamClient {
             .await
     }
 
-    /// Atomically sets meters' totals; `consumption` is the energy drawn. With a nonce, a retry doesn't overwrite later updates.
+    /// Atomically sets meters' totals; `consumption` is the energy drawn. With a nonce, a retry doesn't
+    /// overwrite later updates.
     ///
     /// # Errors
     /// The connection ended: the outcome is unknown.
@@ -168,7 +170,8 @@ async fn write<S: AsyncWrite>(
     let mut out = BytesMut::new();
     let mut number = 0u64;
     while queue.recv_many(&mut asked, QUEUE).await > 0 {
-        // The first request woke this task. Yield, so that other tasks on this thread can add theirs to the batch.
+        // The first request woke this task. Yield, so that other tasks on this thread can add theirs to the
+        // batch.
         tokio::task::yield_now().await;
         asked.extend(std::iter::from_fn(|| queue.try_recv().ok()).take(QUEUE));
         {

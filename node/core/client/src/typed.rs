@@ -14,7 +14,8 @@ impl Client {
     /// Reads, with the failover of [`Client::call`].
     ///
     /// # Errors
-    /// As [`Client::call`]; [`Error::Refused`] for a refusal; [`Error::Impossible`] if the response doesn't fit its type.
+    /// As [`Client::call`]; [`Error::Refused`] for a refusal; [`Error::Impossible`] if the response doesn't
+    /// fit its type.
     pub async fn fetch<R: Call>(&self, first: usize, request: &R) -> Result<R::Response, Error> {
         let (node, response) = self.call_raw(first, &ApiRequest::of(request)).await?;
         self.accept(node, response, R::NAME)?.decode()
@@ -29,10 +30,12 @@ impl Client {
         self.accept(node, response, R::NAME)?.decode().map(Some)
     }
 
-    /// Writes, with the failover of [`Client::call`]. Repeating it with the same idempotency key has no further effect.
+    /// Writes, with the failover of [`Client::call`]. Repeating it with the same idempotency key has no
+    /// further effect.
     ///
     /// # Errors
-    /// [`Error::Refused`] if the write was refused or awaits more signatures; [`Error::NoAnswer`] if its outcome isn't known.
+    /// [`Error::Refused`] if the write was refused or awaits more signatures; [`Error::NoAnswer`] if its
+    /// outcome isn't known.
     pub async fn write<R: Call>(
         &self,
         first: usize,
@@ -71,7 +74,8 @@ impl Client {
         ))
     }
 
-    /// Turns a refusal or a pending write into an error. Other bodies stay bytes, since a JSON tree is slow and rounds large sums.
+    /// Turns a refusal or a pending write into an error. Other bodies stay bytes, since a JSON tree is slow
+    /// and rounds large sums.
     fn accept<'a>(
         &'a self,
         node: usize,

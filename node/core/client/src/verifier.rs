@@ -47,8 +47,9 @@ impl Verifier {
         }
     }
 
-    /// The trusted certificates that may vouch for a chain: the CAs that it names as issuers, and its own first certificate. As its own
-    /// issuer, that one still undergoes the checks of its dates and its purpose.
+    /// The trusted certificates that may vouch for a chain: the CAs that it names as issuers, and its own
+    /// first certificate. As its own issuer, that one still undergoes the checks of its dates and its
+    /// purpose.
     fn roots(&self, presented: &CertificateDer<'_>, intermediates: &[CertificateDer<'_>]) -> RootCertStore {
         let chain = [presented].into_iter().chain(intermediates);
         let chain: Vec<_> = chain

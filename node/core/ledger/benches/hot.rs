@@ -120,8 +120,9 @@ impl Cluster {
         cluster
     }
 
-    /// Creates meters that each have a settlement in [`EPOCH`]; every other one is a plant that sells to its neighbour. Both rules versions then
-    /// book the same, whereas rules 1 would omit a purchase under the neighbour's own contract.
+    /// Creates meters that each have a settlement in [`EPOCH`]; every other one is a plant that sells to its
+    /// neighbour. Both rules versions then book the same, whereas rules 1 would omit a purchase under the
+    /// neighbour's own contract.
     fn settled(assets: usize, rules: u32) -> Self {
         let mut cluster = Self::street(assets, rules);
         for plant in (0..assets).step_by(2) {
@@ -219,7 +220,8 @@ fn apply(c: &mut Criterion) {
     group.finish();
 }
 
-/// Measures sealing one balancing point and whole epochs. The time should be linear in the number of statements.
+/// Measures sealing one balancing point and whole epochs. The time should be linear in the number of
+/// statements.
 fn seal(c: &mut Criterion) {
     c.bench_function("seal a point", |bench| {
         bench.iter_batched(

@@ -1,5 +1,5 @@
-//! Books and seals the trade of docs/reference/rules.md, "The reference example", without a node: a plant feeds in 500 Wh, and its
-//! operator sells 200 Wh of them.
+//! Books and seals the trade of docs/reference/rules.md, "The reference example", without a node: a plant
+//! feeds in 500 Wh, and its operator sells 200 Wh of them.
 //!
 //! Run it with `cargo run -p gridseal-ledger --example lesson`.
 

@@ -1,7 +1,8 @@
 //! The pure core of GridSeal: the state machine that every node runs.
 //!
-//! Two [`Ledger`]s that apply the same entries in the same order have the same state and the same seals, byte for byte. [`Ledger::apply`]
-//! is total, deterministic and never panics; invalid input yields a refusal. `examples/lesson.rs` books and seals a trade.
+//! Two [`Ledger`]s that apply the same entries in the same order have the same state and the same seals, byte
+//! for byte. [`Ledger::apply`] is total, deterministic and never panics; invalid input yields a refusal.
+//! `examples/lesson.rs` books and seals a trade.
 //!
 //! Each folder uses only those below it:
 //!
@@ -18,8 +19,8 @@
 //! | [`model`] | the terms of `docs/reference/rules.md`, a file each |
 //! | [`crypto`], [`base`] | digests and keys; units, encoding and collections |
 //!
-//! The crate has no clock (time is the entry's timestamp), randomness, I/O, threads, floating point or signing keys. Of Raft it
-//! knows only the sets of voters.
+//! The crate has no clock (time is the entry's timestamp), randomness, I/O, threads, floating point or
+//! signing keys. Of Raft it knows only the sets of voters.
 
 mod apply;
 pub mod base;

@@ -42,7 +42,8 @@ fn run(cluster: &mut Cluster, lines: &[&str]) {
     }
 }
 
-/// Applies the lines in one entry, while all epochs that can be archived are. Sealing and booking need theirs in memory.
+/// Applies the lines in one entry, while all epochs that can be archived are. Sealing and booking need theirs
+/// in memory.
 fn apply_together(cluster: &mut Cluster, lines: &[impl AsRef<str>]) {
     let header = cluster.ledger.head().expect("a block").header.clone();
     let attestations = [1, 2, 3]
@@ -72,8 +73,8 @@ fn apply_together(cluster: &mut Cluster, lines: &[impl AsRef<str>]) {
     }
 }
 
-/// A roof shares with two homes in epochs 1 to 3, and a mill has values in 3 and 4. Epoch 5 is empty. All are sealed. If the rules
-/// have markets, epochs 2 and 3 have fills, also of the shop, which has no values.
+/// A roof shares with two homes in epochs 1 to 3, and a mill has values in 3 and 4. Epoch 5 is empty. All are
+/// sealed. If the rules have markets, epochs 2 and 3 have fills, also of the shop, which has no values.
 fn community(rules: u32) -> Cluster {
     let mut cluster = if rules == 1 {
         Cluster::new()
@@ -269,7 +270,8 @@ proptest! {
                 cluster.ledger = restored(&cluster.ledger);
                 prop_assert!(known.is_none_or(|known| cluster.ledger.adopt_checked_epochs(&known)));
             }
-            // A restored ledger skips nothing, so it lists every empty epoch in which a firm contract may be due.
+            // A restored ledger skips nothing, so it lists every empty epoch in which a firm contract may be
+            // due.
             let firm = Vec::from_iter(cluster.ledger.firm_epochs(ALL, None));
             for epoch in restored(&cluster.ledger).firm_epochs(ALL, None) {
                 let is_known = firm.contains(&epoch) || cluster.ledger.is_held(epoch);

@@ -167,7 +167,8 @@ proptest! {
     }
 }
 
-/// Shows that the property above isn't vacuous: in a fixed history epochs are archived, loaded by late values, and archived again.
+/// Shows that the property above isn't vacuous: in a fixed history epochs are archived, loaded by late
+/// values, and archived again.
 #[test]
 fn epochs_are_evicted_loaded_and_evicted_again() {
     let mut evicted = 0;
@@ -255,7 +256,8 @@ fn only_old_sealed_and_certified_epochs_are_evicted() {
         ..policy
     };
     assert_eq!(evictable(&cluster, &few), Some(3), "or too many statements");
-    // An epoch's age is capped by the ledger's time, so a value far in the future doesn't get the others archived.
+    // An epoch's age is capped by the ledger's time, so a value far in the future doesn't get the others
+    // archived.
     act(&mut cluster, "settle a 2000 1");
     let old = EvictionPolicy {
         after_epochs: 96,

@@ -17,7 +17,8 @@ fn contents(ledger: &Ledger) -> (Vec<Asset>, Vec<Event>) {
     )
 }
 
-/// Applies a batch, and its items as single actions to a copy of the ledger. Returns the batch's outcome if both agree.
+/// Applies a batch, and its items as single actions to a copy of the ledger. Returns the batch's outcome if
+/// both agree.
 fn apply_and_compare(cluster: &mut Cluster, batch: Action) -> Outcome {
     let before = contents(&cluster.ledger);
     let mut copy = Ledger::restore(&cluster.ledger.snapshot()).expect("its own snapshot");

@@ -9,12 +9,14 @@ use std::collections::{BTreeMap, VecDeque};
 
 const EPOCHS: u64 = 4;
 
-/// Script lines grouped by subject. Within a subject later lines override earlier ones, so their order is kept.
+/// Script lines grouped by subject. Within a subject later lines override earlier ones, so their order is
+/// kept.
 struct Community {
     assets: u64,
     /// The contracts, always added in this order because their age matters.
     contracts: Vec<String>,
-    /// The rules, values and contract changes. Contract changes are applied only after all contracts are added.
+    /// The rules, values and contract changes. Contract changes are applied only after all contracts are
+    /// added.
     things: Vec<(bool, VecDeque<String>)>,
 }
 

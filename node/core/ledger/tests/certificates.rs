@@ -160,7 +160,8 @@ fn only_keys_on_the_verifiers_list_count() {
         verify(&good, &trusted()[..2]),
         Err(VerifyError::Untrusted { node: 3 })
     );
-    // The trusted list must equal the block's voters. Otherwise any extra key on it could certify blocks alone.
+    // The trusted list must equal the block's voters. Otherwise any extra key on it could certify blocks
+    // alone.
     let mut more = trusted();
     more.push((9, public(&key(200))));
     let listed = VerifyError::Listed {
@@ -201,7 +202,8 @@ fn one_node_cannot_certify_a_block_by_inventing_voters() {
         let broken = verify(&made_up(alone, &[1]), &trusted()).expect_err("one signs");
         assert!(matches!(broken, VerifyError::Listed { .. }), "{broken}");
     }
-    // In a joint configuration, one set must equal the trusted list, and that set's quorum is always required.
+    // In a joint configuration, one set must equal the trusted list, and that set's quorum is always
+    // required.
     let joint = |signers| verify(&made_up(vec![vec![voter(1)], all()], signers), &trusted());
     assert!(matches!(
         joint(&[1]),
@@ -244,7 +246,8 @@ fn a_voter_counts_only_with_the_key_that_it_has_in_the_list() {
 
 #[test]
 fn a_forged_quorum_of_other_keys_does_not_pass() {
-    // A forger who invents voters must also change the header's `voters`, which then doesn't match the trusted keys.
+    // A forger who invents voters must also change the header's `voters`, which then doesn't match the
+    // trusted keys.
     use ed25519_dalek::Signer;
     let mut forged = proof(&[1, 2], false);
     let keys: Vec<_> = (0..3u8).map(|i| key(210 + i)).collect();
@@ -277,7 +280,8 @@ fn headers_are_canonical_json() {
     let proof = proof(&[1], false);
     let text = proof.header.to_json();
     let value: serde_json::Value = serde_json::from_str(&text).expect("JSON");
-    // serde_json sorts members and writes no white space: for strings without escapes and small integers that is RFC 8785.
+    // serde_json sorts members and writes no white space: for strings without escapes and small integers that
+    // is RFC 8785.
     assert_eq!(serde_json::to_string(&value).expect("JSON"), text);
     assert_eq!(
         serde_json::from_str::<ledger::log::block::Header>(&text).expect("a header"),
@@ -383,7 +387,8 @@ fn only_canonical_base64url_is_accepted() {
 
 #[test]
 fn small_order_keys_verify_nothing() {
-    // The identity as key and as R makes the plain equation hold for any message; strict verification refuses it.
+    // The identity as key and as R makes the plain equation hold for any message; strict verification refuses
+    // it.
     let mut identity = [0; 32];
     identity[0] = 1;
     let mut signature = [0; 64];

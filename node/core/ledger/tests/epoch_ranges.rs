@@ -29,7 +29,8 @@ fn counts(outcome: Outcome) -> (Vec<u32>, usize) {
 
 #[test]
 fn a_range_makes_the_block_and_the_events_of_its_single_epochs() {
-    // The cap runs out in the third epoch, so the order matters. The second is empty, and the last is corrected.
+    // The cap runs out in the third epoch, so the order matters. The second is empty, and the last is
+    // corrected.
     let lines = [
         "contract sun roof->ann 200 total=300",
         "settle roof 1 -500, ann 1 400, roof 3 -500, ann 3 400, ben 4 5",

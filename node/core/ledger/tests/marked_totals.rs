@@ -1,4 +1,5 @@
-//! Under rules 5, readings and marked totals never book the same energy, and readings after a long gap are estimates.
+//! Under rules 5, readings and marked totals never book the same energy, and readings after a long gap are
+//! estimates.
 
 use crate::common::{Cluster, script};
 use ledger::model::estimate::Estimates;
@@ -79,7 +80,8 @@ fn estimated(cluster: &Cluster) -> Vec<u64> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(100))]
 
-    /// The meter measures `slots`, two in each epoch, around the change of tariff at epoch 24. Every source tells the truth.
+    /// The meter measures `slots`, two in each epoch, around the change of tariff at epoch 24. Every source
+    /// tells the truth.
     #[test]
     fn no_watt_hour_is_booked_twice_in_any_order(
         slots in prop::collection::vec(prop_oneof![Just(0i64), 0..3i64, 0..900i64], 20),

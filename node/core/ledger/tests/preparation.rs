@@ -95,6 +95,7 @@ fn terms_that_keep_changing_are_not_prepared_again_and_again() {
         act(&mut cluster, &format!("total flat{n} 1 5"));
         work += prepare(&mut cluster.ledger, 100).iter().sum::<usize>();
     }
-    // The work is about one hash for each value. Rebuilding the allocation after each contract would cost 40,000.
+    // The work is about one hash for each value. Rebuilding the allocation after each contract would cost
+    // 40,000.
     assert!((200..300).contains(&work), "{work}");
 }

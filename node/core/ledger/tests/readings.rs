@@ -157,7 +157,8 @@ fn a_reading_loads_the_archived_epochs_that_it_spans() {
     }
     while archiving.evict() {}
     assert_eq!(archiving.ledger.archived_epochs().count(), 9);
-    // A node applies several entries at once, and the epochs that the second reading needs depend on the first.
+    // A node applies several entries at once, and the epochs that the second reading needs depend on the
+    // first.
     let entries: Vec<Entry> = cluster.log[before..]
         .iter()
         .map(|(_, bytes)| Entry::decode(bytes).expect("an entry"))

@@ -1,5 +1,5 @@
-//! Replay: a snapshot plus the rest of the log equals the whole log, retries included; exported events rebuild the same state as
-//! live events; and no input makes `apply` panic.
+//! Replay: a snapshot plus the rest of the log equals the whole log, retries included; exported events
+//! rebuild the same state as live events; and no input makes `apply` panic.
 
 use crate::common::{Cluster, GATEWAY, attestation, key, node_key, script, sign};
 use ledger::base::canonical::Canonical;
@@ -126,7 +126,8 @@ fn read() -> Ledger {
     cluster.ledger
 }
 
-/// Reads a snapshot of the state for which each format version was introduced. With KEEP set, saves a new one.
+/// Reads a snapshot of the state for which each format version was introduced. With KEEP set, saves a new
+/// one.
 #[test]
 fn snapshots_of_every_version_are_read() {
     for (version, ledger) in [(2, labelled()), (4, dealt()), (5, read())] {
@@ -244,7 +245,8 @@ proptest! {
         }
     }
 
-    /// Mutates encoded actions and re-signs those that still decode. Every field gets unusual values; none escapes its bounds.
+    /// Mutates encoded actions and re-signs those that still decode. Every field gets unusual values; none
+    /// escapes its bounds.
     #[test]
     fn extreme_actions_get_an_outcome_without_a_panic(
         choices in choices(),
@@ -268,7 +270,8 @@ proptest! {
         }
     }
 
-    /// A snapshot whose checksum matches but whose fields were changed is an error or a consistent ledger, never a panic.
+    /// A snapshot whose checksum matches but whose fields were changed is an error or a consistent ledger,
+    /// never a panic.
     #[test]
     fn forged_snapshots_do_not_panic(
         choices in choices(),

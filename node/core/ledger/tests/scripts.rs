@@ -1,10 +1,12 @@
-//! Golden scripts. Each file in `scripts/` is a list of blocks that act on one ledger: comments and commands, `---`, the expected
-//! output, an empty line. `UPDATE=1 cargo test -p gridseal-ledger scripts` rewrites the output; review the diff.
+//! Golden scripts. Each file in `scripts/` is a list of blocks that act on one ledger: comments and commands,
+//! `---`, the expected output, an empty line. `UPDATE=1 cargo test -p gridseal-ledger scripts` rewrites the
+//! output; review the diff.
 //!
-//! Besides the commands of `common/script.rs` there are: `by NAME COMMAND` (another signer), `again` (resend the last envelope),
-//! `forge` (resend it with a corrupt signature), `ahead MS COMMAND` (set the lifetime), `replay COMMAND` (another action with the last nonce),
-//! `clock MS`, `sign NODE…` (attest the newest block), `voters N…[/ N…]`, `proof ASSET EPOCH`, `late`, `journal ASSET EPOCH`, `orders ASSET`,
-//! `state` (the running digest, which must be equal across builds) and `restart` (from a snapshot).
+//! Besides the commands of `common/script.rs` there are: `by NAME COMMAND` (another signer), `again` (resend
+//! the last envelope), `forge` (resend it with a corrupt signature), `ahead MS COMMAND` (set the lifetime),
+//! `replay COMMAND` (another action with the last nonce), `clock MS`, `sign NODE…` (attest the newest block),
+//! `voters N…[/ N…]`, `proof ASSET EPOCH`, `late`, `journal ASSET EPOCH`, `orders ASSET`, `state` (the
+//! running digest, which must be equal across builds) and `restart` (from a snapshot).
 
 use crate::common::script::{self, Words};
 use crate::common::{Cluster, attestation, genesis, key, node_key, public};

@@ -1,4 +1,5 @@
-//! The worked examples of `docs/reference/rules.md`: statements in order, seals, refusal codes and the amounts that contracts booked.
+//! The worked examples of `docs/reference/rules.md`: statements in order, seals, refusal codes and the
+//! amounts that contracts booked.
 
 use crate::common::Cluster;
 use checkers::oracle::book::Book;

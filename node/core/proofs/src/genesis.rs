@@ -60,7 +60,8 @@ struct KeyJson {
     kid: String,
 }
 
-/// The file's format. Joint founding and a kept log need version 2, so that older builds refuse the file instead of misreading it.
+/// The file's format. Joint founding and a kept log need version 2, so that older builds refuse the file
+/// instead of misreading it.
 fn format_of(genesis: &Genesis) -> &'static str {
     FORMATS[usize::from(genesis.is_joint() || genesis.keeps_log())]
 }

@@ -1,4 +1,5 @@
-//! The token in EAF's `seal` field: a compact JWT (RFC 7519) that one node signs with its own key (EdDSA, RFC 8037).
+//! The token in EAF's `seal` field: a compact JWT (RFC 7519) that one node signs with its own key (EdDSA, RFC
+//! 8037).
 //!
 //! ```text
 //! header   {"alg":"EdDSA","kid":<RFC 7638 thumbprint>,"typ":"gridseal-seal+jwt"}
@@ -6,10 +7,10 @@
 //!          ours:  version, digest, block, cluster
 //! ```
 //!
-//! It attests that one node recomputed the seal and signed its block; only a certificate speaks for the quorum. The same claims
-//! give the same token on the same node (`iat` is the ledger's time of the request). The caller signs, so this module never sees
-//! a secret key. Other algorithms and tokens without `typ` are refused (RFC 8725 §3.11), so that no other signature can pass for
-//! a seal.
+//! It attests that one node recomputed the seal and signed its block; only a certificate speaks for the
+//! quorum. The same claims give the same token on the same node (`iat` is the ledger's time of the request).
+//! The caller signs, so this module never sees a secret key. Other algorithms and tokens without `typ` are
+//! refused (RFC 8725 §3.11), so that no other signature can pass for a seal.
 
 use ledger::crypto::jws::{base64url, base64url_decode, protected, thumbprint};
 use ledger::{PublicKey, Signature};

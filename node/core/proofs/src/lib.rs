@@ -1,8 +1,9 @@
 //! GridSeal's bills and invoices, and their verification without a node.
 //!
-//! A verifier trusts only its own copy of the cluster's [`genesis`]. [`bill`] checks a proof against it and renders the result.
-//! [`bill::invoice`] does the same for a community's invoices.
-//! [`jwt`] and [`jwks`] check the token in which a single node attests a seal. The crate does no I/O and reads no clock.
+//! A verifier trusts only its own copy of the cluster's [`genesis`]. [`bill`] checks a proof against it and
+//! renders the result. [`bill::invoice`] does the same for a community's invoices.
+//! [`jwt`] and [`jwks`] check the token in which a single node attests a seal. The crate does no I/O and
+//! reads no clock.
 //!
 //! ```
 //! use gridseal_proofs::bill::{Bill, Format, Proof};

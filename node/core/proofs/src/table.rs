@@ -1,6 +1,7 @@
 //! The plain-text tables of bills and of the command line.
 
-/// Pads each column to its widest cell, without a final line break. `right` says which columns are right-aligned.
+/// Pads each column to its widest cell, without a final line break. `right` says which columns are
+/// right-aligned.
 pub fn render(head: &[&str], right: &[bool], rows: &[Vec<String>]) -> String {
     let head: Vec<String> = head.iter().map(|&cell| cell.to_owned()).collect();
     let lines = || std::iter::once(&head).chain(rows);

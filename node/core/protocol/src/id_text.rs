@@ -1,8 +1,10 @@
-//! Quotes ids that another party chose, so that they can't be mistaken for the surrounding text or for another id.
+//! Quotes ids that another party chose, so that they can't be mistaken for the surrounding text or for
+//! another id.
 
 use std::fmt::{Display, Write as _};
 
-/// Characters that have no appearance and no use in a name: zero-width spaces, fillers, and marks of the writing direction.
+/// Characters that have no appearance and no use in a name: zero-width spaces, fillers, and marks of the
+/// writing direction.
 pub fn is_invisible(c: char) -> bool {
     matches!(
         c,
@@ -23,7 +25,8 @@ pub fn is_shaping(c: char) -> bool {
     matches!(c, '\u{200c}' | '\u{200d}' | '\u{fe00}'..='\u{fe0f}' | '\u{e0000}'..='\u{e01ef}')
 }
 
-/// An id in backticks. Anything but letters, digits and plain punctuation is escaped, and several spaces are shown as `␣`.
+/// An id in backticks. Anything but letters, digits and plain punctuation is escaped, and several spaces are
+/// shown as `␣`.
 ///
 /// So is a space after `gridseal`, or the id would be taken for a printed command and completed.
 pub fn quoted_id(id: impl Display) -> String {

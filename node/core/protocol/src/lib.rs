@@ -1,7 +1,8 @@
 //! The requests, responses and stream frames that GridSeal's nodes and clients share.
 //!
-//! This crate does no I/O; `gridseal-client` sends the requests. Each type in [`request`] implements [`Call`], which names its action,
-//! its parameters and its type in [`response`]. A failed request returns an [`ErrorBody`]. [`stream`] has the binary stream's frames.
+//! This crate does no I/O; `gridseal-client` sends the requests. Each type in [`request`] implements
+//! [`Call`], which names its action, its parameters and its type in [`response`]. A failed request returns an
+//! [`ErrorBody`]. [`stream`] has the binary stream's frames.
 //!
 //! ```
 //! use gridseal_protocol::Call;
@@ -21,9 +22,10 @@
 //!
 //! # Compatibility
 //!
-//! Later releases add fields. Build requests with `new` and the builder methods, and read responses field by field: struct literals
-//! and exhaustive patterns of responses are not stable. Decoding ignores unknown fields. A field that older nodes don't send is
-//! optional or has a default; any other missing field is an error.
+//! Later releases add fields. Build requests with `new` and the builder methods, and read responses field by
+//! field: struct literals and exhaustive patterns of responses are not stable. Decoding ignores unknown
+//! fields. A field that older nodes don't send is optional or has a default; any other missing field is an
+//! error.
 
 #[doc(hidden)]
 pub mod actions;

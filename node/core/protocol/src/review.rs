@@ -1,5 +1,5 @@
-//! Checks the parts of a request that its action doesn't keep. A node does that for an unsigned request, and `gridseal call` for one
-//! that it signs.
+//! Checks the parts of a request that its action doesn't keep. A node does that for an unsigned request, and
+//! `gridseal call` for one that it signs.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -22,7 +22,8 @@ pub fn boundary_note(id: &str, valid_until: &str, epoch_ms: i64) -> Option<Strin
     ))
 }
 
-/// The epochs within two years of this one. If they include neither today nor a booked epoch, its number was probably meant as a date.
+/// The epochs within two years of this one. If they include neither today nor a booked epoch, its number was
+/// probably meant as a date.
 pub fn years_around(epoch: u64, epoch_ms: u64) -> Range<u64> {
     const TWO_YEARS_MS: u64 = 2 * 365 * 86_400_000;
     let distance = TWO_YEARS_MS / epoch_ms.max(1);
@@ -88,7 +89,8 @@ impl SentContracts {
     }
 }
 
-/// Whether `contract.add` would read the item's price and energy, where it has them, as those of this version.
+/// Whether `contract.add` would read the item's price and energy, where it has them, as those of this
+/// version.
 fn has_figures_of(sent: &BTreeMap<String, Json>, version: &Version) -> bool {
     // EAF's clients send a missing value as the text `undefined`.
     let is_given = |value: &&Json| **value != Json::Null && value.as_text() != Some("undefined");

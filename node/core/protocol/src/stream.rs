@@ -1,7 +1,8 @@
 //! The binary stream: settlements over one connection, without the per-request cost of HTTP and JSON.
 //!
-//! A client sends `GET /api/stream` with `Connection: Upgrade` and `Upgrade: gridseal-stream/1`. After `101 Switching Protocols`
-//! both sides send frames without waiting. The client numbers its requests; responses carry the same numbers, in any order.
+//! A client sends `GET /api/stream` with `Connection: Upgrade` and `Upgrade: gridseal-stream/1`. After
+//! `101 Switching Protocols` both sides send frames without waiting. The client numbers its requests;
+//! responses carry the same numbers, in any order.
 //!
 //! # Format, version 1 (integers big-endian)
 //!
@@ -24,22 +25,24 @@
 //! text           length in bytes u16 · UTF-8
 //! ```
 //!
-//! `settle` equals `balancing.addSettlements`, or with totals `balancing.setSettlements`: unsigned, for development clusters, and
-//! atomic. With a key, a retry on any node has no effect and returns the first response. (HTTP's `Idempotency-Key: K` is the
-//! nonce made of the first 16 bytes of SHA-256 over `gridseal/idempotency-key/v1\0` and K.) `envelope` equals `envelope.submit`.
+//! `settle` equals `balancing.addSettlements`, or with totals `balancing.setSettlements`: unsigned, for
+//! development clusters, and atomic. With a key, a retry on any node has no effect and returns the first
+//! response. (HTTP's `Idempotency-Key: K` is the nonce made of the first 16 bytes of SHA-256 over
+//! `gridseal/idempotency-key/v1\0` and K.) `envelope` equals `envelope.submit`.
 //!
-//! `done` names the statements `index.first` to `index.(first + count − 1)`, one per settlement, in order; a total yields as many
-//! as its adjustment needs, often none. For other actions `first` and `count` are 0. The result of an `autoseal` is not reported;
-//! use `balancing.isSealed`. `failed` has HTTP's status and code (see `/api/openapi.json`). `now` is the ledger's time in
-//! milliseconds. With status 429, the message ends with `; retry after N s`. This suffix is part of the format and never changes.
+//! `done` names the statements `index.first` to `index.(first + count − 1)`, one per settlement, in order; a
+//! total yields as many as its adjustment needs, often none. For other actions `first` and `count` are 0. The
+//! result of an `autoseal` is not reported; use `balancing.isSealed`. `failed` has HTTP's status and code
+//! (see `/api/openapi.json`). `now` is the ledger's time in milliseconds. With status 429, the message ends
+//! with `; retry after N s`. This suffix is part of the format and never changes.
 //!
-//! A response is sent after the entry is applied on the receiving node. If the connection ends, unanswered requests have an
-//! unknown outcome, as after a 504. A malformed frame is answered under its number (0 if it has none) and closes the connection;
-//! invalid content is answered and the stream continues. The node closes a stream after 90 seconds with no open request and less
-//! than 64 KiB of traffic.
+//! A response is sent after the entry is applied on the receiving node. If the connection ends, unanswered
+//! requests have an unknown outcome, as after a 504. A malformed frame is answered under its number (0 if it
+//! has none) and closes the connection; invalid content is answered and the stream continues. The node closes
+//! a stream after 90 seconds with no open request and less than 64 KiB of traffic.
 //!
-//! There is no checksum: settlements are signed (or named by nonce) end to end, and the stream is as reliable as its HTTP
-//! connection.
+//! There is no checksum: settlements are signed (or named by nonce) end to end, and the stream is as reliable
+//! as its HTTP connection.
 
 use std::io;
 use std::time::Duration;
@@ -97,8 +100,8 @@ pub enum FrameError {
     },
 }
 
-/// Removes a complete frame from the front of `inbox`; `None` if more bytes are needed. Memory is allocated for received bytes
-/// only, never for an announced length.
+/// Removes a complete frame from the front of `inbox`; `None` if more bytes are needed. Memory is allocated
+/// for received bytes only, never for an announced length.
 ///
 /// # Errors
 /// [`FrameError`], as soon as the length prefix has arrived.
@@ -149,7 +152,8 @@ pub enum StreamRequest {
     Settle {
         /// The idempotency key that deduplicates retries.
         nonce: Option<Nonce>,
-        /// The canonical bytes of an `Action::Settle`, `SettleRoster`, `SetTotals`, `SetMarkedTotals` or `SetRosterTotals`.
+        /// The canonical bytes of an `Action::Settle`, `SettleRoster`, `SetTotals`, `SetMarkedTotals` or
+        /// `SetRosterTotals`.
         action: Bytes,
     },
     /// The canonical bytes of a signed envelope.

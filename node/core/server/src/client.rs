@@ -1,4 +1,5 @@
-//! The client of a cluster's API, re-exported from [`gridseal_client`]. A program that runs no node can depend on that crate alone.
+//! The client of a cluster's API, re-exported from [`gridseal_client`]. A program that runs no node can
+//! depend on that crate alone.
 
 pub use gridseal_client::{
     ApiRequest, ApiResponse, Client, Error, RawResponse, missing_in_words, stream, trust_ca_file,

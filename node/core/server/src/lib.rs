@@ -1,11 +1,11 @@
 //! A GridSeal node: parties who don't trust a single machine agree on the seals of off-grid trades.
 //!
-//! [`api`] parses a request, the [`gateway`] signs and proposes it, the crate `raft` replicates it, and the state machine applies
-//! it to the `ledger`. The balancing actor recomputes every seal on a shadow ledger. The node signs a block only if both results
-//! match, and a quorum of signatures in the log makes it final.
+//! [`api`] parses a request, the [`gateway`] signs and proposes it, the crate `raft` replicates it, and the
+//! state machine applies it to the `ledger`. The balancing actor recomputes every seal on a shadow ledger.
+//! The node signs a block only if both results match, and a quorum of signatures in the log makes it final.
 //!
-//! The log is the only input, `Ledger::apply` the only mutation, and its events the only output. [`start::start`] wires a node to
-//! the [`base::seams`], in production and in the simulator alike.
+//! The log is the only input, `Ledger::apply` the only mutation, and its events the only output.
+//! [`start::start`] wires a node to the [`base::seams`], in production and in the simulator alike.
 
 pub(crate) mod actors;
 pub mod api;

@@ -1,7 +1,8 @@
 //! Raft's state machine: decodes committed entries and applies them to the ledger.
 //!
-//! Outcomes go to the waiting requests, and entries with their events to the actors. Applying never waits or fails: the ledger
-//! refuses an undecodable entry, identically on every node, and archived epochs are loaded beforehand.
+//! Outcomes go to the waiting requests, and entries with their events to the actors. Applying never waits or
+//! fails: the ledger refuses an undecodable entry, identically on every node, and archived epochs are loaded
+//! beforehand.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -40,15 +41,17 @@ use crate::runtime::status::StatusCell;
 /// The maximum number of blocks for which conflicting signatures are tracked.
 const MAX_CONTRADICTED: usize = 1024;
 
-/// A seal is about as much work as this many bytes of settlements, both to replay and for the actors. Towards a snapshot, each
-/// statement that sealing books counts the same.
+/// A seal is about as much work as this many bytes of settlements, both to replay and for the actors. Towards
+/// a snapshot, each statement that sealing books counts the same.
 const SEAL_BYTES: u64 = 200;
-/// What sealing an epoch counts towards a snapshot besides its seals. With few meters, its block and tables are most of a replay.
+/// What sealing an epoch counts towards a snapshot besides its seals. With few meters, its block and tables
+/// are most of a replay.
 const SEALED_EPOCH_BYTES: u64 = 4 << 10;
 /// The same for writing an epoch to files of its own, as after a correction.
 const WRITTEN_EPOCH_BYTES: u64 = 8 << 10;
 
-/// The [size](Ledger::sealing_size) up to which an epoch is sealed on the async executor, which saves a thread switch.
+/// The [size](Ledger::sealing_size) up to which an epoch is sealed on the async executor, which saves a
+/// thread switch.
 const MAX_INLINE_SEAL: usize = 256;
 
 /// The total size of preparation steps after which preparation yields to the next batch of entries.
@@ -139,7 +142,8 @@ impl Machine {
             None => self.apply_to_ledger(ledger, index, &entry),
         };
 
-        // Update the status before answering, so that a client never reads a status that is older than its receipt.
+        // Update the status before answering, so that a client never reads a status that is older than its
+        // receipt.
         self.status_cell.update(ledger);
         self.check_genesis(&entry, &applied);
         self.check_attestations(ledger, &applied);
@@ -153,7 +157,8 @@ impl Machine {
         has_certified
     }
 
-    /// Sealing a large epoch and clearing an order book can take long. They run off the executor, where they can't delay heartbeats.
+    /// Sealing a large epoch and clearing an order book can take long. They run off the executor, where they
+    /// can't delay heartbeats.
     fn apply_to_ledger(&self, ledger: &mut Ledger, index: u64, entry: &Entry) -> Applied {
         let size: usize = sealed_epochs(entry).map(|epoch| ledger.sealing_size(epoch)).sum();
         if size > MAX_INLINE_SEAL {
@@ -171,7 +176,8 @@ impl Machine {
         raft::block_in_place_if(clears_market, || ledger.apply(index, entry))
     }
 
-    /// For demonstrations: applies an entry wrongly. Returns `None`, and applies nothing, unless this node was told to.
+    /// For demonstrations: applies an entry wrongly. Returns `None`, and applies nothing, unless this node
+    /// was told to.
     fn apply_falsified(&self, ledger: &mut Ledger, index: u64, entry: &Entry) -> Option<Applied> {
         let (fault, key) = self.falsify.as_ref()?;
         if index < fault.from {
@@ -212,7 +218,8 @@ impl Machine {
         }
     }
 
-    /// Completes the waiting requests whose entries a snapshot covers, because this node will never apply those entries.
+    /// Completes the waiting requests whose entries a snapshot covers, because this node will never apply
+    /// those entries.
     fn answer_covered_requests(&self, ledger: &Ledger, index: u64) {
         for envelope in self.waiters.pending() {
             let Some((action, outcome)) = ledger.remembered(&envelope) else {
@@ -280,7 +287,8 @@ impl Machine {
         Some(Box::pin(async move { archive.load(needed).await }))
     }
 
-    /// Hands the ledger what the node knew before its restart. The ledger takes it only in the state for which it holds.
+    /// Hands the ledger what the node knew before its restart. The ledger takes it only in the state for
+    /// which it holds.
     fn offer_checked_epochs(&mut self, ledger: &mut Ledger) {
         let Some(known) = &self.checked_epochs else {
             return;
@@ -318,7 +326,8 @@ impl Machine {
         self.foreign.send_replace(Some(message));
     }
 
-    /// Checks for a quorum that signed a different header or a block unknown here, which means that this ledger is wrong.
+    /// Checks for a quorum that signed a different header or a block unknown here, which means that this
+    /// ledger is wrong.
     fn check_attestations(&mut self, ledger: &Ledger, applied: &Applied) {
         for answer in &applied.attestations {
             let block = answer.index;
@@ -349,7 +358,8 @@ impl Machine {
             }
         }
 
-        // Stop tracking certified blocks, which no quorum can contradict any more. Of the others keep the newest, to bound memory.
+        // Stop tracking certified blocks, which no quorum can contradict any more. Of the others keep the
+        // newest, to bound memory.
         if let Some(newest) = applied.certified.last() {
             self.contradicted = self.contradicted.split_off(&(newest + 1));
         }
@@ -376,8 +386,8 @@ impl StateMachine for Machine {
         self.archive.room().or_else(|| self.backlog.room())
     }
 
-    /// Writes the kept log's full chunks, and loads the archived epochs that the entries need. Halts at an entry that needs a newer build, because refusing it
-    /// and continuing would make the ledger diverge.
+    /// Writes the kept log's full chunks, and loads the archived epochs that the entries need. Halts at an
+    /// entry that needs a newer build, because refusing it and continuing would make the ledger diverge.
     fn prepare(&mut self, batch: &[Committed]) -> Option<BoxFuture<'static, io::Result<()>>> {
         let unknown = batch.iter().find_map(|committed| match &committed.payload {
             Payload::App(bytes) => Some((committed.index, Entry::unknown_version(bytes)?)),
@@ -412,7 +422,8 @@ impl StateMachine for Machine {
             certified |= self.apply_committed(&mut ledger, committed);
         }
 
-        // Many small seals would delay heartbeats like a large one. One thread switch serves all after the first.
+        // Many small seals would delay heartbeats like a large one. One thread switch serves all after the
+        // first.
         raft::block_in_place_if(entries.len() > 0, || {
             for committed in entries {
                 certified |= self.apply_committed(&mut ledger, committed);
@@ -430,7 +441,8 @@ impl StateMachine for Machine {
         std::mem::take(&mut self.sealing_work) + self.archive.take_written() * WRITTEN_EPOCH_BYTES
     }
 
-    /// True once all blocks are certified. A node signs only blocks it computed, so it can't sign those in an installed snapshot.
+    /// True once all blocks are certified. A node signs only blocks it computed, so it can't sign those in an
+    /// installed snapshot.
     fn is_settled(&self) -> bool {
         let ledger = self.ledger.read();
         ledger.head().is_none_or(|block| block.certified)
@@ -451,7 +463,8 @@ impl StateMachine for Machine {
     }
 
     fn checkpoint(&mut self, position: Position) {
-        // An honest leader logs a checkpoint only after it has applied the adoption, which therefore comes earlier in the log.
+        // An honest leader logs a checkpoint only after it has applied the adoption, which therefore comes
+        // earlier in the log.
         let rules = self.ledger.read().rules();
         if rules < CHECKPOINT_RULES {
             let message = format!(
@@ -758,7 +771,8 @@ mod tests {
         machine.ledger.read().head().expect("a block").header.clone()
     }
 
-    /// Applies the genesis, and then one entry for each item: a seal of that epoch, or a tick. Returns the snapshot.
+    /// Applies the genesis, and then one entry for each item: a seal of that epoch, or a tick. Returns the
+    /// snapshot.
     fn apply_history(machine: &mut Machine, epochs: &[Option<u64>]) -> Bytes {
         machine.apply(vec![committed(0, Body::Genesis { genesis: genesis() })]);
         for (index, epoch) in (1..).zip(epochs) {

@@ -11,7 +11,8 @@ pub(crate) fn key() -> (SigningKey, PublicKey) {
     (key, public)
 }
 
-/// Opens a market whose gate is an epoch's start. A seller's imbalance costs 0.45 per kWh, and a buyer's earns 0.05.
+/// Opens a market whose gate is an epoch's start. A seller's imbalance costs 0.45 per kWh, and a buyer's
+/// earns 0.05.
 pub(crate) fn open_market(market: AssetId) -> Action {
     let terms = MarketTerms {
         kind: MarketKind::Uniform,

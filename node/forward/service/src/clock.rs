@@ -1,4 +1,5 @@
-//! The site's time. It follows the system's clock, but follows a jump only once the cluster's time confirms it.
+//! The site's time. It follows the system's clock, but follows a jump only once the cluster's time confirms
+//! it.
 
 use jiff::Timestamp;
 use tokio::time::Instant;

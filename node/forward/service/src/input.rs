@@ -66,7 +66,8 @@ impl Input {
         name(&self.source.definition)
     }
 
-    /// Records the reading in a message, and returns its watt-hours, when it was read, and the time to show for it.
+    /// Records the reading in a message, and returns its watt-hours, when it was read, and the time to show
+    /// for it.
     pub(crate) fn read(
         &mut self,
         message: &Value,
@@ -78,7 +79,8 @@ impl Input {
         let newest_ms = site.newest_ms(self.register);
         let find = |path: &String| payload::find(message, path).ok_or(Invalid::Missing);
         let wh = payload::watt_hours(source.path.as_ref().map_or(Ok(message), find)?, source.unit)?;
-        // If the cluster has set the time back, readings must stay as far apart as they arrive, or their energy looks like a jump.
+        // If the cluster has set the time back, readings must stay as far apart as they arrive, or their
+        // energy looks like a jump.
         let is_ahead = newest_ms > Some(now.ms + SKEW_MS);
         let mut arrival_ms = if is_ahead { now.latest_ms() } else { now.ms };
         let stated = source.time.as_ref().map(|path| {

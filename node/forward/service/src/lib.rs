@@ -1,7 +1,8 @@
-//! `gridseal forward`: records meter readings from MQTT or standard input, and delivers their totals to a cluster.
+//! `gridseal forward`: records meter readings from MQTT or standard input, and delivers their totals to a
+//! cluster.
 //!
-//! The decisions are in `gridseal-site`. This crate adds the configuration, the sources, the disk, the clock and the cluster. A source
-//! and the courier run concurrently, and share the recorder.
+//! The decisions are in `gridseal-site`. This crate adds the configuration, the sources, the disk, the clock
+//! and the cluster. A source and the courier run concurrently, and share the recorder.
 
 mod clock;
 mod config;
@@ -41,8 +42,8 @@ use store::Store;
 /// Forwards until `stop` completes, or until standard input has ended and its totals are delivered.
 ///
 /// # Errors
-/// It can't start, or it ends with readings that are unsaved. At the end of standard input, also if totals still wait, or if it
-/// has noticed a recovery and can't finish sending the lost totals again.
+/// It can't start, or it ends with readings that are unsaved. At the end of standard input, also if totals
+/// still wait, or if it has noticed a recovery and can't finish sending the lost totals again.
 pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()>) -> Result<(), Error> {
     let new = new_site(config)?.with_client_id(derived_client_id(config));
     let (store, site) = Store::open(&config.data, new)?;
@@ -104,7 +105,8 @@ pub async fn run(config: &Config, client: &Client, stop: impl Future<Output = ()
     }
 }
 
-/// Prints what arrives and what would be booked. It uses neither the folder, nor the cluster, nor the service's session at the broker.
+/// Prints what arrives and what would be booked. It uses neither the folder, nor the cluster, nor the
+/// service's session at the broker.
 ///
 /// # Errors
 /// The source can't be set up, or no message had a reading.
@@ -126,7 +128,8 @@ pub async fn dry_run(config: &Config, print: fn(&str), stop: impl Future<Output 
     recorder.report().outcome()
 }
 
-/// Refuses a changed direction. The folder no longer has all earlier totals, so the forwarder could correct only some of them.
+/// Refuses a changed direction. The folder no longer has all earlier totals, so the forwarder could correct
+/// only some of them.
 fn check_directions(config: &Config, site: &Site) -> Result<(), Error> {
     let definitions: Vec<_> = config.registers.iter().map(|source| &source.definition).collect();
     let Some(register) = site.reversed_by(&definitions) else {
@@ -150,7 +153,8 @@ async fn receive(config: &Config, recorder: &Mutex<Recorder>) -> Result<(), Erro
     }
 }
 
-/// The name is random. It is a dry run's client id, since a clean session under the service's id would erase its queue.
+/// The name is random. It is a dry run's client id, since a clean session under the service's id would erase
+/// its queue.
 fn new_site(config: &Config) -> Result<Site, Error> {
     Ok(Site::new(
         client_id(&gridseal_client::new_nonce()?),
@@ -158,7 +162,8 @@ fn new_site(config: &Config) -> Result<Site, Error> {
     ))
 }
 
-/// A new folder for the same meters takes over the earlier one's session, which would otherwise queue messages for ever.
+/// A new folder for the same meters takes over the earlier one's session, which would otherwise queue
+/// messages for ever.
 fn derived_client_id(config: &Config) -> String {
     let first = config.registers.first();
     let text = first.map(|first| format!("{}\0{}", first.definition.meter, first.topic));

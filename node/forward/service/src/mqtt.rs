@@ -20,7 +20,8 @@ use crate::input::Arrival;
 use crate::recorder::Recorder;
 use crate::tls;
 
-/// MQTT's own limit. With a lower one, a large message would end the connection, and be sent again on the next.
+/// MQTT's own limit. With a lower one, a large message would end the connection, and be sent again on the
+/// next.
 const MAX_PACKET: usize = 256 << 20;
 const KEEP_ALIVE_SECONDS: u16 = 20;
 const RECONNECT: Duration = Duration::from_secs(1);
@@ -32,7 +33,8 @@ const IDLE: Duration = Duration::from_secs(1);
 const TOPICS_PER_REQUEST: usize = 50;
 /// Bounds the unknown topics that one connection remembers.
 const MAX_CANCELLED: usize = 10_000;
-/// This many accepted connections in a row that each end within `EVICTED_WITHIN` suggest a second client with the same id.
+/// This many accepted connections in a row that each end within `EVICTED_WITHIN` suggest a second client with
+/// the same id.
 const EVICTIONS: u32 = 3;
 const EVICTED_WITHIN: Duration = Duration::from_secs(30);
 
@@ -47,7 +49,8 @@ enum Lost {
     Request(#[from] rumqttc::ClientError),
 }
 
-/// Receives for ever, and reconnects when necessary. It fails only if the password or the certificates can't be read.
+/// Receives for ever, and reconnects when necessary. It fails only if the password or the certificates can't
+/// be read.
 pub(crate) async fn receive(
     broker: &Broker,
     sources: &[Source],
@@ -150,7 +153,8 @@ async fn session(
     let mut events = pin!(stream::unfold(connection, |mut connection| async {
         Some((connection.poll().await, connection))
     }));
-    // A probe makes Mosquitto save its state. If all messages have a time, it is enough to find the end of the queue once.
+    // A probe makes Mosquitto save its state. If all messages have a time, it is enough to find the end of
+    // the queue once.
     let needs_probes = recorder.lock().dates_on_arrival();
     let mut cancelled = BTreeSet::new();
     let mut unconfirmed = topics.chunks(TOPICS_PER_REQUEST);
@@ -243,8 +247,9 @@ async fn session(
 
 /// Tells live messages from those that waited at the broker, which MQTT doesn't flag.
 ///
-/// A broker sends queued messages as soon as the earlier ones are acknowledged. So its queue is empty if it answers a later request
-/// without sending a message first. That request, the probe, cancels a subscription that doesn't exist.
+/// A broker sends queued messages as soon as the earlier ones are acknowledged. So its queue is empty if it
+/// answers a later request without sending a message first. That request, the probe, cancels a subscription
+/// that doesn't exist.
 #[derive(Default)]
 struct Queue {
     /// When the queue was last known to be empty.
@@ -252,7 +257,8 @@ struct Queue {
     /// When the open probe was sent, and whether no message has arrived since.
     probe: Option<(Instant, bool)>,
     unacknowledged: usize,
-    /// The unanswered cancellations of real subscriptions. No probe begins while there are any, so an open probe is answered first.
+    /// The unanswered cancellations of real subscriptions. No probe begins while there are any, so an open
+    /// probe is answered first.
     other_cancellations: usize,
 }
 

@@ -68,7 +68,8 @@ pub(crate) fn parse(payload: &[u8]) -> Result<Value, Invalid> {
         .ok_or(Invalid::Syntax)
 }
 
-/// Follows a path of keys and array positions that are joined by dots. A key may contain dots itself, as in `SML.1.8.0`.
+/// Follows a path of keys and array positions that are joined by dots. A key may contain dots itself, as in
+/// `SML.1.8.0`.
 pub(crate) fn find<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
     let child = |key: &str| value.get(key).or_else(|| value.get(key.parse::<usize>().ok()?));
     child(path).or_else(|| {
@@ -96,7 +97,8 @@ pub(crate) fn watt_hours(value: &Value, unit: Unit) -> Result<i64, Invalid> {
         .ok_or(Invalid::OutOfRange)
 }
 
-/// Converts a time to Unix milliseconds. A local time that occurs twice is the one that is nearer to any of `near_ms`.
+/// Converts a time to Unix milliseconds. A local time that occurs twice is the one that is nearer to any of
+/// `near_ms`.
 pub(crate) fn time_ms(value: &Value, zone: Option<&TimeZone>, near_ms: [i64; 2]) -> Result<i64, Invalid> {
     if let Some(unix) = number(value) {
         // 10^11 is the year 5138 in seconds, and 1973 in milliseconds.

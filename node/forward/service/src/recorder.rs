@@ -1,6 +1,8 @@
-//! The state that the source, the courier and the metrics share: the site, its folder, its clock and the report.
+//! The state that the source, the courier and the metrics share: the site, its folder, its clock and the
+//! report.
 //!
-//! Others may read the site and the report. All changes go through the methods here, and are durable after [`Recorder::save`].
+//! Others may read the site and the report. All changes go through the methods here, and are durable after
+//! [`Recorder::save`].
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -162,7 +164,8 @@ impl Recorder {
         }
     }
 
-    /// Sets the clock by a recent time of the cluster. If that changes readings, it reports and returns what happened to them.
+    /// Sets the clock by a recent time of the cluster. If that changes readings, it reports and returns what
+    /// happened to them.
     pub(crate) fn confirm_clock(&mut self, cluster_ms: i64) -> Option<String> {
         let own_ms = self.clock.now().ms;
         let now = self.clock.confirm(cluster_ms);

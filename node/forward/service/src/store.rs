@@ -20,7 +20,8 @@ const JOURNAL: &str = "journal";
 pub(crate) struct Store {
     pub(crate) folder: PathBuf,
     _lock: File,
-    /// The journal, and the bytes that may still be appended. `None` at the start and after a failure, when its end is in doubt.
+    /// The journal, and the bytes that may still be appended. `None` at the start and after a failure, when
+    /// its end is in doubt.
     journal: Option<(File, usize)>,
     failed: Option<(Instant, ErrorKind)>,
 }

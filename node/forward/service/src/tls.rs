@@ -13,7 +13,8 @@ use tokio_rustls::client::TlsStream;
 use crate::config::Broker;
 use crate::error::Error;
 
-/// Why the broker's certificate is not accepted. Mosquitto's own tools accept more, so the message says what is needed.
+/// Why the broker's certificate is not accepted. Mosquitto's own tools accept more, so the message says what
+/// is needed.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "its certificate is refused, because {why}. It must be of version 3, have the host in its subjectAltName and \

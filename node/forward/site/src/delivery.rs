@@ -44,12 +44,13 @@ pub struct Due {
 pub enum Plan {
     /// The ledger has it.
     Known,
-    /// It is an estimate, and the ledger has a better value from another source, which stays: a measured one, or another folder's
-    /// higher total for the epoch in which this folder's readings begin. Or it is sent again after a recovery, and the ledger
-    /// has a value that no folder has booked.
+    /// It is an estimate, and the ledger has a better value from another source, which stays: a measured one,
+    /// or another folder's higher total for the epoch in which this folder's readings begin. Or it is sent
+    /// again after a recovery, and the ledger has a value that no folder has booked.
     Outranked,
-    /// The ledger has energy in the same direction under this other label, which may be the same energy. Or the total is an
-    /// estimate, and this label has a measured 0, so it may have that energy in another epoch.
+    /// The ledger has energy in the same direction under this other label, which may be the same energy. Or
+    /// the total is an estimate, and this label has a measured 0, so it may have that energy in another
+    /// epoch.
     Overlaps(String),
     /// The ledger has another total, which the folder with this id has booked.
     Conflicts(String),
@@ -100,7 +101,8 @@ pub(crate) struct Delivery {
     delivered: Option<Total>,
     /// The last value that this site has booked.
     booked: Option<i64>,
-    /// The number of requests that could still overwrite a newer total. The ledger is read again when they have expired.
+    /// The number of requests that could still overwrite a newer total. The ledger is read again when they
+    /// have expired.
     unanswered: u32,
     sent_ms: i64,
 }
@@ -160,7 +162,8 @@ impl Delivery {
         self
     }
 
-    /// Decides what to send. The second result is the magnitude of the ledger's energy that has the register's `sign`.
+    /// Decides what to send. The second result is the magnitude of the ledger's energy that has the
+    /// register's `sign`.
     pub(crate) fn plan(
         &self,
         label: &str,
@@ -197,7 +200,8 @@ impl Delivery {
                 && LABELS_OF_READINGS.iter().all(|theirs| theirs.as_str() != other)
                 && statements.iter().all(|row| row.0.as_str() != other || row.1 == 0)
         };
-        // Even an estimate of 0 overlaps, since the rest of its gap has the other label's energy. A retraction must go through, though.
+        // Even an estimate of 0 overlaps, since the rest of its gap has the other label's energy. A
+        // retraction must go through, though.
         let may_add = total.drawn != 0 || total.is_estimate && old == 0;
         let overlaps = |other: &str, drawn: i64| {
             may_add && (drawn.signum() == sign || total.is_estimate && is_measured_zero(other))

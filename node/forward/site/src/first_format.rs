@@ -1,7 +1,8 @@
 //! Reads the snapshot in a journal of release 0.5.0.
 //!
-//! That release judged readings by other rules, so the same readings may now give other totals. What it has delivered stays as it is:
-//! each delivered total counts as the delivery of what today's rules make of the same readings.
+//! That release judged readings by other rules, so the same readings may now give other totals. What it has
+//! delivered stays as it is: each delivered total counts as the delivery of what today's rules make of the
+//! same readings.
 
 use std::collections::{BTreeMap, VecDeque};
 

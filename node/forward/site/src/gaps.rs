@@ -1,7 +1,9 @@
-//! Keeps the sum of a gap equal to the register's advance when another source, such as an import, has filled some of its epochs.
+//! Keeps the sum of a gap equal to the register's advance when another source, such as an import, has filled
+//! some of its epochs.
 //!
-//! An epoch's *shift* is the energy that the ledger has or will get there, less the register's own estimate. The shifts of consecutive
-//! epochs add up to 0, unless the other source alone exceeds the advance. They are saved, so a gap may be delivered in any number of steps.
+//! An epoch's *shift* is the energy that the ledger has or will get there, less the register's own estimate.
+//! The shifts of consecutive epochs add up to 0, unless the other source alone exceeds the advance. They are
+//! saved, so a gap may be delivered in any number of steps.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +21,8 @@ pub(crate) struct Share {
 pub(crate) struct Shifts(pub(crate) BTreeMap<i64, i64>);
 
 impl Shifts {
-    /// Returns the new shifts of the epochs that are due. What remains of a gap's energy is divided in proportion to the estimates.
+    /// Returns the new shifts of the epochs that are due. What remains of a gap's energy is divided in
+    /// proportion to the estimates.
     pub(crate) fn balanced(&self, due: &BTreeMap<i64, Share>) -> Vec<(i64, i64)> {
         let mut epochs: Vec<i64> = due.keys().chain(self.0.keys()).copied().collect();
         epochs.sort_unstable();

@@ -1,7 +1,9 @@
-//! The format of the journal file: a line with its version, the frames of a snapshot, and one frame for each sync.
+//! The format of the journal file: a line with its version, the frames of a snapshot, and one frame for each
+//! sync.
 //!
-//! A frame is its body's length, the CRC-32C of that length, the CRC-32C of the body, and the body in postcard's encoding. The numbers
-//! are 32-bit little-endian. A power cut can tear only the last frame, so an invalid frame before a valid one is damage.
+//! A frame is its body's length, the CRC-32C of that length, the CRC-32C of the body, and the body in
+//! postcard's encoding. The numbers are 32-bit little-endian. A power cut can tear only the last frame, so an
+//! invalid frame before a valid one is damage.
 
 use crc32c::crc32c;
 use serde::Serialize;

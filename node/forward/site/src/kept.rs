@@ -1,4 +1,5 @@
-//! The totals that a register has delivered lately, kept in case the cluster is restored from a backup that lacks them.
+//! The totals that a register has delivered lately, kept in case the cluster is restored from a backup that
+//! lacks them.
 //!
 //! A large site has millions, so they are packed into pages. A household's total takes two bytes.
 
@@ -113,8 +114,9 @@ fn locate(epoch: i64) -> (i64, usize) {
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Page {
-    /// A little-endian code for each slot, all as wide as the largest needs. It is 0 for no total. Otherwise it is 1 more than the
-    /// total's magnitude followed by two bits: whether it is negative, and whether it is an estimate.
+    /// A little-endian code for each slot, all as wide as the largest needs. It is 0 for no total. Otherwise
+    /// it is 1 more than the total's magnitude followed by two bits: whether it is negative, and whether it
+    /// is an estimate.
     codes: Box<[u8]>,
     /// A bit for each slot.
     missing: u128,

@@ -1,8 +1,9 @@
-//! The core of `gridseal forward`, without clock or I/O: a site's readings, their totals, and what remains to be sent.
+//! The core of `gridseal forward`, without clock or I/O: a site's readings, their totals, and what remains to
+//! be sent.
 //!
-//! The caller gives readings to [`Site::record`], appends [`Site::take_unsaved`] to a file, and acknowledges them once that is synced.
-//! To deliver, it compares [`Site::due`] with the ledger by [`Site::balance_gaps`] and [`Site::plan`], and notes each step with
-//! [`Site::progress`].
+//! The caller gives readings to [`Site::record`], appends [`Site::take_unsaved`] to a file, and acknowledges
+//! them once that is synced. To deliver, it compares [`Site::due`] with the ledger by [`Site::balance_gaps`]
+//! and [`Site::plan`], and notes each step with [`Site::progress`].
 //!
 //! `tests/` has the laws. Times are Unix milliseconds, and energy is in watt-hours.
 
@@ -131,8 +132,8 @@ impl Site {
         self
     }
 
-    /// Restores a site from a [snapshot](Self::snapshot) and what was appended to it. An incomplete last append is ignored, so write a
-    /// new snapshot before appending again.
+    /// Restores a site from a [snapshot](Self::snapshot) and what was appended to it. An incomplete last
+    /// append is ignored, so write a new snapshot before appending again.
     pub fn restore(file: &[u8]) -> Result<Self, Damaged> {
         let (snapshot, appended) = journal::frames(file)?;
         if journal::has_first_format(file) {
@@ -152,14 +153,16 @@ impl Site {
         Ok(site)
     }
 
-    /// Restores a site from a journal of the first format, so that the totals which were delivered stay as they are.
+    /// Restores a site from a journal of the first format, so that the totals which were delivered stay as
+    /// they are.
     fn upgrade(snapshot: first_format::Snapshot, appended: &[journal::Frame<'_>]) -> Result<Self, Damaged> {
         let epoch_ms = snapshot.epoch_ms;
         let mut site = Site::new(snapshot.name, epoch_ms);
         site.consent = snapshot.consent;
         let registers = snapshot.registers.into_iter();
         site.registers = registers.map(|stored| stored.upgrade(epoch_ms)).collect();
-        // The registers whose last record is a delivery. A round delivers all totals of the readings before it.
+        // The registers whose last record is a delivery. A round delivers all totals of the readings before
+        // it.
         let mut delivered = BTreeSet::new();
         for frame in appended {
             let records: Vec<Record> = frame.decode()?;
@@ -256,7 +259,8 @@ impl Site {
         position
     }
 
-    /// Notes the sources of all registers that are now configured, and returns what has changed since the last time.
+    /// Notes the sources of all registers that are now configured, and returns what has changed since the
+    /// last time.
     #[doc(hidden)]
     pub fn set_sources(&mut self, sources: &[(usize, Source)], now_ms: i64) -> Vec<(usize, Edit)> {
         let mut edits = Vec::new();
@@ -274,7 +278,8 @@ impl Site {
         self.topics.iter().map(String::as_str)
     }
 
-    /// A register with readings that these definitions would reverse: under its label, or by a new register that takes its place.
+    /// A register with readings that these definitions would reverse: under its label, or by a new register
+    /// that takes its place.
     pub fn reversed_by(&self, definitions: &[&Definition]) -> Option<usize> {
         (0..self.registers.len()).find(|register| {
             let old = self.definition(*register);
@@ -324,8 +329,8 @@ impl Site {
         ));
     }
 
-    /// Corrects the readings that were dated on arrival by a clock that has been `behind_ms` behind since the site was restored, unless
-    /// their epochs are closed. Returns whether there were any.
+    /// Corrects the readings that were dated on arrival by a clock that has been `behind_ms` behind since the
+    /// site was restored, unless their epochs are closed. Returns whether there were any.
     pub fn postpone_arrivals(&mut self, behind_ms: i64, true_ms: i64) -> bool {
         let mut records = Vec::new();
         for (register, state) in self.registers.iter_mut().enumerate() {
@@ -345,7 +350,8 @@ impl Site {
         has_changed
     }
 
-    /// Drops the readings that a wrong clock has dated after the true time, and returns whether there were any.
+    /// Drops the readings that a wrong clock has dated after the true time, and returns whether there were
+    /// any.
     pub fn drop_future(&mut self, true_ms: i64) -> bool {
         let ahead = (0..self.registers.len())
             .filter(|register| self.newest_ms(*register) > Some(true_ms + 2 * AHEAD_MS));
@@ -356,8 +362,8 @@ impl Site {
         !ahead.is_empty()
     }
 
-    /// The totals that the ledger may lack, by epoch and register. The epoch of a register's last reading is included once the register
-    /// has fallen silent, or if the input `has_ended`.
+    /// The totals that the ledger may lack, by epoch and register. The epoch of a register's last reading is
+    /// included once the register has fallen silent, or if the input `has_ended`.
     pub fn due(&mut self, now_ms: i64, has_ended: bool) -> Vec<Due> {
         let mut all = Vec::new();
         for (register, state) in self.registers.iter_mut().enumerate() {
@@ -385,8 +391,8 @@ impl Site {
             .collect()
     }
 
-    /// Adjusts one meter's estimates to the values that other sources have booked in the same gaps. Call it before [`plan`](Self::plan),
-    /// with all of the meter's totals that are due.
+    /// Adjusts one meter's estimates to the values that other sources have booked in the same gaps. Call it
+    /// before [`plan`](Self::plan), with all of the meter's totals that are due.
     pub fn balance_gaps(&mut self, due: &[Due], journals: &Journals, separate: &[String]) {
         let mut by_register = BTreeMap::<usize, BTreeMap<i64, Share>>::new();
         for due in due {
@@ -412,7 +418,8 @@ impl Site {
         }
     }
 
-    /// The mark to book for an estimate that yields to another source, unless the epoch has one. It shows `import` that the gap continues.
+    /// The mark to book for an estimate that yields to another source, unless the epoch has one. It shows
+    /// `import` that the gap continues.
     pub fn missing_gap_mark(&self, due: &Due, statements: &[(String, i64)]) -> Option<String> {
         // The mark would declare that value to be measured.
         if self
@@ -430,7 +437,8 @@ impl Site {
         (due.total.is_estimate && is_missing).then_some(measured)
     }
 
-    /// The mark that must follow a total which is [sent](Plan::Send) with this value, to say which folder booked it.
+    /// The mark that must follow a total which is [sent](Plan::Send) with this value, to say which folder
+    /// booked it.
     #[doc(hidden)]
     pub fn folder_mark(&self, due: &Due, drawn: i64, statements: &[(String, i64)]) -> Option<String> {
         let label = &self.definition(due.register).label;
@@ -440,8 +448,8 @@ impl Site {
             .then(|| marks::next(statements, label, &folder))
     }
 
-    /// Decides what to send for a total. `statements` are the meter's own in that epoch, in booking order, each as a label and the
-    /// energy drawn. Energy under the `separate` labels is not the registers'.
+    /// Decides what to send for a total. `statements` are the meter's own in that epoch, in booking order,
+    /// each as a label and the energy drawn. Energy under the `separate` labels is not the registers'.
     pub fn plan(&self, due: &Due, statements: &[(String, i64)], separate: &[String]) -> Plan {
         let (plan, _) = self.compare(due, statements, separate);
         let total = self.registers[due.register].shifted(due.epoch, due.total);
@@ -469,7 +477,8 @@ impl Site {
         let sign = register.definition.sign();
         let owner = marks::owner(statements, label);
         let mut delivery = register.delivery(due.epoch);
-        // After a recovery, the ledger may have an earlier value of this folder than the last one that it booked.
+        // After a recovery, the ledger may have an earlier value of this folder than the last one that it
+        // booked.
         if owner.is_some_and(|folder| folder == self.folder_id()) {
             delivery = delivery.having_booked(sum(statements, label));
         }
@@ -491,7 +500,8 @@ impl Site {
         if own == theirs {
             (Plan::Known, energy)
         } else if own.abs() < theirs.saturating_mul(sign) && register.begins_in(due.epoch, self.epoch_ms) {
-            // Their total includes a time before this folder's readings, so it says nothing about the neighbouring epochs.
+            // Their total includes a time before this folder's readings, so it says nothing about the
+            // neighbouring epochs.
             (Plan::Outranked, own.abs())
         } else {
             (Plan::Conflicts(rival.to_owned()), energy)

@@ -1,8 +1,9 @@
 //! The marks that say which folder booked a total.
 //!
-//! A mark is a total of 0 that follows the value, with a label such as `measured#1 forwarder 5c0ffee1 drawn`. To bills, that says that
-//! a value labelled `forwarder 5c0ffee1 drawn` is no estimate, and there is no such value. The total *carries* the mark until its value
-//! changes. Marks are numbered because the ledger books a 0 only once per label, and the number 0 has another meaning.
+//! A mark is a total of 0 that follows the value, with a label such as `measured#1 forwarder 5c0ffee1 drawn`.
+//! To bills, that says that a value labelled `forwarder 5c0ffee1 drawn` is no estimate, and there is no such
+//! value. The total *carries* the mark until its value changes. Marks are numbered because the ledger books a
+//! 0 only once per label, and the number 0 has another meaning.
 
 /// The number of a label's characters that fit into its mark.
 const KEPT: usize = 90;
@@ -41,7 +42,8 @@ pub(crate) fn folder_id(name: &str) -> String {
     format!("{:08x}", crc32c::crc32c(name.as_bytes()))
 }
 
-/// The folder whose mark the total under a label carries. `statements` are the meter's own in one epoch, in booking order.
+/// The folder whose mark the total under a label carries. `statements` are the meter's own in one epoch, in
+/// booking order.
 pub(crate) fn owner<'a>(statements: &'a [(String, i64)], label: &str) -> Option<&'a str> {
     let mut since = 0_i128;
     for (other, drawn) in statements.iter().rev() {

@@ -1,7 +1,7 @@
 //! One register's readings, in three stages, and the totals that they give.
 //!
-//! The newest wait in a window, where they are sorted. Older ones are in the counter's history, which keeps a few of each epoch.
-//! Once they can't be retracted, their epochs are *closed*, and the readings are dropped.
+//! The newest wait in a window, where they are sorted. Older ones are in the counter's history, which keeps a
+//! few of each epoch. Once they can't be retracted, their epochs are *closed*, and the readings are dropped.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -304,7 +304,8 @@ impl Readings {
         }
     }
 
-    /// Ignores the readings before a time from now on. If the source `is_new`, the next reading starts a stretch.
+    /// Ignores the readings before a time from now on. If the source `is_new`, the next reading starts a
+    /// stretch.
     pub(crate) fn change_source(&mut self, is_new: bool, not_before_ms: i64) {
         self.not_before_ms = self.not_before_ms.max(not_before_ms);
         if is_new {

@@ -1,8 +1,9 @@
 //! Delivers totals again after the cluster has been restored from a backup.
 //!
-//! The caller compares all kept totals with the ledger by [`Site::find_missing`], and only then notes the new generation with
-//! [`Site::set_ledger`], so an interrupted comparison is repeated. [`Site::reopen_missing`] then makes the missing totals due, a
-//! portion at a time. They are delivered like any others, except that they never replace a value without a folder's mark.
+//! The caller compares all kept totals with the ledger by [`Site::find_missing`], and only then notes the new
+//! generation with [`Site::set_ledger`], so an interrupted comparison is repeated. [`Site::reopen_missing`]
+//! then makes the missing totals due, a portion at a time. They are delivered like any others, except that
+//! they never replace a value without a folder's mark.
 
 use std::ops::Range;
 
@@ -23,7 +24,8 @@ pub struct LedgerId {
 
 #[doc(hidden)]
 impl Site {
-    /// The ledger to which it delivers. It is unknown in a new folder, and in one of release 0.8.0 or earlier.
+    /// The ledger to which it delivers. It is unknown in a new folder, and in one of release 0.8.0 or
+    /// earlier.
     pub fn ledger(&self) -> Option<LedgerId> {
         self.ledger
     }
@@ -56,12 +58,14 @@ impl Site {
         self.registers[register].kept.newest_delivered()
     }
 
-    /// Whether a meter's statements show that the ledger never had a register's total. A corrected or cleared one leaves statements.
+    /// Whether a meter's statements show that the ledger never had a register's total. A corrected or cleared
+    /// one leaves statements.
     pub fn is_absent(&self, register: usize, statements: &[(String, i64)]) -> bool {
         stored(statements, &self.definition(register).label).is_none()
     }
 
-    /// Compares a register's kept totals in these epochs with its meter's journals, and notes those that the ledger may lack.
+    /// Compares a register's kept totals in these epochs with its meter's journals, and notes those that the
+    /// ledger may lack.
     pub fn find_missing(&mut self, register: usize, epochs: Range<i64>, journals: &Journals) {
         let kept = &self.registers[register].kept;
         let mut missing = Vec::new();
@@ -120,7 +124,8 @@ impl Site {
         kept.is_missing(due.epoch) && kept.get(due.epoch) == Some(due.total)
     }
 
-    /// The value that stays in place of a resent total, because no folder has booked it. It may be a correction of that total.
+    /// The value that stays in place of a resent total, because no folder has booked it. It may be a
+    /// correction of that total.
     pub fn correction_of(&self, due: &Due, statements: &[(String, i64)]) -> Option<Total> {
         let label = &self.definition(due.register).label;
         if !self.is_resent(due) || marks::owner(statements, label).is_some() {

@@ -35,7 +35,8 @@ pub(crate) struct Register {
     /// When the last reading arrived.
     #[serde(skip)]
     pub(crate) heard_ms: Option<i64>,
-    /// The last run of readings that were dated on arrival: the time of the reading before it, and of its own last one.
+    /// The last run of readings that were dated on arrival: the time of the reading before it, and of its own
+    /// last one.
     #[serde(skip)]
     arrivals: Option<(i64, i64)>,
 }
@@ -184,7 +185,8 @@ impl Register {
         }
     }
 
-    /// The epochs of the first `count` missing totals that aren't due yet, and of the rest of their gap, which is balanced as a whole.
+    /// The epochs of the first `count` missing totals that aren't due yet, and of the rest of their gap,
+    /// which is balanced as a whole.
     pub(crate) fn next_missing(&self, count: usize) -> Vec<i64> {
         let mut epochs = Vec::new();
         let mut is_in_gap = false;
@@ -235,7 +237,8 @@ impl Register {
         }
     }
 
-    /// Lets each of these epochs keep the total that was delivered, until further readings change what it should have.
+    /// Lets each of these epochs keep the total that was delivered, until further readings change what it
+    /// should have.
     pub(crate) fn keep_delivered(&mut self, is_kept: impl Fn(i64) -> bool, epoch_ms: i64) {
         for (epoch, total) in self.totals(epoch_ms).0 {
             if let Some(delivery) = self.deliveries.get(&epoch).filter(|_| is_kept(epoch)) {
@@ -266,7 +269,8 @@ impl Register {
         self.arrivals = Some((run.map_or(newest_ms, |run| run.0), time_ms));
     }
 
-    /// The time to rewind to and the readings to add again, so that the last run of arrivals is up to `by_ms` later.
+    /// The time to rewind to and the readings to add again, so that the last run of arrivals is up to `by_ms`
+    /// later.
     pub(crate) fn postponed(&mut self, by_ms: i64, now_ms: i64, epoch_ms: i64) -> Option<(i64, Vec<Sample>)> {
         let (before_ms, last_ms) = self.arrivals.take()?;
         let mut samples = self.readings.after(before_ms);

@@ -1,4 +1,5 @@
-//! Notices edits of the registers' sources, so that no edit bills energy that didn't flow or was billed before.
+//! Notices edits of the registers' sources, so that no edit bills energy that didn't flow or was billed
+//! before.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,9 +12,11 @@ use crate::register::Register;
 pub enum Edit {
     /// It had this other source, so its next reading is a new baseline.
     Changed(Source),
-    /// It was missing from a run in which another register may have read its source, so its next reading is a new baseline.
+    /// It was missing from a run in which another register may have read its source, so its next reading is a
+    /// new baseline.
     Resumed,
-    /// It is new, and its source belonged to the register at this position. It ignores the time that the other has counted.
+    /// It is new, and its source belonged to the register at this position. It ignores the time that the
+    /// other has counted.
     TakenFrom(usize),
 }
 

@@ -1,8 +1,9 @@
 //! Spreads the energy of a register that moves in steps over the time in which it flowed.
 //!
-//! A repeated value usually means that nothing flowed. It means nothing of the kind if the register is *coarse*, as when it shows only
-//! whole kilowatt-hours, or if the device refreshes it only now and then. Such readings are dropped or marked as delayed, and the usual
-//! rules for gaps then decide which totals are estimates.
+//! A repeated value usually means that nothing flowed. It means nothing of the kind if the register is
+//! *coarse*, as when it shows only whole kilowatt-hours, or if the device refreshes it only now and then.
+//! Such readings are dropped or marked as delayed, and the usual rules for gaps then decide which totals are
+//! estimates.
 
 use counter::{Link, Reading, catches_up};
 
@@ -32,7 +33,8 @@ pub(crate) struct Spread {
     pub(crate) resolution: Option<i128>,
     /// The start of the last standstill, if a step may yet put energy into it.
     pub(crate) awaits_step_ms: Option<i64>,
-    /// The readings whose rise is plausible only because the value that ended an outage may have been an old one.
+    /// The readings whose rise is plausible only because the value that ended an outage may have been an old
+    /// one.
     pub(crate) after_outages: Vec<Reading>,
 }
 
@@ -55,7 +57,8 @@ impl Spreading {
                 let catch_up = self.catch_up(run, period_ms, spread.resolution);
                 self.add(run, catch_up.is_some(), period_ms, &mut spread);
                 spread.readings[start].is_delayed |= is_doubtful;
-                // A catch-up may be a false jump, so it is an estimate even if it is spread over too short a time to be a gap.
+                // A catch-up may be a false jump, so it is an estimate even if it is spread over too short a
+                // time to be a gap.
                 is_doubtful = catch_up.is_some_and(|next| {
                     next.time_ms - first.time_ms.max(self.from_ms) <= longest_interval_ms(self.epoch_ms)
                 });
@@ -67,7 +70,8 @@ impl Spreading {
         spread
     }
 
-    /// Drops each delayed reading that another follows in its epoch, so that a broker's queue is spread over the time in which it grew.
+    /// Drops each delayed reading that another follows in its epoch, so that a broker's queue is spread over
+    /// the time in which it grew.
     fn drop_queued(self, readings: &mut Vec<Reading>) {
         readings.dedup_by(|next, own| {
             let is_dropped = own.is_delayed
@@ -84,7 +88,8 @@ impl Spreading {
         });
     }
 
-    /// The reading that ends a standstill with a rise that neither the power limit nor the register's usual steps explain.
+    /// The reading that ends a standstill with a rise that neither the power limit nor the register's usual
+    /// steps explain.
     fn catch_up(self, run: Run<'_>, period_ms: Option<i64>, resolution: Option<i128>) -> Option<Reading> {
         let last = run.0.last()?;
         let next = run.1?;
@@ -96,7 +101,8 @@ impl Spreading {
             .then_some(*next)
     }
 
-    /// Whether messages were missing during a standstill. Thinning leaves pauses of up to an epoch too, but not among the newest readings.
+    /// Whether messages were missing during a standstill. Thinning leaves pauses of up to an epoch too, but
+    /// not among the newest readings.
     fn has_outage(self, same: &[Reading], next: &Reading) -> bool {
         let mut pauses_ms = same.array_windows().map(|[from, to]| to.time_ms - from.time_ms);
         let usual_ms = next.time_ms - same[same.len() - 1].time_ms;
@@ -155,7 +161,8 @@ impl Spreading {
         same[same.len() - 1].time_ms - same[0].time_ms > self.epoch_ms / 3
     }
 
-    /// The unit of all values, if it is coarse and the register has taken a step of just that size after a standstill.
+    /// The unit of all values, if it is coarse and the register has taken a step of just that size after a
+    /// standstill.
     fn resolution_of(self, stretch: &[Reading]) -> Option<i128> {
         let unit = stretch.iter().try_fold(COARSEST, |unit, reading| {
             Some(greatest_common_divisor(unit, reading.value)).filter(|unit| *unit >= 2 * SMALLEST_STEP)

@@ -25,7 +25,8 @@ pub(crate) fn longest_interval_ms(epoch_ms: i64) -> i64 {
     epoch_ms + epoch_ms / 10
 }
 
-/// The totals of the epochs that the readings cover wholly or in part, in order. They add up to the stretches' advance exactly.
+/// The totals of the epochs that the readings cover wholly or in part, in order. They add up to the
+/// stretches' advance exactly.
 pub(crate) fn by_epoch(readings: &[Reading], epoch_ms: i64, is_fed_in: bool) -> Vec<(i64, Total)> {
     let sign = if is_fed_in { -1 } else { 1 };
     // Each epoch with its energy, and the milliseconds for which that is certain.

@@ -1,7 +1,8 @@
 //! Checks the auction against reference books, or clears a year of random books to be timed.
 //!
-//! `auction check BOOKS.ndjson` reads lines of `{"epoch": 6, "book": [[Wh, price, member, buys], …], "fill": […], "price": 204900}`,
-//! cleared at k = 50 %. `auction year PRICES` clears 35,040 books of 1,000 orders with up to that many distinct prices.
+//! `auction check BOOKS.ndjson` reads lines of
+//! `{"epoch": 6, "book": [[Wh, price, member, buys], …], "fill": […], "price": 204900}`, cleared at k = 50 %.
+//! `auction year PRICES` clears 35,040 books of 1,000 orders with up to that many distinct prices.
 
 use std::error::Error;
 

@@ -1,8 +1,10 @@
-//! Prints the bills of the 17 homes of the CityLearn 2022 data under each battery control, and the CPU time taken.
+//! Prints the bills of the 17 homes of the CityLearn 2022 data under each battery control, and the CPU time
+//! taken.
 //!
-//! Usage: `battery_reference FOLDER [--own-bill | --scale]`. The folder holds `wh.csv` (a time, then use and production of each home)
-//! and `prices.csv` (a time, then the buy price per kWh). `--own-bill` prints only that bill and its seconds; `--scale` plans
-//! 1,000 homes for a year of quarter-hours. Measuring CPU time needs Linux.
+//! Usage: `battery_reference FOLDER [--own-bill | --scale]`. The folder holds `wh.csv` (a time, then use and
+//! production of each home) and `prices.csv` (a time, then the buy price per kWh). `--own-bill` prints only
+//! that bill and its seconds; `--scale` plans 1,000 homes for a year of quarter-hours. Measuring CPU time
+//! needs Linux.
 
 use std::{env, fs, hint::black_box, path::Path};
 

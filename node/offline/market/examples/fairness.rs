@@ -1,7 +1,7 @@
 //! Shapley values of the CityLearn 2022 homes, and how fair some reference bills are.
 //!
-//! `fairness FOLDER [SAMPLES]` reads hourly `wh.csv` and `prices.csv`, splits each hour in four, and assesses the bills in `bills.json`.
-//! Feed-in earns 5 ct.
+//! `fairness FOLDER [SAMPLES]` reads hourly `wh.csv` and `prices.csv`, splits each hour in four, and assesses
+//! the bills in `bills.json`. Feed-in earns 5 ct.
 
 use std::error::Error;
 use std::path::Path;

@@ -16,7 +16,8 @@ impl Random {
         (0..steps).map(|_| self.between(low, high)).collect()
     }
 
-    /// Buy and sell prices up to 100. Unless they are `convex`, they may be negative, and sell may exceed buy.
+    /// Buy and sell prices up to 100. Unless they are `convex`, they may be negative, and sell may exceed
+    /// buy.
     fn prices(&mut self, steps: usize, convex: bool) -> (Vec<i64>, Vec<i64>) {
         let buy = self.series(steps, if convex { 0 } else { -100 }, 100);
         let sell = buy
@@ -125,7 +126,8 @@ impl Model {
         ahead[index(self.initial)].map(i128::from)
     }
 
-    /// Asserts that the schedule obeys the rules, that the crate finds the same states, and that no energy is created.
+    /// Asserts that the schedule obeys the rules, that the crate finds the same states, and that no energy is
+    /// created.
     fn check(&self, schedule: &[i32]) {
         let states = self.battery().unwrap().states(schedule).unwrap();
         let mut state = self.initial;
@@ -164,8 +166,9 @@ fn with(net: &[i64], schedule: &[i32]) -> Vec<i64> {
         .collect()
 }
 
-/// The most that rounding can cost at prices up to 100. In each step, the planned slopes miss less than 1 Wh of rounding at the terminals
-/// and less than 1/η Wh where the load crosses 0, and following the plan shifts less than 1/η Wh. Without losses nothing is rounded.
+/// The most that rounding can cost at prices up to 100. In each step, the planned slopes miss less than 1 Wh
+/// of rounding at the terminals and less than 1/η Wh where the load crosses 0, and following the plan shifts
+/// less than 1/η Wh. Without losses nothing is rounded.
 fn tolerance(steps: usize, efficiency: i64) -> i128 {
     if efficiency == M {
         0

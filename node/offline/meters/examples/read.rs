@@ -1,4 +1,5 @@
-//! Prints what a file of metered values says: `cargo run -p gridseal-meters --example read -- FILE [LAYOUT.toml]`.
+//! Prints what a file of metered values says:
+//! `cargo run -p gridseal-meters --example read -- FILE [LAYOUT.toml]`.
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut arguments = std::env::args().skip(1);

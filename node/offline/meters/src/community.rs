@@ -1,4 +1,5 @@
-//! Two checks of an energy community's files: the grid operator's own allocation, and production that is labelled as consumption.
+//! Two checks of an energy community's files: the grid operator's own allocation, and production that is
+//! labelled as consumption.
 
 use std::collections::BTreeSet;
 use std::io::{self, Read};
@@ -35,8 +36,8 @@ fn is_allocation(name: &str) -> bool {
 }
 
 impl Layout {
-    /// Reads what the grid operator has allocated to each meter from its community, which [`Self::read`] leaves out. Most files don't
-    /// state it. `open` is called up to three times.
+    /// Reads what the grid operator has allocated to each meter from its community, which [`Self::read`]
+    /// leaves out. Most files don't state it. `open` is called up to three times.
     pub fn read_allocation<R: Read>(
         &self,
         name: &str,

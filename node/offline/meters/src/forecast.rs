@@ -1,4 +1,5 @@
-//! Forecasts the seams from the first and last lines of each file, which spares monthly text files a second pass.
+//! Forecasts the seams from the first and last lines of each file, which spares monthly text files a second
+//! pass.
 //!
 //! A wrong forecast only costs time: [`Seams::between`] compares it with what the whole files show.
 
@@ -10,7 +11,8 @@ use crate::counters::ends::{CounterEnds, MAX_CONTEXT};
 use crate::counters::seams::Seams;
 use crate::saved::Layout;
 
-/// The lines at each end: the context, and some more for a heading and for a quarter-hour that two files share.
+/// The lines at each end: the context, and some more for a heading and for a quarter-hour that two files
+/// share.
 const LINES: usize = MAX_CONTEXT + 25;
 /// Bounds each end of a file that has no lines.
 const MAX_BYTES: u64 = 1 << 18;

@@ -16,8 +16,8 @@
 //! | `counters` | a layout's keys about counters, and how a counter continues in other files |
 //! | `heading`, `options`, `base` | interpret headings; the user's options; numbers, times and errors |
 //!
-//! A file is read in one pass and in bounded memory. Amounts stay exact until a quarter-hour is complete. An ambiguous file
-//! gives [`Error::Ask`]. The [`Report`] records the [`Reason`] for each decision.
+//! A file is read in one pass and in bounded memory. Amounts stay exact until a quarter-hour is complete. An
+//! ambiguous file gives [`Error::Ask`]. The [`Report`] records the [`Reason`] for each decision.
 
 mod base;
 mod community;
@@ -62,8 +62,9 @@ pub use output::report::{Report, Skipped};
 pub use output::summary::Summary;
 pub use saved::Layout;
 
-/// Reads a file. Values are passed to `sink` on the calling thread while the file is read; invalid rows are listed in the report.
-/// `name` is the file's name: its stem is the meter's id unless the file or the options have one.
+/// Reads a file. Values are passed to `sink` on the calling thread while the file is read; invalid rows are
+/// listed in the report. `name` is the file's name: its stem is the meter's id unless the file or the options
+/// have one.
 pub fn read_report(
     name: &str,
     input: impl Read,
@@ -94,7 +95,8 @@ impl Layout {
         file::read(name, &mut input, self, sink).map_err(|error| error.published(self.syntax))
     }
 
-    /// Like [`Self::read`], but a question comes with a draft layout that has all open points. Finding them opens the file again.
+    /// Like [`Self::read`], but a question comes with a draft layout that has all open points. Finding them
+    /// opens the file again.
     pub fn read_or_draft<R: Read>(
         &self,
         name: &str,

@@ -146,7 +146,8 @@ impl Options {
         toml::from_str(text)
     }
 
-    /// The layout's entry for the column with this heading: under the heading itself, or else under the longest pattern that matches.
+    /// The layout's entry for the column with this heading: under the heading itself, or else under the
+    /// longest pattern that matches.
     pub(crate) fn column(&self, heading: &str) -> Option<&Column> {
         let heading = heading.trim();
         self.columns
@@ -161,8 +162,8 @@ impl Options {
             .max_by_key(|key| key.len())
     }
 
-    /// Whether `columns` describes a table with these headings. Patterns for values and for ignored columns are optional, but if
-    /// values are listed, one of them must be there.
+    /// Whether `columns` describes a table with these headings. Patterns for values and for ignored columns
+    /// are optional, but if values are listed, one of them must be there.
     pub(crate) fn fits(&self, headings: &[String]) -> bool {
         let is_there = |key: &String| headings.iter().any(|heading| matches(key, heading.trim()));
         let is_optional = |key: &String, column: &Column| {
@@ -189,7 +190,8 @@ impl Options {
             .any(|column| matches!(column, Column::Values(_)))
     }
 
-    /// These, completed by a known or a saved layout. What the user says of all columns overrides what that says of one.
+    /// These, completed by a known or a saved layout. What the user says of all columns overrides what that
+    /// says of one.
     pub(crate) fn completed_by(&self, layout: &Self) -> Self {
         let mut layout = layout.clone();
         for column in layout.columns.values_mut() {

@@ -12,7 +12,8 @@ use crate::base::error::Error;
 use crate::counters::CounterOptions;
 use crate::options::{Column, OPEN, Options, Values, is_ignored};
 
-/// The `heading_offset` of a draft: the headings move to the last columns, unless the times already stand under their own.
+/// The `heading_offset` of a draft: the headings move to the last columns, unless the times already stand
+/// under their own.
 pub(crate) const OPEN_OFFSET: u16 = u16::MAX;
 
 /// The key in a column's entry that says which way its negative numbers flowed.
@@ -40,7 +41,8 @@ pub struct Layout {
     /// What is stated about counters.
     #[doc(hidden)]
     pub counters: CounterOptions,
-    /// Whether to read what a house's meter counted, as a bill needs, and not its consumption and production, as a study does.
+    /// Whether to read what a house's meter counted, as a bill needs, and not its consumption and production,
+    /// as a study does.
     #[doc(hidden)]
     pub prefers_grid: bool,
     /// The number of columns before the first heading, where rows have more cells than headings.
@@ -49,7 +51,8 @@ pub struct Layout {
     pub(crate) inverted: BTreeSet<String>,
     /// Which way the negative numbers flowed, by the key in `columns`.
     pub(crate) negative: BTreeMap<String, Flow>,
-    /// Whether tables without times of day are left out, because they may sum up the other files of an archive.
+    /// Whether tables without times of day are left out, because they may sum up the other files of an
+    /// archive.
     pub(crate) skips_days: bool,
     /// Whether the file is read only to find its open points for a draft.
     pub(crate) is_drafting: bool,
@@ -223,10 +226,11 @@ impl Layout {
         })
     }
 
-    /// Reads one column of prices or other rates: a value's `drawn` is its mean over the quarter-hour, in millionths. Invalid rows
-    /// outside `epochs` are skipped.
+    /// Reads one column of prices or other rates: a value's `drawn` is its mean over the quarter-hour, in
+    /// millionths. Invalid rows outside `epochs` are skipped.
     pub fn of_series(mut options: Options, column: &str, epochs: &Range<u64>) -> Self {
-        // Like a price, a power holds throughout its interval, and 4 MW for a quarter-hour are a million watt-hours.
+        // Like a price, a power holds throughout its interval, and 4 MW for a quarter-hour are a million
+        // watt-hours.
         options.peak_kw = Some("4".to_owned());
         let values = Values {
             unit: Some(Unit::MW),
@@ -320,7 +324,8 @@ pub(crate) fn changed(line: u64, how: &str) -> Error {
     )
 }
 
-/// The headings in order, each once and without empty ones at the end: a community's report repeats them for each new member.
+/// The headings in order, each once and without empty ones at the end: a community's report repeats them for
+/// each new member.
 pub(crate) fn distinct(headings: &[String]) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let width = headings

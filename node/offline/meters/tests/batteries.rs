@@ -8,7 +8,8 @@ const SURE: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
 const NAMES: [&str; 4] = ["Consumption", "Production", "Grid import", "Grid export"];
 const AT_GRID: &[(&str, &str)] = &[("Grid import", "'drawn'"), ("Grid export", "'fed-in'")];
 
-/// Each quarter-hour's consumption, production, import and export in watt-hours. The battery is there from `since` on.
+/// Each quarter-hour's consumption, production, import and export in watt-hours. The battery is there from
+/// `since` on.
 fn house(quarters: usize, capacity: i64, since: usize) -> Vec<[i64; 4]> {
     let mut stored = 0;
     let row = |at: usize| {

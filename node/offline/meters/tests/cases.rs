@@ -1,4 +1,5 @@
-//! Files in the layouts of real portals, with made-up values. Beside each, `NAME.expected` lists what it means.
+//! Files in the layouts of real portals, with made-up values. Beside each, `NAME.expected` lists what it
+//! means.
 
 use crate::support::{JUNE, Read, clock, kwh, load, path, quarters, question, read, surplus};
 

@@ -194,7 +194,8 @@ fn hourly_statistics_land_in_their_hour() {
     }
 }
 
-/// Each quarter-hour's watt-hours in files that are read together. Those that have the same quarter-hour must agree on it.
+/// Each quarter-hour's watt-hours in files that are read together. Those that have the same quarter-hour must
+/// agree on it.
 fn together(files: &[Vec<u8>]) -> BTreeMap<u64, i64> {
     together_by(files, SURE)
 }
@@ -352,7 +353,8 @@ fn a_count_that_returns_after_a_false_zero_is_a_question() {
 /// These are known limits: with so few readings, another explanation is cheaper than the true one.
 #[test]
 fn short_histories_with_several_faults_are_still_misread() {
-    /// The hours between readings, the readings, the true energy, the energy read, and whether `restarts` is asked for.
+    /// The hours between readings, the readings, the true energy, the energy read, and whether `restarts` is
+    /// asked for.
     type Case = (i64, &'static [i64], i64, i64, bool);
     let cases: [Case; 6] = [
         // A spike that ends in two falls, and a dip that begins with two.

@@ -1,4 +1,5 @@
-//! Guesses are warnings or are refused, contradicted ones are questions, and one edit of a draft answers everything.
+//! Guesses are warnings or are refused, contradicted ones are questions, and one edit of a draft answers
+//! everything.
 
 use meters::{Draft, Layout, Reason};
 

@@ -1,4 +1,5 @@
-//! For generated files whose times are readable, true answers to the first draft suffice and give the true energy.
+//! For generated files whose times are readable, true answers to the first draft suffice and give the true
+//! energy.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -130,7 +131,8 @@ fn case(random: &mut StdRng) -> Case {
     let times = times(random, step, holds);
     let (mut totals, mut was_missing) = ([0.0; 2], false);
     for (at, span) in times.windows(2).enumerate() {
-        // Rows that are missing at regular distances would be a change of step, and the last row of a log has no duration.
+        // Rows that are missing at regular distances would be a change of step, and the last row of a log has
+        // no duration.
         was_missing =
             !holds && !was_missing && (5..95).contains(&at) && at % 8 < 5 && random.random_bool(missing);
         if was_missing && !is_counter {

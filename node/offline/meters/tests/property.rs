@@ -8,8 +8,9 @@ use crate::support::{flows, try_read};
 
 /// A portal's heading and its rows for one interval, with `;` between cells and `|` between rows.
 ///
-/// `{s:FORMAT}` and `{e:FORMAT}` are the start and the end. `{d}` and `{f}` are drawn and fed-in kWh, `{dp}` and `{fp}` their mean kW,
-/// `{dc}` and `{fc}` their counters at the start, `{d1}` and `{d3}` one and three quarters of `{d}`, and `{n}` is the row's number.
+/// `{s:FORMAT}` and `{e:FORMAT}` are the start and the end. `{d}` and `{f}` are drawn and fed-in kWh, `{dp}`
+/// and `{fp}` their mean kW, `{dc}` and `{fc}` their counters at the start, `{d1}` and `{d3}` one and three
+/// quarters of `{d}`, and `{n}` is the row's number.
 struct Portal {
     zone: &'static str,
     minutes: i64,

@@ -1,4 +1,5 @@
-//! A suggested layout is either right or a template with open choices. The files imitate exports of energy monitors.
+//! A suggested layout is either right or a template with open choices. The files imitate exports of energy
+//! monitors.
 
 use crate::support::{DRAWN, FED_IN, IGNORE, kwh, load, quarters, question, read, read_as_chosen, surplus};
 

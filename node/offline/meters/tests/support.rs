@@ -96,8 +96,8 @@ pub(crate) fn read_or_draft(name: &str, bytes: &[u8], layout: &str) -> Result<Re
     }
 }
 
-/// Answers a draft. `truth` gives answers by their key, and directions by the name of a column, with or without its unit. All other
-/// columns are ignored.
+/// Answers a draft. `truth` gives answers by their key, and directions by the name of a column, with or
+/// without its unit. All other columns are ignored.
 pub(crate) fn answer(draft: &str, truth: &[(&str, &str)]) -> String {
     let usual = [
         ("time_zone", "'Europe/Berlin'"),
@@ -151,7 +151,8 @@ pub(crate) fn read_as_suggested(name: &str, bytes: &[u8], layout: &str) -> Read 
     read(name, bytes, &format!("{layout}\n{suggested}"))
 }
 
-/// Reads a file with the template that the question about it prints. `choices` must name exactly the entries that it leaves open.
+/// Reads a file with the template that the question about it prints. `choices` must name exactly the entries
+/// that it leaves open.
 #[track_caller]
 pub(crate) fn read_as_chosen(name: &str, bytes: &[u8], layout: &str, choices: &[(&str, &str)]) -> Read {
     let (question, flag) = question(name, bytes, layout);

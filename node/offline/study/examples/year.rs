@@ -1,6 +1,7 @@
 //! Times a study of one year of quarter-hours, excluding file reading, and NumPy apportioning as many values.
 //!
-//! `cargo run --release -p gridseal-study --example year -- [HOUSEHOLDS…]`; `GRIDSEAL_PYTHON` names a Python that has NumPy.
+//! `cargo run --release -p gridseal-study --example year -- [HOUSEHOLDS…]`; `GRIDSEAL_PYTHON` names a Python
+//! that has NumPy.
 
 #![expect(clippy::disallowed_methods, reason = "it measures time")]
 

@@ -14,15 +14,16 @@ use crate::input::price_rule::PriceRule;
 use crate::trade::{self, Inputs};
 use crate::{Account, Community, CommunityError, Error, Outcome, Study, indicators};
 
-/// The indicators of one member, or of the community, under one variant. Energy in watt-hours, money in millionths of the
-/// currency.
+/// The indicators of one member, or of the community, under one variant. Energy in watt-hours, money in
+/// millionths of the currency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Indicators {
     /// Including what cars took.
     used: i64,
     made: i64,
-    /// Need that no member covered, and surplus that no member used. With batteries they can exceed `used` and `made`.
+    /// Need that no member covered, and surplus that no member used. With batteries they can exceed `used`
+    /// and `made`.
     uncovered: i64,
     unused: i64,
     /// Use that other members' production covered.
@@ -84,8 +85,9 @@ pub struct Assessment<'a> {
     members: Vec<Vec<Indicators>>,
     /// By variant.
     pub(crate) details: Vec<Arc<Details>>,
-    /// Whether the community's figures follow its net flow. Behind a root limit of 0, the supplier resells what members feed in, so their
-    /// accounts overstate the grid. Variants are comparable only if all use the same definition.
+    /// Whether the community's figures follow its net flow. Behind a root limit of 0, the supplier resells
+    /// what members feed in, so their accounts overstate the grid. Variants are comparable only if all use
+    /// the same definition.
     uses_net_flow: bool,
 }
 

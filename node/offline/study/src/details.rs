@@ -9,8 +9,8 @@ use crate::table::Columns;
 /// Variants with charts of their own; a sweep may have hundreds, which the table lists.
 pub(crate) const CHARTED: usize = 12;
 
-/// Further results of one variant. The tables and the report show whatever is added here; a column that only some variants have
-/// is empty for the others.
+/// Further results of one variant. The tables and the report show whatever is added here; a column that only
+/// some variants have is empty for the others.
 #[derive(Debug, Default)]
 pub(crate) struct Details {
     pub(crate) coverage: Coverage,
@@ -18,15 +18,18 @@ pub(crate) struct Details {
     pub(crate) car_use: Vec<i64>,
     /// By member, if there are batteries: the watt-hours that its flexible loads drew.
     pub(crate) flexible_use: Vec<i64>,
-    /// By member, if there are batteries: the watt-hours in its cars and flexible loads at the end, less those at the start.
+    /// By member, if there are batteries: the watt-hours in its cars and flexible loads at the end, less
+    /// those at the start.
     pub(crate) car_charge: Vec<i64>,
-    /// By member, if there are batteries: the watt-hours that its stationary ones delivered from their initial charge.
+    /// By member, if there are batteries: the watt-hours that its stationary ones delivered from their
+    /// initial charge.
     pub(crate) initial_delivery: Vec<i64>,
     /// By member, if there are flexible loads: the metered watt-hours that they drew in another quarter-hour.
     pub(crate) shifted: Vec<i64>,
     pub(crate) lines: Option<LineResults>,
     pub(crate) net_flow: NetFlow,
-    /// By member: the bill and the unserved energy without trading, if they were computed with the variant's own battery schedules.
+    /// By member: the bill and the unserved energy without trading, if they were computed with the variant's
+    /// own battery schedules.
     pub(crate) untraded: Option<Vec<(i64, i64)>>,
     /// The checksum of what a mechanism sees.
     pub(crate) mechanism_inputs: u64,
@@ -65,7 +68,8 @@ impl Details {
     }
 }
 
-/// What a variant's lines carried and cut, in watt-hours. Each pair has the unserved energy, and then the curtailed energy.
+/// What a variant's lines carried and cut, in watt-hours. Each pair has the unserved energy, and then the
+/// curtailed energy.
 #[derive(Debug)]
 pub(crate) struct LineResults {
     pub(crate) lines: Vec<LineLimits>,
@@ -85,7 +89,8 @@ impl LineResults {
     }
 }
 
-/// What the community as a whole exchanged with the grid, in watt-hours. With lines, it is what the root carried.
+/// What the community as a whole exchanged with the grid, in watt-hours. With lines, it is what the root
+/// carried.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct NetFlow {
     pub(crate) imported: i64,

@@ -1,12 +1,14 @@
-//! Formulas for self-sufficiency, self-consumption and the fairness of savings (docs/reference/study-results.md, "Results").
+//! Formulas for self-sufficiency, self-consumption and the fairness of savings
+//! (docs/reference/study-results.md, "Results").
 
 use crate::Account;
 use crate::details::ratio;
 
 /// Returns the share of consumption that came from the member's own generation or from other members.
 ///
-/// With firm or as-available agreements this is only an upper bound, because an account does not record which deliveries were
-/// produced and used. It also ignores batteries. [`crate::Indicators::self_sufficiency`] is exact.
+/// With firm or as-available agreements this is only an upper bound, because an account does not record which
+/// deliveries were produced and used. It also ignores batteries. [`crate::Indicators::self_sufficiency`] is
+/// exact.
 pub fn self_sufficiency(account: &Account) -> Option<f64> {
     ratio((account.own_use + account.bought).min(account.used), account.used)
 }
@@ -19,8 +21,8 @@ pub fn self_consumption(account: &Account) -> Option<f64> {
     ratio((account.own_use + account.sold).min(account.made), account.made)
 }
 
-/// Returns the Gini index of the savings: 0 if all are equal, towards 1 if one member has all. `None` if any is negative or all
-/// are 0.
+/// Returns the Gini index of the savings: 0 if all are equal, towards 1 if one member has all. `None` if any
+/// is negative or all are 0.
 pub fn gini(savings: &[i64]) -> Option<f64> {
     let total: i128 = savings.iter().map(|saving| i128::from(*saving)).sum();
     if savings.iter().any(|saving| *saving < 0) || total == 0 {

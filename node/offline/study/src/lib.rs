@@ -1,13 +1,15 @@
 //! Studies: what an energy community shares, pays and saves under several ways of trading (docs/study.md).
 //!
-//! `input` reads the community file and the meter files, `trade` simulates each variant, `assessment` and [`indicators`] compare
-//! the variants, and `output` writes the tables, the report and the manifest. `ledger_setup` and `certify` express the variants in a
-//! ledger, `replay` does so member by member for the simulator, and `verify` checks a folder of results. [`operation`] prepares
-//! the file for a cluster that bills by it. All of them compute with a private model, which `released` converts to and from
-//! the public [`Community`].
+//! `input` reads the community file and the meter files, `trade` simulates each variant, `assessment` and
+//! [`indicators`] compare the variants, and `output` writes the tables, the report and the manifest.
+//! `ledger_setup` and `certify` express the variants in a ledger, `replay` does so member by member for the
+//! simulator, and `verify` checks a folder of results. [`operation`] prepares the file for a cluster that
+//! bills by it. All of them compute with a private model, which `released` converts to and from the public
+//! [`Community`].
 //!
-//! Energy and money are integers, and what one member pays another receives. The deliveries equal the ledger's, because
-//! agreements use the same allocation ([`allocation`]). HTTP, Raft and the layouts of meter files are outside this crate.
+//! Energy and money are integers, and what one member pays another receives. The deliveries equal the
+//! ledger's, because agreements use the same allocation ([`allocation`]). HTTP, Raft and the layouts of meter
+//! files are outside this crate.
 
 mod assessment;
 mod calendar;
@@ -181,7 +183,8 @@ impl Study {
             .collect()
     }
 
-    /// Assesses the study and writes the tables, the report and the manifest into a folder, which is created if necessary.
+    /// Assesses the study and writes the tables, the report and the manifest into a folder, which is created
+    /// if necessary.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         self.assess()?.write(folder)
     }

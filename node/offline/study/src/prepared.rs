@@ -23,7 +23,8 @@ use crate::{CommunityError, Error, MeterValues, Outcome, Study, Variant};
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Supplied {
-    /// Absolute paths of temporary files, which the community names by their file names alone. They are copied into the results.
+    /// Absolute paths of temporary files, which the community names by their file names alone. They are
+    /// copied into the results.
     pub files: BTreeSet<PathBuf>,
     /// The values of `mechanism` in `[trades]` that [`PreparedStudy::run_mechanisms`] is to run.
     pub mechanisms: Vec<String>,
@@ -79,8 +80,8 @@ pub struct TradingRound<'a> {
     pub epoch: u64,
     /// By member: the watt-hours needed after batteries and agreements, or left over if negative.
     pub positions: Vec<i64>,
-    /// By member, in millionths of the currency per kWh and with VAT: the supplier's price with grid fees, what the supplier pays,
-    /// and the grid fee on energy from members.
+    /// By member, in millionths of the currency per kWh and with VAT: the supplier's price with grid fees,
+    /// what the supplier pays, and the grid fee on energy from members.
     pub prices: Vec<[i64; 3]>,
     /// By member, in millionths: the VAT rate in those prices, which is also added to a trade's fee.
     pub vat: Vec<i64>,
@@ -192,7 +193,8 @@ impl PreparedStudy {
             .get_or_init(|| self.variants.iter().map(convert).collect())
     }
 
-    /// Calls `mechanism` for each quarter-hour, in order, of each variant whose mechanism is [supplied](Supplied::mechanisms).
+    /// Calls `mechanism` for each quarter-hour, in order, of each variant whose mechanism is
+    /// [supplied](Supplied::mechanisms).
     pub fn run_mechanisms<E: From<Error>>(
         &mut self,
         mut mechanism: impl FnMut(&mut TradingRound) -> Result<(), E>,
@@ -243,7 +245,8 @@ impl PreparedStudy {
         Ok(())
     }
 
-    /// Simulates every variant. After each, `progress` gets the number done and the total; its error ends the study.
+    /// Simulates every variant. After each, `progress` gets the number done and the total; its error ends the
+    /// study.
     pub fn run(mut self, progress: impl FnMut(usize, usize) -> Result<(), Error>) -> Result<Study, Error> {
         let origin = self.origin.take();
         self.simulate(progress).map_err(|error| match origin {
@@ -256,7 +259,8 @@ impl PreparedStudy {
         let values = self.values;
         let count = self.variants.len();
         let inputs = Inputs::new(&self.variants[0].community, &values)?;
-        // Runs without shifting have their own cache of plans, so that they don't evict the one that the next variant reuses.
+        // Runs without shifting have their own cache of plans, so that they don't evict the one that the next
+        // variant reuses.
         let unshifted = inputs.without_plans();
         let mut fairness = trade::fairness::Fairness::default();
         let mut variants = Vec::<Simulated>::new();

@@ -43,7 +43,8 @@ impl Source {
         }
     }
 
-    /// Simulates every variant. After each, `progress` gets the number done and the total; its error ends the study.
+    /// Simulates every variant. After each, `progress` gets the number done and the total; its error ends the
+    /// study.
     pub fn run(&self, progress: impl FnMut(usize, usize) -> Result<(), Error>) -> Result<Study, Error> {
         self.prepare(&Supplied::default())?.run(progress)
     }
@@ -59,8 +60,8 @@ impl Source {
         Ok(study)
     }
 
-    /// Opens the community's market, without variants and sweeps, for `agents` to act in. By default these are all members who
-    /// can act.
+    /// Opens the community's market, without variants and sweeps, for `agents` to act in. By default these
+    /// are all members who can act.
     pub fn open_market(&self, agents: Option<&[String]>) -> Result<SteppedMarket, Error> {
         self.open_market_with(&Supplied::default(), agents)
     }

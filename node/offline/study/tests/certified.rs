@@ -108,8 +108,8 @@ impl Ledger {
     }
 }
 
-/// Does what `gridseal study --certify` does, and returns the seals that go with the results. The rules are those in force, and
-/// those of the epochs, which may have been sealed before an adoption.
+/// Does what `gridseal study --certify` does, and returns the seals that go with the results. The rules are
+/// those in force, and those of the epochs, which may have been sealed before an adoption.
 pub fn certify(
     [planned, sealed]: [u32; 2],
     study: &Study,
@@ -361,7 +361,8 @@ fn with_timed_terms(rng: &mut Rng, mut text: String) -> String {
     text
 }
 
-/// Puts random terms behind a root that carries at most 500 Wh, with A and B on a lane that carries at most 400 Wh.
+/// Puts random terms behind a root that carries at most 500 Wh, with A and B on a lane that carries at most
+/// 400 Wh.
 pub fn with_lines(rng: &mut Rng, text: &str) -> String {
     let shared = format!("name = 'b'\nshared = {}\n", rng.chance(60));
     let [import, export, lane] = [2_000, 2_000, 1_600].map(|most| rng.between(4, most));
@@ -604,8 +605,8 @@ fn trades_that_differ_from_the_seals_are_noticed() {
     assert!(error.contains("the trades give"), "{error}");
 }
 
-/// The folder has the manifest, the terms and the bills of a study that release 0.2.0 certified. Its terms are refused today, and its
-/// last seller got every remainder.
+/// The folder has the manifest, the terms and the bills of a study that release 0.2.0 certified. Its terms
+/// are refused today, and its last seller got every remainder.
 #[test]
 fn results_of_format_1_verify() {
     let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/format-1");

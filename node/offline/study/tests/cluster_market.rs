@@ -1,4 +1,5 @@
-//! Law 10 of a market: the same values, agreement and orders give the same bills in a study and in the ledger.
+//! Law 10 of a market: the same values, agreement and orders give the same bills in a study and in the
+//! ledger.
 
 use ledger::market::{MarketKind, MarketTerms, Order, OrderList, PriceRule, Side};
 use ledger::model::contract::{Delivery, Direction, Status, Terms};

@@ -1,4 +1,5 @@
-//! With all terms mixed at random, money among members sums to zero, or to the market's surplus, and energy is conserved.
+//! With all terms mixed at random, money among members sums to zero, or to the market's surplus, and energy
+//! is conserved.
 
 use study::indicators::sum;
 use test_size::quick_or_full;

@@ -4,7 +4,8 @@ use study::Study;
 
 use crate::folder::{self, column, community, meters};
 
-/// Two hours. The wind farm makes 8 kWh in the first quarter-hour and 1 kWh in the last; the mill always uses 500 Wh.
+/// Two hours. The wind farm makes 8 kWh in the first quarter-hour and 1 kWh in the last; the mill always uses
+/// 500 Wh.
 fn run(rest: &str) -> Result<Study, String> {
     let text = community(&["Wind", "Mill"], "buy = '20 ct'\nsell = { series = 'spot' }")
         + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = 'EUR/MWh'\n"

@@ -1,4 +1,5 @@
-//! Prices, sharing keys, fees and meters that change with time. Each day, Ann and Ben can each buy 4 kWh of the roof's 12.
+//! Prices, sharing keys, fees and meters that change with time. Each day, Ann and Ben can each buy 4 kWh of
+//! the roof's 12.
 
 use study::{MeterTable, Source};
 
@@ -134,7 +135,8 @@ fn a_community_battery_serves_a_member_only_while_it_has_a_share() {
 pub const MOVE: &str =
     "until = '2025-06-06'\n[[member]]\nname = 'Cleo'\nmeters = ['Ben']\nfrom = '2025-06-07'";
 
-/// Returns the members' use in kWh and the warnings about meters, which must be the same from files and from a table.
+/// Returns the members' use in kWh and the warnings about meters, which must be the same from files and from
+/// a table.
 fn used(ben: &str, rest: &str, meters: &str) -> (Vec<i64>, Vec<String>) {
     let (study, folder) = folder::study(&community("", ben, rest), &[("m.csv", meters)]).expect("it runs");
     let mut source = Source::read(&folder.path().join("community.toml")).expect("read");

@@ -8,7 +8,8 @@ const TARIFF: &str = "buy = '30 ct'\nsell = '6 ct'";
 const SHARING: &str = "[sharing]\nkey = 'dynamic'\nprice = '18 ct'\n";
 const EXACT: &str = "[fairness]\nshapley = 'exact'\n";
 
-/// The roof has 1 kWh and the two others need 1 kWh each. Sharing saves 24 ct, of which Shapley gives 16, 4 and 4.
+/// The roof has 1 kWh and the two others need 1 kWh each. Sharing saves 24 ct, of which Shapley gives 16, 4
+/// and 4.
 fn values() -> String {
     meters(&[("roof", &[(0, 1000)]), ("a", &[(1000, 0)]), ("b", &[(1000, 0)])])
 }

@@ -129,7 +129,8 @@ fn a_score_counts_a_load_when_it_is_drawn() {
     assert_eq!(whole(&study, "variants", "used_wh"), [800; 3]);
 }
 
-/// Two houses whose pumps were metered before the sun shines for two quarter-hours. Feeding in earns least in the first of those.
+/// Two houses whose pumps were metered before the sun shines for two quarter-hours. Feeding in earns least in
+/// the first of those.
 fn halves(members: &str, rest: &str) -> Study {
     let idle = [(0, 0); 3];
     let values = meters(&[

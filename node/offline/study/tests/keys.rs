@@ -1,4 +1,5 @@
-//! Compares the sharing keys with the `metering` crate, which allocates a building's solar power to its flats under German law.
+//! Compares the sharing keys with the `metering` crate, which allocates a building's solar power to its flats
+//! under German law.
 
 use loggen::Rng;
 use std::collections::BTreeMap;

@@ -210,7 +210,8 @@ fn a_variant_equals_the_same_terms_run_alone() {
     for mut case in cases() {
         let (mut alone, other) = (case.clone(), Case::new(case.seed + 1_000).terms);
         let mut variant = Table::from_iter([("name".to_owned(), "v".into())]);
-        // Tables would be merged, so the variant removes those that the file has, and takes the others from another case.
+        // Tables would be merged, so the variant removes those that the file has, and takes the others from
+        // another case.
         for key in ["ppa", "random_ppa", "sharing", "market", "trades"] {
             let was_table = alone.terms.remove(key).is_some_and(|block| block.is_table());
             // Its files may have rows for days on which somebody is no member here.

@@ -36,8 +36,9 @@ fn supply_demand_is_the_feed_in_price_where_that_is_negative() {
     }
 }
 
-/// Watt-hours bought and sold in a day, and the bill in pence under bill sharing, from Table I of C. Long et al., "Peer-to-peer energy
-/// trading in a community microgrid", IEEE PES General Meeting 2017. The supplier asks 15 p and pays 5 p.
+/// Watt-hours bought and sold in a day, and the bill in pence under bill sharing, from Table I of C. Long et
+/// al., "Peer-to-peer energy trading in a community microgrid", IEEE PES General Meeting 2017. The supplier
+/// asks 15 p and pays 5 p.
 const LONG_2017: [(i64, i64, i64); 10] = [
     (3_770, 9_550, 9),
     (11_300, 9_070, 89),
@@ -53,8 +54,8 @@ const LONG_2017: [(i64, i64, i64); 10] = [
 
 #[test]
 fn bill_sharing_over_the_period_gives_the_bills_of_the_paper() {
-    // The table has no profiles. Its bills add up to 1.94 GBP less than without sharing, so 19.4 kWh were shared at 10 p; when and by
-    // whom makes no difference under this rule.
+    // The table has no profiles. Its bills add up to 1.94 GBP less than without sharing, so 19.4 kWh were
+    // shared at 10 p; when and by whom makes no difference under this rule.
     let mut unshared = 19_400;
     let mut quarters = |(bought, sold, _): (i64, i64, i64)| {
         let at_noon = if sold == 0 { bought.min(unshared) } else { 0 };

@@ -166,7 +166,8 @@ fn a_study_matches_what_the_ledger_seals() {
                 Kind::Contract { .. } => i64::from(statement.to.as_str() == format!("in{place}")),
                 _ => 0,
             });
-            // A firm seller's shortfall reduces this group's surplus. Such a study is certified with a separate pool.
+            // A firm seller's shortfall reduces this group's surplus. Such a study is certified with a
+            // separate pool.
             if left.iter().all(|left| *left >= 0) {
                 assert_eq!(account.bought, bought.0, "bought by {place}, {}", case());
                 let (_, co2, _) = sum(&cluster.booked, inward(format!("in{place}")));

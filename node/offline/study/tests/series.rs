@@ -175,7 +175,8 @@ fn variants_and_sweeps_use_series() {
     );
 }
 
-/// Returns a file with a row for each of these quarter-hours since 1 June 2026 00:00 UTC, whose price is that number.
+/// Returns a file with a row for each of these quarter-hours since 1 June 2026 00:00 UTC, whose price is that
+/// number.
 fn numbered(heading: &str, offset: i8, quarters: impl Iterator<Item = i64>) -> String {
     quarters.fold(format!("{heading},price\n"), |file, quarter| {
         let time = jiff::Timestamp::from_second(1_780_272_000 + quarter * 900).expect("a time");
@@ -248,7 +249,8 @@ fn billed(currency: &str, (column, unit): (&str, &str), file: &str) -> Result<i6
         .map(|(study, _)| study.variants[0].1.accounts[0].bill / 10_000)
 }
 
-/// A day of rows, with `<` and `>` for the hours of the start and the end. The price `#` is ten times the start.
+/// A day of rows, with `<` and `>` for the hours of the start and the end. The price `#` is ten times the
+/// start.
 fn export(heading: &str, row: &str) -> String {
     (0..23).fold(format!("{heading}\n"), |file, hour| {
         let row = row

@@ -42,7 +42,8 @@ name = "Anna's agreement"
 ppa = [{ seller = "Roof", buyer = "Anna", price = "10 ct", at_most = "1 kWh" }]
 "#;
 
-/// Two quarter-hours at noon: 3 kWh from the roof, Anna needs 1.5 kWh and Ben 0.5; then nothing from the roof.
+/// Two quarter-hours at noon: 3 kWh from the roof, Anna needs 1.5 kWh and Ben 0.5; then nothing from the
+/// roof.
 const METERS: &str = "\
 Datum;Zeit;AT0020000000000000000000000000001 Einspeisung [kWh];AT0020000000000000000000000000002 Verbrauch [kWh];AT0020000000000000000000000000003 Verbrauch [kWh]
 01.06.2026;12:00;1,5;1,5;0,5

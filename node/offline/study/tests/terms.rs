@@ -6,7 +6,8 @@ use study::Study;
 
 use crate::folder::{self, column};
 
-/// Friday 6 and Saturday 7 June 2025. Ann and Ben use 1 kWh an hour; the roof makes 3 kWh an hour from 10:00 to 14:00.
+/// Friday 6 and Saturday 7 June 2025. Ann and Ben use 1 kWh an hour; the roof makes 3 kWh an hour from 10:00
+/// to 14:00.
 pub fn meters() -> String {
     let mut text = "meter,start,consumption (kWh),production (kWh)\n".to_owned();
     for name in ["Roof", "Ann", "Ben"] {

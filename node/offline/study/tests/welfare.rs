@@ -1,4 +1,5 @@
-//! What a market's welfare means, and that a run's past doesn't depend on its end. Prices are whole cents, so no bill is rounded.
+//! What a market's welfare means, and that a run's past doesn't depend on its end. Prices are whole cents, so
+//! no bill is rounded.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -65,7 +66,8 @@ struct Case {
 }
 
 impl Case {
-    /// A plain community has a flat tariff, no agreement, and at most one lossless `own-use` battery for each member.
+    /// A plain community has a flat tariff, no agreement, and at most one lossless `own-use` battery for each
+    /// member.
     fn draw(rng: &mut Rng, is_plain: bool) -> Self {
         let count = 2 + rng.below(3) as usize;
         let load = |_| Vec::from_iter((0..STEPS).map(|_| rng.between(-900, 900)));

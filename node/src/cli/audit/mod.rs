@@ -13,8 +13,9 @@ use server::outln;
 
 /// Replay the whole log from the genesis on this machine, and compare every certified block with the result.
 ///
-/// It trusts only the genesis (--genesis, else that in the data directory): every signature, right, seal and billing run is checked and computed again. The log comes from the nodes (in a
-/// jointly founded cluster this needs the role auditor on *), or with --from from a backup or a stopped node. Old epochs are kept in a
+/// It trusts only the genesis (--genesis, else that in the data directory): every signature, right, seal and
+/// billing run is checked and computed again. The log comes from the nodes (in a jointly founded cluster this
+/// needs the role auditor on *), or with --from from a backup or a stopped node. Old epochs are kept in a
 /// scratch file in TMPDIR. Exits with 1 if the log doesn't lead to the certified blocks.
 #[derive(Debug, Args)]
 pub(super) struct Audit {

@@ -140,7 +140,8 @@ pub(in crate::cli) struct Step<'a> {
 
 pub(in crate::cli) type Visitor<'a> = dyn FnMut(&Step<'_>) -> Result<(), Failure> + 'a;
 
-/// The index and digest of blocks that the log's source calls certified. The replay must have certified them too.
+/// The index and digest of blocks that the log's source calls certified. The replay must have certified them
+/// too.
 type Claims = Vec<(u64, Digest)>;
 
 /// A replay, and how far it has read.
@@ -160,7 +161,8 @@ pub(in crate::cli) struct Reader {
 }
 
 impl Reader {
-    /// Returns the newest certified block according to each node, so that no single one can serve a history of its own.
+    /// Returns the newest certified block according to each node, so that no single one can serve a history
+    /// of its own.
     async fn read_nodes(&mut self, client: &Client, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
         let statuses = Vec::from_iter(readable(
             client.fetch_all(&request::cluster::Status::new()).await?,
@@ -175,7 +177,8 @@ impl Reader {
             return Ok(claimed);
         }
 
-        // The replay ends before the nodes' newest blocks, so compare their versions of the newest replayed one.
+        // The replay ends before the nodes' newest blocks, so compare their versions of the newest replayed
+        // one.
         let Some(newest) = self.replay.certified() else {
             return Ok(Vec::new());
         };
@@ -186,7 +189,8 @@ impl Reader {
             .collect())
     }
 
-    /// Replays the records that are new, asking `node` first. With `last_index`, it shows its progress through a log of several chunks.
+    /// Replays the records that are new, asking `node` first. With `last_index`, it shows its progress
+    /// through a log of several chunks.
     pub(in crate::cli) async fn catch_up(
         &mut self,
         client: &Client,
@@ -222,8 +226,9 @@ impl Reader {
                 progress.add(self.next.min(end).saturating_sub(before));
             }
 
-            // Without a market a node has nothing to withhold, so its log must reach the others' newest blocks.
-            // Report where the replay ended, not the index that the node claims, which could overstate what was audited.
+            // Without a market a node has nothing to withhold, so its log must reach the others' newest
+            // blocks. Report where the replay ended, not the index that the node claims, which could
+            // overstate what was audited.
             let is_withheld = chunk.withheld_from.is_some() && self.replay.has_markets();
             self.withheld_from = is_withheld.then_some(self.next);
             if is_withheld {

@@ -32,7 +32,8 @@ pub(super) enum Acknowledged {
 }
 
 impl Acknowledged {
-    /// Asks the cluster, or reads its disks if it is stopped and wholly on this machine. The error says why neither worked.
+    /// Asks the cluster, or reads its disks if it is stopped and wholly on this machine. The error says why
+    /// neither worked.
     pub(super) async fn find(
         cluster: &Cluster,
         data: &Path,
@@ -89,7 +90,8 @@ impl Acknowledged {
     }
 }
 
-/// A node's status after a linearizable read. A status alone proves nothing: a node that was just cut off still looks healthy.
+/// A node's status after a linearizable read. A status alone proves nothing: a node that was just cut off
+/// still looks healthy.
 async fn status_after_read(api: &str) -> Option<Status> {
     let client = Client::new([api.to_owned()], PATIENCE);
     client.fetch(0, &request::cluster::Voters::new()).await.ok()?;

@@ -1,4 +1,5 @@
-//! The files that a host needs besides its ledger: public certificates, which a backup includes, and secret keys, which it only names.
+//! The files that a host needs besides its ledger: public certificates, which a backup includes, and secret
+//! keys, which it only names.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -62,7 +63,8 @@ impl HostFiles {
 
         let directory = cluster_file.and_then(Path::parent).unwrap_or(Path::new(""));
         let mut certificates = Vec::new();
-        // A file with both a key and its certificate is left out, because restoring its public part would overwrite the key.
+        // A file with both a key and its certificate is left out, because restoring its public part would
+        // overwrite the key.
         for original in public.difference(&private) {
             match fs::read(original) {
                 Ok(bytes) => certificates.push(CertificateFile {
@@ -109,7 +111,8 @@ fn keys_in(data: &Path) -> BTreeSet<PathBuf> {
     keys
 }
 
-/// The file's path relative to the cluster file's `directory`, if that is free and inside the backup. Otherwise `number` makes it unique.
+/// The file's path relative to the cluster file's `directory`, if that is free and inside the backup.
+/// Otherwise `number` makes it unique.
 fn name_in_backup(original: &Path, directory: &Path, number: usize) -> PathBuf {
     if let Ok(relative) = original.strip_prefix(directory) {
         let relative = relative.strip_prefix(".").unwrap_or(relative);

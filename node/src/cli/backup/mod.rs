@@ -40,14 +40,17 @@ use server::{errln, outln};
 const CATCH_UP: Duration = Duration::from_secs(10);
 /// The pause between two copies of a disk that is behind. A node persists its commit index within this time.
 const PAUSE: Duration = Duration::from_millis(150);
-/// How often a backup asks for repairs. More than one round is needed only if the node takes a snapshot meanwhile.
+/// How often a backup asks for repairs. More than one round is needed only if the node takes a snapshot
+/// meanwhile.
 const MAX_REPAIR_ROUNDS: u32 = 3;
 
-/// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node can keep running.
+/// Write a consistent copy of a node's ledger into a new directory. Run it on the node's machine; the node
+/// can keep running.
 ///
-/// The backup has everything that the cluster had acknowledged when the command began; if that can't be confirmed, the command
-/// fails. It includes the cluster file and its public certificates, but no secret keys: keep safe copies of the files that it lists.
-/// `gridseal recover --from DIR` restores it. If an archive file is damaged, the running node first fetches it from another one.
+/// The backup has everything that the cluster had acknowledged when the command began; if that can't be
+/// confirmed, the command fails. It includes the cluster file and its public certificates, but no secret
+/// keys: keep safe copies of the files that it lists. `gridseal recover --from DIR` restores it. If an
+/// archive file is damaged, the running node first fetches it from another one.
 #[derive(Debug, Args)]
 pub(super) struct Backup {
     /// Where to write it. The directory must not exist, or be empty.
@@ -84,7 +87,8 @@ impl Backup {
         let goal = goal.ok();
         let voters = match (running.values().max_by_key(|status| status.applied), &file) {
             (Some(status), _) => status.voters.clone(),
-            // A disk may also be that of a removed node, so it counts only against the file that nobody chose.
+            // A disk may also be that of a removed node, so it counts only against the file that nobody
+            // chose.
             (None, None) => Vec::from_iter(local_nodes::disks(&self.place.data).into_keys()),
             (None, Some(_)) => Vec::new(),
         };
@@ -197,7 +201,8 @@ impl Backup {
                 }
                 Some(status) => Ok((status.is_ready(), None, Some(status.committed))),
                 None => match Image::open(files).await {
-                    // A running node doesn't report its last log entry, so rank by that only if all nodes are stopped.
+                    // A running node doesn't report its last log entry, so rank by that only if all nodes are
+                    // stopped.
                     Ok(image) => Ok((
                         false,
                         image.last().filter(|_| running.is_empty()),
@@ -221,7 +226,8 @@ unfit.join("; ")
         })
     }
 
-    /// Adds the genesis, the cluster file, the certificates and the manifest, and moves the backup to its target.
+    /// Adds the genesis, the cluster file, the certificates and the manifest, and moves the backup to its
+    /// target.
     fn finish(
         &self,
         staging: Staging<'_>,
@@ -241,8 +247,8 @@ unfit.join("; ")
     }
 }
 
-/// The text of the cluster file, unless it may be another cluster's, or a recovery with it would revoke some of the `voters`.
-/// `is_confirmed` means that its nodes, or all their disks, were found.
+/// The text of the cluster file, unless it may be another cluster's, or a recovery with it would revoke some
+/// of the `voters`. `is_confirmed` means that its nodes, or all their disks, were found.
 fn cluster_text(
     (cluster, file): (&Cluster, Option<&Path>),
     genesis: &Genesis,

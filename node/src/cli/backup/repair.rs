@@ -1,4 +1,5 @@
-//! Has the running node fetch the archive files that a backup has found damaged. The backup itself never writes to the node's disk.
+//! Has the running node fetch the archive files that a backup has found damaged. The backup itself never
+//! writes to the node's disk.
 
 use std::path::Path;
 use std::time::Duration;

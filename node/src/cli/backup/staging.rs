@@ -1,7 +1,7 @@
 //! The directory in which a backup is written until it is complete.
 //!
-//! The manifest is created first, under a name that makes `recover` refuse the directory, and gets its real name last. It is locked
-//! meanwhile, which tells a running backup from an interrupted one.
+//! The manifest is created first, under a name that makes `recover` refuse the directory, and gets its real
+//! name last. It is locked meanwhile, which tells a running backup from an interrupted one.
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -22,7 +22,8 @@ pub(super) struct Staging<'a> {
     lock: Option<File>,
 }
 
-/// Refuses a target that holds anything but a new file system's `lost+found` or an abandoned staging directory. Returns whether it exists.
+/// Refuses a target that holds anything but a new file system's `lost+found` or an abandoned staging
+/// directory. Returns whether it exists.
 pub(super) fn check_target(target: &Path) -> Result<bool, Failure> {
     let entries = match fs::read_dir(target) {
         Err(error) if error.kind() == io::ErrorKind::NotFound && !target.is_symlink() => return Ok(false),
@@ -98,7 +99,8 @@ impl<'a> Staging<'a> {
         };
 
         let manifest = File::create_new(staging.path.join(UNFINISHED_MANIFEST)).map_err(at(target))?;
-        // On a file system without locks, no other backup gets this one either, so none deletes the directory.
+        // On a file system without locks, no other backup gets this one either, so none deletes the
+        // directory.
         let _ = manifest.try_lock();
         staging.lock = Some(manifest);
         sync(&staging.path).map_err(at(target))?;

@@ -1,7 +1,8 @@
-//! The hardware's lower bound on latency: a write with its sync to a preallocated file, and a loopback round trip.
+//! The hardware's lower bound on latency: a write with its sync to a preallocated file, and a loopback round
+//! trip.
 //!
-//! No write that is durable on three disks (here: three files of one disk) and passes through two processes can be faster.
-//! Compare it with the single-record workload. The JSON calls it `floor`.
+//! No write that is durable on three disks (here: three files of one disk) and passes through two processes
+//! can be faster. Compare it with the single-record workload. The JSON calls it `floor`.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _, Write as _};
@@ -71,7 +72,8 @@ impl Baseline {
         })
     }
 
-    /// The latency target for one record: 1.5 × (three concurrent syncs of 4 KiB and two round trips), using medians.
+    /// The latency target for one record: 1.5 × (three concurrent syncs of 4 KiB and two round trips), using
+    /// medians.
     pub(super) fn single_record_bound_us(&self) -> f64 {
         let syncs = self.writes.first().map_or(0, |(_, _, three)| three.p50);
         BOUND * (syncs + 2 * self.trip.p50) as f64

@@ -1,7 +1,8 @@
 //! Verifies through the API, statement by statement, that the ledger contains exactly what was sent.
 //!
-//! Acknowledged settlements must be present with meter, amount, CO2 and label; a request with unknown outcome must be booked
-//! entirely or not at all; nothing else may be. Journals are compared in pseudo-random order until done or out of time.
+//! Acknowledged settlements must be present with meter, amount, CO2 and label; a request with unknown outcome
+//! must be booked entirely or not at all; nothing else may be. Journals are compared in pseudo-random order
+//! until done or out of time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -73,8 +74,9 @@ struct Expected {
     unknown: Vec<Slice>,
 }
 
-/// The journals to compare, as epochs and positions in `sides`. Those with acknowledged settlements come first: while the nodes are
-/// down, the load sends whole epochs that never arrive, and their empty journals could use up the time.
+/// The journals to compare, as epochs and positions in `sides`. Those with acknowledged settlements come
+/// first: while the nodes are down, the load sends whole epochs that never arrive, and their empty journals
+/// could use up the time.
 fn order(known: &BTreeMap<u64, Expected>, sides: &[Side]) -> Vec<(u64, usize)> {
     let mut turns = Vec::new();
     for (&epoch, expected) in known {

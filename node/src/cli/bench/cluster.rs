@@ -1,7 +1,7 @@
 //! A fresh three-node cluster in a temporary directory, for one workload or experiment.
 //!
-//! The nodes run as under `gridseal up`, with default options. None outlives this process; dropping the cluster kills them
-//! and removes the directory.
+//! The nodes run as under `gridseal up`, with default options. None outlives this process; dropping the
+//! cluster kills them and removes the directory.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

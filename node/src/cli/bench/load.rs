@@ -1,8 +1,8 @@
 //! The load generator: closed-loop clients that settle slices of a population.
 //!
-//! Each pair of meter and epoch is sent once, or as often as the [`Throttle`] says. A request refused with 429 or 503 had no
-//! effect and is retried, with its latency still counting. After 504 or no response, its outcome is *unknown* and it is
-//! never retried.
+//! Each pair of meter and epoch is sent once, or as often as the [`Throttle`] says. A request refused with
+//! 429 or 503 had no effect and is retried, with its latency still counting. After 504 or no response, its
+//! outcome is *unknown* and it is never retried.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -126,7 +126,8 @@ struct Shared {
     acknowledged: AtomicU64,
     /// Notified of each acknowledgement.
     progress: Arc<Notify>,
-    /// The acknowledged settlements of each incomplete epoch. A completed epoch is removed and sent to `complete`.
+    /// The acknowledged settlements of each incomplete epoch. A completed epoch is removed and sent to
+    /// `complete`.
     open: Mutex<BTreeMap<u64, u64>>,
     complete: Option<mpsc::UnboundedSender<u64>>,
     throttle: Throttle,
@@ -325,7 +326,8 @@ impl Shared {
                 Ok(reply) if matches!(reply.status, 429 | 503) => {
                     *pushed_back += 1;
                     if self.stop.load(Ordering::Relaxed) {
-                        // The request had no effect and won't be retried. The check allows an unknown slice to be absent.
+                        // The request had no effect and won't be retried. The check allows an unknown slice
+                        // to be absent.
                         return Ok(Outcome::Unknown);
                     }
                     self.look_for_leader().await;
@@ -340,7 +342,8 @@ impl Shared {
                 }
                 Err(silence) if self.dying.load(Ordering::Relaxed) => {
                     drop(silence);
-                    // Wait for the node. Each further request would fail at once, and add its settlements to the final check.
+                    // Wait for the node. Each further request would fail at once, and add its settlements to
+                    // the final check.
                     let hello = ApiRequest::get("/healthz");
                     while !self.stop.load(Ordering::Relaxed)
                         && self.client.send(self.node(me), &hello).await?.is_err()
@@ -411,7 +414,8 @@ impl Shared {
     }
 }
 
-/// Checks that a batch's response counts all its settlements. The response to a single settlement has no count.
+/// Checks that a batch's response counts all its settlements. The response to a single settlement has no
+/// count.
 fn accepted(reply: &RawResponse, slice: &Slice) -> Result<Outcome, Failure> {
     let is_complete = |body: Accepted| body.accepted as usize == slice.len;
     if slice.len == 1 || reply.decode().is_ok_and(is_complete) {

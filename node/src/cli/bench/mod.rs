@@ -1,8 +1,9 @@
 //! `gridseal bench`: measures a cluster's throughput and latency on this machine.
 //!
-//! Each workload gets a fresh cluster of three node processes in its own directory, with real syncs, and loads it through
-//! HTTP. It ends with kill -9 of all nodes under load; after a restart the ledger is compared with what was sent
-//! ([`check`]). CPU time and memory come from Linux's accounting ([`platform`]); CPU time includes the load generator.
+//! Each workload gets a fresh cluster of three node processes in its own directory, with real syncs, and
+//! loads it through HTTP. It ends with kill -9 of all nodes under load; after a restart the ledger is
+//! compared with what was sent ([`check`]). CPU time and memory come from Linux's accounting ([`platform`]);
+//! CPU time includes the load generator.
 //!
 //! Not supported: nodes on other machines, mean latencies, and any access but the public API.
 
@@ -36,10 +37,10 @@ use machine::Machine;
 
 /// Load a fresh cluster of three nodes on this machine, verify the ledger, and print throughput and latency.
 ///
-/// Every workload starts three nodes in a directory of its own, settles through HTTP with real syncs, kills all nodes
-/// with -9 under load, starts them again, and compares the ledger with what was acknowledged. CPU seconds are those of
-/// all processes, this one included; bytes are those that the nodes sent to the disk; RSS is the largest node's peak.
-/// Use a release build, and an idle machine.
+/// Every workload starts three nodes in a directory of its own, settles through HTTP with real syncs, kills
+/// all nodes with -9 under load, starts them again, and compares the ledger with what was acknowledged. CPU
+/// seconds are those of all processes, this one included; bytes are those that the nodes sent to the disk;
+/// RSS is the largest node's peak. Use a release build, and an idle machine.
 #[derive(Debug, Args)]
 pub(super) struct Bench {
     /// Run a short selection of the workloads, in about a minute.
@@ -51,8 +52,8 @@ pub(super) struct Bench {
     /// How long each workload is measured, in seconds, after a shorter warm-up.
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     seconds: Option<Duration>,
-    /// Offer this many settlements a second instead of as many as possible, to compare builds under the same load. Latency then counts
-    /// from the moment at which a request was due.
+    /// Offer this many settlements a second instead of as many as possible, to compare builds under the same
+    /// load. Latency then counts from the moment at which a request was due.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     rate: Option<u32>,
     /// The directory for the nodes' data. On tmpfs nothing is durable, so the figures are too good.

@@ -154,7 +154,8 @@ pub(super) async fn encoder(
     })
 }
 
-/// Writes an [`AddSettlement`] without allocating, because the load generator shares the nodes' cores. The ids need no escaping.
+/// Writes an [`AddSettlement`] without allocating, because the load generator shares the nodes' cores. The
+/// ids need no escaping.
 fn object(out: &mut Vec<u8>, population: &Population, epoch: u64, meter: usize) {
     use std::io::Write as _;
     let reading = population.reading(epoch, meter);

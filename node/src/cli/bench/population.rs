@@ -1,7 +1,7 @@
 //! The synthetic meters, their upstreams and contracts, and their readings.
 //!
-//! A reading depends only on meter and epoch, and each pair is sent at most once, so that the ledger can be compared with
-//! what was sent, statement by statement.
+//! A reading depends only on meter and epoch, and each pair is sent at most once, so that the ledger can be
+//! compared with what was sent, statement by statement.
 
 use std::ops::Range;
 
@@ -15,7 +15,8 @@ use super::super::demo::Week;
 
 /// The first epoch that is settled.
 pub(super) const FIRST_EPOCH: u64 = 1_900_000;
-/// The largest flat population that is checked through the root's journal. Larger ones are checked meter by meter.
+/// The largest flat population that is checked through the root's journal. Larger ones are checked meter by
+/// meter.
 const READABLE: usize = 50_000;
 /// Meters below one upstream.
 const STREET: usize = 100;
@@ -76,8 +77,9 @@ impl Population {
         }
     }
 
-    /// A hierarchy with 100 meters per street and 100 streets per town, in which every second meter is a plant. Each of the first
-    /// `contracts` meters has a contract with its neighbour: plants sell, and consumers buy.
+    /// A hierarchy with 100 meters per street and 100 streets per town, in which every second meter is a
+    /// plant. Each of the first `contracts` meters has a contract with its neighbour: plants sell, and
+    /// consumers buy.
     pub(super) fn grid(meters: usize, contracts: usize) -> Self {
         Self {
             grid: true,
@@ -86,7 +88,8 @@ impl Population {
         }
     }
 
-    /// Like [`Population::grid`], with scaled copies of the demonstration's readings. Only plants have contracts.
+    /// Like [`Population::grid`], with scaled copies of the demonstration's readings. Only plants have
+    /// contracts.
     pub(super) fn year(meters: usize) -> Self {
         Self {
             week: Some(Week::shipped()),
@@ -127,7 +130,8 @@ impl Population {
                 i64::try_from(drawn).unwrap_or(0)
             }
         };
-        // A balancing rule sets the direction of positive values. Without a rule, production must be negative.
+        // A balancing rule sets the direction of positive values. Without a rule, production must be
+        // negative.
         let wh = if !self.grid && self.delivers(meter) {
             -wh
         } else {

@@ -14,7 +14,8 @@ const EVERY: Duration = Duration::from_millis(100);
 /// Reads that may be under way at once.
 const AT_ONCE: usize = 64;
 
-/// Reads an asset from the nodes in turn, on a fixed schedule, so that a stall counts for every read that it delays.
+/// Reads an asset from the nodes in turn, on a fixed schedule, so that a stall counts for every read that it
+/// delays.
 pub(super) async fn time_reads(
     client: &Client,
     asset: &str,

@@ -54,8 +54,8 @@ impl Default for Throttle {
 }
 
 impl Throttle {
-    /// Waits until sealing has come close enough to the slice's epoch, or has stopped, and then for the rate limit. Returns the time
-    /// from which the slice's latency counts.
+    /// Waits until sealing has come close enough to the slice's epoch, or has stopped, and then for the rate
+    /// limit. Returns the time from which the slice's latency counts.
     pub(super) async fn wait(&self, slice: &Slice) -> Instant {
         // Waiting for seals shifts the schedule. Waiting for a free client doesn't, so it counts as latency.
         let mut ready = None;

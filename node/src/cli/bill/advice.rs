@@ -52,7 +52,8 @@ async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String
     Some(sentences.join(". "))
 }
 
-/// A proof lacks the cause of a hold, which may lie below the asset, or with a partner that this key can't read.
+/// A proof lacks the cause of a hold, which may lie below the asset, or with a partner that this key can't
+/// read.
 async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64) -> String {
     let seal = if seal_right::may_seal(client).await {
         format!("`gridseal seal --from {epoch} --to {epoch}`")

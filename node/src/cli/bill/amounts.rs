@@ -1,4 +1,5 @@
-//! Amounts of money by counterparty and direction, so that a change between two sellers doesn't vanish in their sum.
+//! Amounts of money by counterparty and direction, so that a change between two sellers doesn't vanish in
+//! their sum.
 
 use std::collections::BTreeMap;
 use std::ops::{AddAssign, Sub, SubAssign};

@@ -1,4 +1,5 @@
-//! Adds up what a chain of bills has charged for each period, and finds the gaps and overlaps between them. It does no I/O.
+//! Adds up what a chain of bills has charged for each period, and finds the gaps and overlaps between them.
+//! It does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -64,7 +65,8 @@ impl SentBill {
     }
 }
 
-/// The bill that a new one of these epochs continues, and its charge for the period that the new one corrects.
+/// The bill that a new one of these epochs continues, and its charge for the period that the new one
+/// corrects.
 pub(super) fn baseline<'a>(bills: &'a [SentBill], epochs: &Range<u64>) -> Option<(&'a SentBill, &'a Charge)> {
     let all = bills
         .iter()
@@ -82,7 +84,8 @@ pub(super) fn baseline<'a>(bills: &'a [SentBill], epochs: &Range<u64>) -> Option
     (charge.epochs == *epochs || charge.epochs.end <= epochs.start).then_some((bill, charge))
 }
 
-/// The bills that continue one which isn't among them. That is harmless for the oldest period, since nothing before it is compared.
+/// The bills that continue one which isn't among them. That is harmless for the oldest period, since nothing
+/// before it is compared.
 pub(super) fn orphans(bills: &[SentBill]) -> impl Iterator<Item = &SentBill> {
     let oldest = bills
         .iter()
@@ -331,7 +334,8 @@ mod tests {
         }
     }
 
-    /// The mishaps are corrections, recoveries, gaps, overlaps, repeated bills, and a forgotten or outdated `--since`.
+    /// The mishaps are corrections, recoveries, gaps, overlaps, repeated bills, and a forgotten or outdated
+    /// `--since`.
     #[test]
     fn after_any_four_steps_the_differences_are_exact_and_the_advice_bills_them() {
         let mut world = World {

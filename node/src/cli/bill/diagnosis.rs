@@ -84,8 +84,8 @@ fn has_obstacle(diagnoses: &[Diagnosis]) -> bool {
     causes.any(|cause| cause.warning && !is_tolerated(cause))
 }
 
-/// Prints the warnings about the earlier period whose change a bill charges, and returns why `--complete` refuses that change. The
-/// period needs no active PPA, since the change may be that one was voided.
+/// Prints the warnings about the earlier period whose change a bill charges, and returns why `--complete`
+/// refuses that change. The period needs no active PPA, since the change may be that one was voided.
 pub(super) async fn check_corrected(client: &Client, corrected: &Proof) -> Option<&'static str> {
     let mut diagnoses = match fetch(client, corrected).await {
         Ok(diagnoses) => diagnoses,

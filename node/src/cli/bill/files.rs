@@ -33,7 +33,8 @@ struct Output {
 }
 
 impl Output {
-    /// Whether something other than a bill has its name. An import names a meter after its file, so `--out METER` often meets that file.
+    /// Whether something other than a bill has its name. An import names a meter after its file, so
+    /// `--out METER` often meets that file.
     fn is_taken(&self) -> bool {
         let Some(heading) = self.heading else {
             return false;
@@ -106,7 +107,8 @@ pub(super) fn save(name: &Path, proof: &Proof, bill: &Bill, options: Options) ->
     Ok(())
 }
 
-/// The proof in the requested form. If the other form exists, it is replaced too, or it would count as another bill.
+/// The proof in the requested form. If the other form exists, it is replaced too, or it would count as
+/// another bill.
 fn proof_outputs(name: &Path, json: String, gzip: bool) -> Result<Vec<Output>, Failure> {
     let [plain_path, packed_path] = proof_paths(name);
     let output = |path, content| Output {
@@ -129,7 +131,8 @@ fn proof_outputs(name: &Path, json: String, gzip: bool) -> Result<Vec<Output>, F
     Ok(outputs)
 }
 
-/// A saved proof and its invoice, if they are of the same bill. They may have the signatures of other voters, and count as equal.
+/// A saved proof and its invoice, if they are of the same bill. They may have the signatures of other voters,
+/// and count as equal.
 fn equivalents(path: &Path, bill: &Bill, limit: InputLimit) -> Option<[Vec<u8>; 2]> {
     let old = Bill::of(&Proof::parse(&limit.read(path, 0).ok()?).ok()?).ok()?;
     if old != *bill {

@@ -1,4 +1,5 @@
-//! The warning of `gridseal bill` that an active contract delivered nothing. A proof omits such contracts, so a node is asked for them.
+//! The warning of `gridseal bill` that an active contract delivered nothing. A proof omits such contracts, so
+//! a node is asked for them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,7 +20,8 @@ const PAGE: usize = 10_000;
 /// The bill is complete without this warning, so it doesn't wait long for it.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// `None` if every active contract delivered or has a diagnosis that explains it, or if no node lists the contracts in time.
+/// `None` if every active contract delivered or has a diagnosis that explains it, or if no node lists the
+/// contracts in time.
 pub(super) async fn warning(
     client: &Client,
     proof: &Proof,
@@ -66,7 +68,8 @@ pub(super) async fn warning(
     ))
 }
 
-/// The contracts without a delivery that were active in the first or last sealed epoch, and whose term includes a sealed epoch.
+/// The contracts without a delivery that were active in the first or last sealed epoch, and whose term
+/// includes a sealed epoch.
 async fn idle_contracts(client: &Client, proof: &Proof) -> Option<BTreeMap<String, ContractFields>> {
     let epochs = proof.sealed_epochs();
     let mut idle = BTreeMap::new();

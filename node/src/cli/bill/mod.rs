@@ -41,41 +41,47 @@ const POLL: Duration = Duration::from_secs(1);
 
 /// Make an asset's bill for a month or any other period, with a proof that verifies offline.
 ///
-/// It shows the metered energy, for each contract the counterparty, energy, price and amount, and for each market the fills and
-/// imbalance. It names the epochs that it doesn't cover, and says so if it isn't final.
+/// It shows the metered energy, for each contract the counterparty, energy, price and amount, and for each
+/// market the fills and imbalance. It names the epochs that it doesn't cover, and says so if it isn't final.
 ///
 /// With --out NAME, send NAME.invoice.html and NAME.proof.json. The recipient checks them with
-/// `gridseal verify NAME.proof.json NAME.invoice.html --genesis genesis.json`. Both show all of the asset's contracts, so a
-/// seller with several buyers sends each a page of `gridseal invoice` instead.
+/// `gridseal verify NAME.proof.json NAME.invoice.html --genesis genesis.json`. Both show all of the asset's
+/// contracts, so a seller with several buyers sends each a page of `gridseal invoice` instead.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The asset.
     asset: String,
     #[command(flatten)]
     period: PeriodOptions,
-    /// Wait until the bill is final, so that nothing awaits a seal, and a quorum of nodes has confirmed it. Fails like --strict after --timeout.
+    /// Wait until the bill is final, so that nothing awaits a seal, and a quorum of nodes has confirmed it.
+    /// Fails like --strict after --timeout.
     #[arg(long)]
     wait: bool,
-    /// How long --wait waits. A node may also work this long on the bill or its diagnosis, but always for 30 seconds.
+    /// How long --wait waits. A node may also work this long on the bill or its diagnosis, but always for 30
+    /// seconds.
     #[arg(long, value_name = "SECONDS", default_value_t = 600)]
     timeout: u32,
-    /// If the bill isn't final, or `gridseal verify` would refuse it, print and write nothing, and exit with 1.
+    /// If the bill isn't final, or `gridseal verify` would refuse it, print and write nothing, and exit
+    /// with 1.
     #[arg(long)]
     strict: bool,
-    /// Like --strict, but also fail if a meter value is missing or cleared, the period hasn't ended, a PPA or a change awaits approval,
-    /// or this couldn't be checked. That includes a period whose change --since adds. Other estimates pass, and so do offers that you
-    /// haven't signed, and PPAs that your key may not read. The bill also passes despite a waiting change that your key can't see:
-    /// only admins, its signers and those who must still approve it can.
+    /// Like --strict, but also fail if a meter value is missing or cleared, the period hasn't ended, a PPA or
+    /// a change awaits approval, or this couldn't be checked. That includes a period whose change --since
+    /// adds. Other estimates pass, and so do offers that you haven't signed, and PPAs that your key may not
+    /// read. The bill also passes despite a waiting change that your key can't see: only admins, its signers
+    /// and those who must still approve it can.
     #[arg(long)]
     complete: bool,
-    /// The folder of the bills that you have sent, or the proof of one. Adds what has changed in the previous period, and warns of any
-    /// other difference. For a period that was billed before, only its change is due.
+    /// The folder of the bills that you have sent, or the proof of one. Adds what has changed in the previous
+    /// period, and warns of any other difference. For a period that was billed before, only its change is
+    /// due.
     #[arg(long, value_name = "FOLDER|PROOF")]
     since: Option<PathBuf>,
     /// Also write NAME.invoice.html, NAME.proof.json, NAME.txt, NAME.csv and NAME.html.
     #[arg(long, value_name = "NAME")]
     out: Option<PathBuf>,
-    /// Replace the files of a bill that you haven't sent. A CSV or text file that isn't a bill is never replaced.
+    /// Replace the files of a bill that you haven't sent. A CSV or text file that isn't a bill is never
+    /// replaced.
     #[arg(long, requires = "out")]
     force: bool,
     /// Pack the proof, as NAME.proof.json.gz. It then has about a fifth of its size.

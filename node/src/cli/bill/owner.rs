@@ -1,4 +1,5 @@
-//! Tells from the start of a file whose proof it is and of which block, so that another asset's proof needn't be intact or within the limits.
+//! Tells from the start of a file whose proof it is and of which block, so that another asset's proof needn't
+//! be intact or within the limits.
 
 use std::fmt;
 use std::path::Path;
@@ -8,7 +9,8 @@ use serde::de::{DeserializeSeed, Error as _, IgnoredAny, MapAccess, Visitor};
 
 use crate::cli::support::input_limit::read_unpacked;
 
-/// How much of a file to look at. Only the genesis, which has at most 1 MiB, or a bill in JSON comes before a proof's asset.
+/// How much of a file to look at. Only the genesis, which has at most 1 MiB, or a bill in JSON comes before a
+/// proof's asset.
 const START_BYTES: u64 = 2 << 20;
 
 /// What a proof, or a saved response with a proof, names in its first bytes.

@@ -1,4 +1,5 @@
-//! Compares the bills that were sent with what their periods cost today, and says how to settle each difference.
+//! Compares the bills that were sent with what their periods cost today, and says how to settle each
+//! difference.
 
 use std::path::{Path, PathBuf};
 

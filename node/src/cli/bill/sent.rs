@@ -132,7 +132,8 @@ fn warn_of_draft(file: &Path) {
     ));
 }
 
-/// A folder's readable proofs of the same asset and cluster, from a version up to that of `newest`. They aren't checked.
+/// A folder's readable proofs of the same asset and cluster, from a version up to that of `newest`. They
+/// aren't checked.
 pub(in crate::cli) fn proofs_up_to(
     newest: &Proof,
     oldest: Version,
@@ -227,7 +228,8 @@ fn json_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
     Ok(files)
 }
 
-/// `None` if the file is no proof of this asset's bill. A damaged proof is an error, because its period would be billed again.
+/// `None` if the file is no proof of this asset's bill. A damaged proof is an error, because its period would
+/// be billed again.
 fn read_if_of(file: &Path, asset: &[String], limit: InputLimit) -> Result<Option<Proof>, Failure> {
     if owner::head_of(file)
         .asset

@@ -1,4 +1,5 @@
-//! Says which side of an idle contract had no surplus or no need, and how to correct values that were booked in the wrong direction.
+//! Says which side of an idle contract had no surplus or no need, and how to correct values that were booked
+//! in the wrong direction.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -95,8 +96,8 @@ async fn findings(client: &Client, proof: &Proof, idle: &[&ContractFields]) -> V
 }
 
 impl Side {
-    /// The epochs with energy in the wrong direction. `None` if the meter ever had what the contract needs, or can't be read, or
-    /// has no values, like a group.
+    /// The epochs with energy in the wrong direction. `None` if the meter ever had what the contract needs,
+    /// or can't be read, or has no values, like a group.
     async fn wrong_epochs(
         &self,
         client: &Client,

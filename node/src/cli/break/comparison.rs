@@ -18,7 +18,8 @@ use server::outln;
 /// How long to wait for `cluster.nodes`, which is cached, to show what the nodes have reported.
 const REFRESH: Duration = Duration::from_secs(2);
 
-/// Prints which nodes agree, once the `mended` ones have caught up. `all` calls every node of the survey that `first` makes.
+/// Prints which nodes agree, once the `mended` ones have caught up. `all` calls every node of the survey that
+/// `first` makes.
 pub(super) async fn print(
     first: &Client,
     all: &Client,

@@ -29,18 +29,19 @@ const PATIENCE: Duration = Duration::from_secs(10);
 const RESTART: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Inject or clear a fault on a node, or a link between two, of the cluster that `gridseal up` runs on this machine.
+/// Inject or clear a fault on a node, or a link between two, of the cluster that `gridseal up` runs on this
+/// machine.
 ///
-/// Without arguments it lists the injected faults, and shows whether all reachable nodes have the same sealed results, which are
-/// behind, and whose signatures a certificate lacks. Only development clusters accept faults. Mending or healing a node waits up to
-/// ten seconds for it to catch up, except with --json. `wrong` returns once the node has restarted with that fault, and `stop` and
-/// `kill` once it refuses connections.
+/// Without arguments it lists the injected faults, and shows whether all reachable nodes have the same sealed
+/// results, which are behind, and whose signatures a certificate lacks. Only development clusters accept
+/// faults. Mending or healing a node waits up to ten seconds for it to catch up, except with --json. `wrong`
+/// returns once the node has restarted with that fault, and `stop` and `kill` once it refuses connections.
 #[derive(Debug, Args)]
 pub(super) struct Break {
     /// The fault to inject, or mend or heal to clear faults.
     what: Option<Word>,
-    /// A node's id, or `leader`. Without one, mend and heal apply to all nodes. With two, cut, deaf, mute, delay, mend and heal apply
-    /// only to the link between them. The others take any number.
+    /// A node's id, or `leader`. Without one, mend and heal apply to all nodes. With two, cut, deaf, mute,
+    /// delay, mend and heal apply only to the link between them. The others take any number.
     #[arg(value_name = "NODE", value_parser = target)]
     nodes: Vec<Target>,
     /// For delay: the milliseconds to add to each round trip; 50 by default.
@@ -52,7 +53,8 @@ pub(super) struct Break {
     /// The cluster file that names the nodes.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// Print JSON: each node's faults, the blocked links as [sender, receiver], and any delays as [node, node, ms].
+    /// Print JSON: each node's faults, the blocked links as [sender, receiver], and any delays as [node,
+    /// node, ms].
     #[arg(long)]
     json: bool,
 }
@@ -236,7 +238,8 @@ fn check_known(nodes: &[u64], all: &[u64]) -> Result<(), Failure> {
     }
 }
 
-/// Each node gets a request of its own, so whatever would refuse a later one must be found before the first is sent.
+/// Each node gets a request of its own, so whatever would refuse a later one must be found before the first
+/// is sent.
 fn check_several(kind: FaultKind, nodes: &[u64], all: &[u64], faults: &Faults) -> Result<(), Failure> {
     check_known(nodes, all)?;
 
@@ -280,7 +283,8 @@ async fn send(client: &Client, request: &ApiRequest) -> Result<Faults, Failure> 
     }
 }
 
-/// Whether `up` answers through this node. It does so only through a process that was started with the node's present faults.
+/// Whether `up` answers through this node. It does so only through a process that was started with the node's
+/// present faults.
 async fn takes_faults(client: &Client, position: usize) -> bool {
     let response = client.request(position, &ApiRequest::get(PATH)).await;
     matches!(response, Ok(Ok(response)) if response.is_ok())

@@ -1,4 +1,5 @@
-//! Shows the notes on writes to contracts. A node sees only the action of a signed request, so the rest of it is reviewed here.
+//! Shows the notes on writes to contracts. A node sees only the action of a signed request, so the rest of it
+//! is reviewed here.
 
 use protocol::Call as _;
 use protocol::input::{Json, parse};

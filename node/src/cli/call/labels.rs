@@ -1,4 +1,5 @@
-//! Names the other labels to which a meter's new total adds, because it may have been meant to correct their value.
+//! Names the other labels to which a meter's new total adds, because it may have been meant to correct their
+//! value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -29,7 +30,8 @@ struct Sent {
     label: String,
 }
 
-/// A note on the first total of a successful request that adds to another label's energy of the same direction.
+/// A note on the first total of a successful request that adds to another label's energy of the same
+/// direction.
 pub(super) async fn note(client: &Client, request: &ApiRequest, answer: &ApiResponse) -> Option<String> {
     let sets_totals = [SetSettlement::NAME, SetSettlements::NAME].contains(&request.action.as_str());
     // In a simulation, a further request would change the run.

@@ -35,13 +35,15 @@ const PATIENCE: u64 = 20;
 
 /// Call an action of the API and print the JSON response.
 ///
-/// Parameters are key=value. Ids are always strings; other values are parsed as a number, true, false or null if possible, and are
-/// strings otherwise. key:=JSON passes literal JSON (key:='"12"' is a string of digits); a.b=value sets a nested field. @FILE sends
-/// a file as the body (@- is standard input): JSON (.json), or NDJSON, one object per line (.ndjson, .jsonl).
+/// Parameters are key=value. Ids are always strings; other values are parsed as a number, true, false or null
+/// if possible, and are strings otherwise. key:=JSON passes literal JSON (key:='"12"' is a string of digits);
+/// a.b=value sets a nested field. @FILE sends a file as the body (@- is standard input): JSON (.json), or
+/// NDJSON, one object per line (.ndjson, .jsonl).
 ///
-/// An energy may have a unit (1.5kWh), and so may a price (20ct). An epoch may be a time in it (2026-12-01T12:00+01:00), or `last` for
-/// the last one that has ended. A plain number is in watt-hours, or in millionths of the currency per kWh, and gets a warning if it looks
-/// like another unit. `gridseal call ACTION --help` lists an action's parameters.
+/// An energy may have a unit (1.5kWh), and so may a price (20ct). An epoch may be a time in it
+/// (2026-12-01T12:00+01:00), or `last` for the last one that has ended. A plain number is in watt-hours, or
+/// in millionths of the currency per kWh, and gets a warning if it looks like another unit.
+/// `gridseal call ACTION --help` lists an action's parameters.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal call asset.upsert assetId=pv1 balancerule.to=house1
@@ -73,8 +75,8 @@ pub(super) struct Call {
     idempotency_key: Option<String>,
     #[command(flatten)]
     credentials: Credentials,
-    /// Seconds to keep retrying. By default 20, but the call fails immediately if all nodes refuse connections. A node that is working on a
-    /// bill gets 600, unless this is more.
+    /// Seconds to keep retrying. By default 20, but the call fails immediately if all nodes refuse
+    /// connections. A node that is working on a bill gets 600, unless this is more.
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
     /// Print compact JSON on one line.
@@ -327,8 +329,8 @@ fn set(action: &str, body: &mut Map<String, Value>, parameter: &str) -> Result<(
     wrong("expected a name before the =")
 }
 
-/// Parses a JSON number, boolean or null, and treats anything else, such as `007`, as a string. An integer beyond 64 bits also stays a
-/// string, because it is probably a meter id, and would lose digits as a float.
+/// Parses a JSON number, boolean or null, and treats anything else, such as `007`, as a string. An integer
+/// beyond 64 bits also stays a string, because it is probably a meter id, and would lose digits as a float.
 fn detect(text: &str) -> Value {
     match serde_json::from_str(text) {
         Ok(Value::Number(number)) if number.is_f64() && !text.contains(['.', 'e', 'E']) => {

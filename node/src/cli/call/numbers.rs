@@ -1,4 +1,5 @@
-//! Warnings about the numbers of a write: those that look like other units, a missing price, and an epoch far ahead. No I/O.
+//! Warnings about the numbers of a write: those that look like other units, a missing price, and an epoch far
+//! ahead. No I/O.
 //!
 //! Programs rely on what plain numbers mean, so none is refused.
 
@@ -8,7 +9,8 @@ use serde_json::Value;
 
 use crate::cli::support::epoch_clock::EpochClock;
 
-/// The energies that limit a contract or an order. Below [`SMALL_LIMIT_WH`], they were probably meant in kilowatt-hours.
+/// The energies that limit a contract or an order. Below [`SMALL_LIMIT_WH`], they were probably meant in
+/// kilowatt-hours.
 const LIMITS: [&str; 4] = ["energy", "load_max", "energy_total", "max_energy"];
 const SMALL_LIMIT_WH: f64 = 100.0;
 /// The same for a measured value. A household does use a few dozen watt-hours in a quarter-hour.
@@ -105,7 +107,8 @@ pub(super) fn other_units(spec: &Spec, items: &[Value], explicit: &[&str]) -> Ve
     warnings
 }
 
-/// One warning for each field and kind of doubt. `list` is what the objects are called, unless there is a single one.
+/// One warning for each field and kind of doubt. `list` is what the objects are called, unless there is a
+/// single one.
 fn check(objects: &[&Value], fields: &[(&str, Unit)], list: Option<&str>) -> Vec<String> {
     let mut warnings = Vec::new();
     for &(name, unit) in fields {
@@ -147,7 +150,8 @@ format!(
 })
 }
 
-/// The latest epoch that the write names by number, with its parameter. A contract may well end years from now.
+/// The latest epoch that the write names by number, with its parameter. A contract may well end years from
+/// now.
 pub(super) fn latest_epoch(spec: &Spec, items: &[Value]) -> Option<(u64, &'static str)> {
     let params = spec.params.iter();
     let params = params.filter(|param| param.unit == Some(Unit::Epoch) && param.name != "valid_until");

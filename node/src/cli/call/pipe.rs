@@ -1,7 +1,9 @@
-//! `gridseal call --pipe`: makes many calls with one client, and so on one connection. The Python client keeps such a process.
+//! `gridseal call --pipe`: makes many calls with one client, and so on one connection. The Python client
+//! keeps such a process.
 //!
-//! A call is two lines on standard input: a [`Header`], and the JSON body. Its result is one line on standard output, with what a
-//! single `gridseal call` would give: `exit_code`, `message` and `body`, and the HTTP `status`. The process ends with its input.
+//! A call is two lines on standard input: a [`Header`], and the JSON body. Its result is one line on standard
+//! output, with what a single `gridseal call` would give: `exit_code`, `message` and `body`, and the HTTP
+//! `status`. The process ends with its input.
 
 use hyper::body::Bytes;
 use serde::Deserialize;
@@ -33,7 +35,8 @@ pub(super) async fn serve(client: &Client) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Returns the next complete line, without its end. Blocking is harmless, because the connections have the runtime's worker threads.
+/// Returns the next complete line, without its end. Blocking is harmless, because the connections have the
+/// runtime's worker threads.
 fn read_line() -> Result<Option<String>, Failure> {
     let mut line = String::new();
     let read = std::io::stdin().read_line(&mut line);

@@ -62,7 +62,8 @@ fn may_be_ahead(epoch: u64) -> bool {
     epoch.saturating_mul(86_400_000) > SystemClock.now().get()
 }
 
-/// Asks the node that has just answered. It costs little time if that fails, and a simulated program sends no request for it.
+/// Asks the node that has just answered. It costs little time if that fails, and a simulated program sends no
+/// request for it.
 pub(super) async fn fetch_clock(answer: &ApiResponse) -> Option<EpochClock> {
     if simulated_nodes().is_some() {
         return None;

@@ -1,6 +1,7 @@
 //! Converts values such as `1.5kWh`, `20ct`, `last` and times into the numbers that the API takes. No I/O.
 //!
-//! A parameter's declared unit decides what it accepts. Plain numbers and `key:=JSON` are never changed, and words are left to the node.
+//! A parameter's declared unit decides what it accepts. Plain numbers and `key:=JSON` are never changed, and
+//! words are left to the node.
 
 use protocol::input::Json;
 use protocol::input::epochs::{DayEdge, dated};
@@ -63,7 +64,8 @@ fn convertible<'a>(action: &str, parameter: &'a str) -> Option<(&'static Param, 
     let is_more_than_a_number = text.contains(|c: char| c.is_ascii_digit()) && text.parse::<f64>().is_err();
     let is_convertible = match param.unit? {
         Unit::Epoch if text == LAST => true,
-        // The node reads these dates itself, because a day may stand for its end, or be in the request's time zone.
+        // The node reads these dates itself, because a day may stand for its end, or be in the request's time
+        // zone.
         Unit::Epoch if [schema::DATED, schema::PERIOD_EDGE].contains(&param.schema) => false,
         Unit::Epoch if param.schema == schema::EPOCHS => text.contains(':'),
         _ => is_more_than_a_number,

@@ -26,8 +26,8 @@ const MANY: usize = 200;
 
 /// Make the cluster match the file: members, meters, agreements, sharing and prices.
 ///
-/// It is safe to repeat, and continues after an interruption. If a billed month changes, it first asks for the admins' approval and
-/// exits with 1; run it again once they have signed.
+/// It is safe to repeat, and continues after an interruption. If a billed month changes, it first asks for
+/// the admins' approval and exits with 1; run it again once they have signed.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The community file.
@@ -135,7 +135,8 @@ async fn send(session: &Session, action: &Action) -> Result<Option<String>, Fail
     Ok(pending)
 }
 
-/// A development cluster takes no envelope without a key, so actions are sent as requests. A client with a key signs them.
+/// A development cluster takes no envelope without a key, so actions are sent as requests. A client with a
+/// key signs them.
 fn request_for(action: &Action) -> Option<ApiRequest> {
     Some(match action {
         Action::UpsertAssets { assets } => {

@@ -10,8 +10,8 @@ use crate::cli::import::community::{Community, CommunityImport};
 
 /// Book the grid operator's meter files, and wait until the values are certified.
 ///
-/// Meters that the community's file doesn't have are named and left out. Files are read strictly: by a saved or known layout, or as
-/// a standard format. It is safe to repeat.
+/// Meters that the community's file doesn't have are named and left out. Files are read strictly: by a saved
+/// or known layout, or as a standard format. It is safe to repeat.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal community import                           all `files` of community.toml

@@ -111,8 +111,8 @@ impl Comparison {
                  member number, and `meters`; or run `apply` with --allow-names", some_of(&names)))
     }
 
-    /// `meters = []` once meant one meter named after the member, and now means none. Refuses a plan that would remove such a
-    /// meter, because the member would be refunded all its energy.
+    /// `meters = []` once meant one meter named after the member, and now means none. Refuses a plan that
+    /// would remove such a meter, because the member would be refunded all its energy.
     pub(super) fn keep_default_meters(&self, session: &Session) -> Result<(), Failure> {
         let names = session.operation.dropped_default_meters(self.observed.terms());
         if names.is_empty() {

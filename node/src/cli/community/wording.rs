@@ -57,7 +57,8 @@ pub(super) fn dates(terms: &Terms, span: &Span, within: &Span) -> String {
     joined(from.into_iter().chain(until), " ")
 }
 
-/// Describes each range of consecutive set bits among the lowest `count`, as in `mon-fri`. The text is empty if all are set.
+/// Describes each range of consecutive set bits among the lowest `count`, as in `mon-fri`. The text is empty
+/// if all are set.
 fn runs(bits: u128, count: usize, name: impl Fn(usize, usize) -> String) -> String {
     let set: Vec<usize> = (0..count).filter(|bit| (bits >> bit) & 1 == 1).collect();
     let runs = set.chunk_by(|a, b| a + 1 == *b).filter(|run| run.len() < count);

@@ -1,11 +1,11 @@
 //! The week's figures, read back from the nodes and checked against the data and against each other.
 //!
-//! Nothing here comes from the generator. Consumption and production are what the meters exchanged; grid exchange and trades are
-//! statements in the group's journals. Each is compared with a second source: the data's columns, the sums per quarter-hour, or the
-//! contracts' own totals.
+//! Nothing here comes from the generator. Consumption and production are what the meters exchanged; grid
+//! exchange and trades are statements in the group's journals. Each is compared with a second source: the
+//! data's columns, the sums per quarter-hour, or the contracts' own totals.
 //!
-//! The week is read in windows, each from one node, so that an archived epoch is loaded only once. Sealed balances are read only for
-//! the plants' CO2, because the node signs a token for each of them.
+//! The week is read in windows, each from one node, so that an archived epoch is loaded only once. Sealed
+//! balances are read only for the plants' CO2, because the node signs a token for each of them.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -26,7 +26,8 @@ use server::client::Client;
 
 /// Reads under way at once.
 const AT_ONCE: usize = 16;
-/// The epochs that are read from one node. `balancing.course` has figures for this many, even if all are archived.
+/// The epochs that are read from one node. `balancing.course` has figures for this many, even if all are
+/// archived.
 const WINDOW: usize = 48;
 /// With more epochs outside the week than this, the contracts' totals are not compared.
 const MAX_OTHER_EPOCHS: usize = 2_000;
@@ -133,8 +134,9 @@ pub(super) async fn read(client: &Client, week: &Week) -> Result<Figures, Failur
     Ok(figures)
 }
 
-/// What the street's contracts delivered outside the week, which their totals include: in live trading, and an earlier
-/// release's firm ones in every epoch that a user seals. `None` if there are too many such epochs to read.
+/// What the street's contracts delivered outside the week, which their totals include: in live trading, and
+/// an earlier release's firm ones in every epoch that a user seals. `None` if there are too many such epochs
+/// to read.
 async fn traded_elsewhere(client: &Client, week: &Week) -> Result<Option<i64>, Failure> {
     let all = history::epochs(client, 0, 0..u64::MAX).await?;
     let others: Vec<u64> = all

@@ -1,8 +1,9 @@
 //! Books the week: assets, contracts, settlements, seals.
 //!
-//! After any interruption it resumes, and books nothing twice. A window of epochs is one atomic request, so its first journal shows
-//! whether it is booked. Every write has an idempotency key derived from its content, so a retry is deduplicated while the nodes
-//! remember the key. Requests go to all nodes in turn, concurrently where their order doesn't affect the books.
+//! After any interruption it resumes, and books nothing twice. A window of epochs is one atomic request, so
+//! its first journal shows whether it is booked. Every write has an idempotency key derived from its content,
+//! so a retry is deduplicated while the nodes remember the key. Requests go to all nodes in turn,
+//! concurrently where their order doesn't affect the books.
 
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use protocol::request::{asset, balancing};
@@ -104,7 +105,8 @@ async fn window(
             }
         }
     } else {
-        // Automatic sealing may have sealed the firm contracts before the values arrive, so every epoch is sealed now.
+        // Automatic sealing may have sealed the firm contracts before the values arrive, so every epoch is
+        // sealed now.
         settle(client, turn, week, rows).await?;
         done.settled = readings;
         open = rows.iter().map(|(epoch, _)| *epoch).collect();

@@ -1,6 +1,8 @@
-//! The demonstration that `up` runs: the worked example of the EAF's balancing tutorial, then a week of a SimBench-derived street.
+//! The demonstration that `up` runs: the worked example of the EAF's balancing tutorial, then a week of a
+//! SimBench-derived street.
 //!
-//! It is an ordinary HTTP client: every figure it prints was read from the nodes, and any mismatch is an error.
+//! It is an ordinary HTTP client: every figure it prints was read from the nodes, and any mismatch is an
+//! error.
 
 mod chains;
 mod figures;
@@ -108,7 +110,8 @@ pub(super) async fn run(
 
 async fn summary(client: &Client, week: &Week) -> Result<(), Failure> {
     let figures = match figures::read(client, week).await {
-        // Automatic sealing may seal, between two reads, the one epoch that interrupted live trading left open.
+        // Automatic sealing may seal, between two reads, the one epoch that interrupted live trading left
+        // open.
         Err(Failure::Broken(_)) => figures::read(client, week).await?,
         figures => figures?,
     };

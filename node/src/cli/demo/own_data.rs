@@ -1,4 +1,5 @@
-//! Tells a ledger that a user keeps from one that is empty or has the demonstration. Nothing can be removed from a ledger.
+//! Tells a ledger that a user keeps from one that is empty or has the demonstration. Nothing can be removed
+//! from a ledger.
 
 use protocol::request::{asset, balancing};
 
@@ -17,13 +18,15 @@ pub(super) async fn has_street(client: &Client, node: usize) -> Result<bool, Fai
     Ok(group.is_some_and(|group| street::is_set_up(&group)))
 }
 
-/// The number of the week's epochs that an earlier demonstration has booked; `None` if the ledger lacks the street.
+/// The number of the week's epochs that an earlier demonstration has booked; `None` if the ledger lacks the
+/// street.
 pub(in crate::cli) async fn booked_epochs(client: &Client) -> Result<Option<usize>, Failure> {
     if !has_street(client, 0).await? {
         return Ok(None);
     }
 
-    // The week is booked from its start, so a binary search finds the end. Live trading follows it, under another label.
+    // The week is booked from its start, so a binary search finds the end. Live trading follows it, under
+    // another label.
     let week = Week::shipped();
     let mut unknown = 0..week.epochs.len();
     while !unknown.is_empty() {
@@ -45,8 +48,8 @@ pub(in crate::cli) async fn booked_epochs(client: &Client) -> Result<Option<usiz
     Ok(Some(unknown.start))
 }
 
-/// An example of the user's data in a ledger that doesn't have the street. An asset such as `grid` or `seller1` proves nothing
-/// either way, because users choose these names too.
+/// An example of the user's data in a ledger that doesn't have the street. An asset such as `grid` or
+/// `seller1` proves nothing either way, because users choose these names too.
 pub(super) async fn find(client: &Client, node: usize) -> Result<Option<String>, Failure> {
     if has_street(client, node).await? {
         return Ok(None);

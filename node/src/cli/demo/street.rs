@@ -1,16 +1,17 @@
 //! Generates the street's households and contracts, identically on every machine.
 //!
-//! The data set has only meters. Each load meter gets a household; the 25 photovoltaic plants are assigned to 25 households chosen
-//! by a seed (SimBench gives no pairing); and each of those sells to 2–6 neighbours, using all kinds of delivery. Prices are in
-//! cents, and caps are about a household's consumption in a quarter-hour.
+//! The data set has only meters. Each load meter gets a household; the 25 photovoltaic plants are assigned to
+//! 25 households chosen by a seed (SimBench gives no pairing); and each of those sells to 2–6 neighbours,
+//! using all kinds of delivery. Prices are in cents, and caps are about a household's consumption in a
+//! quarter-hour.
 //!
 //! ```text
 //! root ← grid ← LV3.101 ← household ← load meter
 //!                                   ← photovoltaic plant (25 of them)
 //! ```
 //!
-//! CO2: a plant's energy carries 40 g per kWh (roughly the life-cycle figure for photovoltaics). Consumption meters carry none, and
-//! the ledger has no figure for energy from the grid.
+//! CO2: a plant's energy carries 40 g per kWh (roughly the life-cycle figure for photovoltaics). Consumption
+//! meters carry none, and the ledger has no figure for energy from the grid.
 
 use protocol::request::asset::{Rule, Upsert};
 use protocol::request::balancing::AddSettlement;
@@ -144,7 +145,8 @@ pub(super) fn settlements(week: &Week, epoch: u64, readings: &[i64]) -> Vec<AddS
     week.meters.iter().zip(readings).map(settle).collect()
 }
 
-/// Generates a contract. A fifth are small and firm; the others are as-available or matched, with a larger cap.
+/// Generates a contract. A fifth are small and firm; the others are as-available or matched, with a larger
+/// cap.
 fn contract(
     seeded: &mut Seeded,
     id: String,

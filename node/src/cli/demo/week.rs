@@ -1,7 +1,7 @@
 //! The community week: what 170 meters of one low-voltage grid read in 672 quarter-hours.
 //!
-//! SimBench-derived (LV3.101, scenario 1, 6–12 June 2016); `node/support/data/README.md` has source and licence. The
-//! file is part of the binary.
+//! SimBench-derived (LV3.101, scenario 1, 6–12 June 2016); `node/support/data/README.md` has source and
+//! licence. The file is part of the binary.
 
 use data::WEEK;
 

@@ -43,8 +43,8 @@ impl Remainder {
         Ok(())
     }
 
-    /// Replaces the waiting batch with one request for the whole remainder, and says what to do next. `None` if the batch stays,
-    /// because it is all that remains or the cluster has rules 2.
+    /// Replaces the waiting batch with one request for the whole remainder, and says what to do next. `None`
+    /// if the batch stays, because it is all that remains or the cluster has rules 2.
     pub(super) async fn request(self, client: &Client, batch: &Waiting) -> Result<Option<String>, Failure> {
         let count: u64 = self.0.values().map(|sums| sums.count).sum();
         if count <= batch.values as u64 {

@@ -1,6 +1,7 @@
 //! Books values epoch by epoch, as totals.
 //!
-//! An interrupted import can be rerun and books nothing twice. Files are reread for each range of epochs that fits in memory.
+//! An interrupted import can be rerun and books nothing twice. Files are reread for each range of epochs that
+//! fits in memory.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -127,7 +128,8 @@ pub(super) async fn run(
         let lookup = Lookup::new(client, &window).await?;
         let changes = plan(&lookup, files, &window, &mut planner, unchecked.as_mut(), &undone).await?;
         if let Some(mut shares) = unchecked.take_if(|shares| shares.are_changed()) {
-            // A gap may continue in the later ranges, so all of them are checked before any share is replaced.
+            // A gap may continue in the later ranges, so all of them are checked before any share is
+            // replaced.
             for epochs in &ranges[place + 1..] {
                 let later = files.load(epochs, &mut Overruled::default())?;
                 let lookup = Lookup::new(client, &later).await?;
@@ -195,7 +197,8 @@ pub(super) async fn run(
     })
 }
 
-/// The newest rules that any node reports. A status is local, so one node alone may not know of their adoption yet.
+/// The newest rules that any node reports. A status is local, so one node alone may not know of their
+/// adoption yet.
 async fn rules_in_force(client: &Client) -> Result<u32, Failure> {
     let rules = client.fetch(0, &Status::new()).await?.rules_in_force();
     if rules >= ledger::state::rules_version::NEWEST {

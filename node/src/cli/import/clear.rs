@@ -26,7 +26,8 @@ use server::bill::Period;
 use server::client::Client;
 use server::outln;
 
-/// The options that need files. They are refused, because one such as `--flow` would seem to limit what is cleared.
+/// The options that need files. They are refused, because one such as `--flow` would seem to limit what is
+/// cleared.
 const FILE_OPTIONS: [&str; 26] = [
     "files",
     "save_layout",
@@ -60,17 +61,19 @@ const FILE_OPTIONS: [&str; 26] = [
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("period").args(["month", "from"]))]
 pub(super) struct Options {
-    /// Undo wrong imports: set this meter's values in a period to 0, until you import the right ones. Register readings and a
-    /// forwarder's totals stay. The period is in UTC, unless you give --time-zone.
+    /// Undo wrong imports: set this meter's values in a period to 0, until you import the right ones.
+    /// Register readings and a forwarder's totals stay. The period is in UTC, unless you give --time-zone.
     #[arg(long, value_name = "METER", requires = "period", conflicts_with_all = FILE_OPTIONS)]
     pub(super) clear: Option<String>,
     /// The calendar month to clear, such as 2026-11.
     #[arg(long, value_name = "YYYY-MM", requires = "clear", conflicts_with_all = ["files", "to"])]
     month: Option<String>,
-    /// The first day (2026-11-01) or epoch to clear, or the time at which the period begins (2026-11-01T06:00).
+    /// The first day (2026-11-01) or epoch to clear, or the time at which the period begins
+    /// (2026-11-01T06:00).
     #[arg(long, value_name = "WHEN", requires_all = ["clear", "to"], conflicts_with = "files")]
     from: Option<String>,
-    /// The last day or epoch to clear, or the time at which the period ends. `last` is the newest epoch that has ended.
+    /// The last day or epoch to clear, or the time at which the period ends. `last` is the newest epoch that
+    /// has ended.
     #[arg(long, value_name = "WHEN", requires = "from", conflicts_with = "files")]
     to: Option<String>,
 }

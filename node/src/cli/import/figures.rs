@@ -1,4 +1,5 @@
-//! The figures by which a user checks how files were read: their energy, and each series' total and average day.
+//! The figures by which a user checks how files were read: their energy, and each series' total and average
+//! day.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -100,7 +101,8 @@ type ByLabel = BTreeMap<Arc<str>, Vec<(u64, i64)>>;
 #[derive(Default)]
 pub(super) struct Preview {
     pub(super) energy: Energy,
-    /// The values of the first series, by meter. They are kept because a file's zone is known only once it has been read.
+    /// The values of the first series, by meter. They are kept because a file's zone is known only once it
+    /// has been read.
     shown: BTreeMap<Arc<str>, ByLabel>,
     series: usize,
     has_more: bool,

@@ -11,7 +11,8 @@ use super::super::Failure;
 
 #[derive(Debug, Args)]
 pub(super) struct Layout {
-    /// The time zone of times without an offset, such as Europe/Vienna, or UTC-6 for a file without summer time.
+    /// The time zone of times without an offset, such as Europe/Vienna, or UTC-6 for a file without summer
+    /// time.
     #[arg(long, visible_alias = "zone", value_name = "NAME", allow_hyphen_values = true, value_parser = zone)]
     pub(super) time_zone: Option<String>,
     /// Whether a timestamp is the start or the end of its interval.
@@ -41,7 +42,8 @@ pub(super) struct Layout {
     /// The numbers are a counter's readings.
     #[arg(long)]
     counter: bool,
-    /// A counter's highest plausible power; a steeper rise is not counted. By default it is derived from the readings.
+    /// A counter's highest plausible power; a steeper rise is not counted. By default it is derived from the
+    /// readings.
     #[arg(long, value_name = "KW", allow_negative_numbers = true)]
     max_kw: Option<MaxKw>,
     /// Whether a counter restarts routinely, such as each day or charging session.
@@ -59,7 +61,8 @@ pub(super) struct Layout {
     /// The peak power of a normalised profile.
     #[arg(long, value_name = "KW")]
     peak_kw: Option<String>,
-    /// The first day of a profile that has no dates or no years, such as 2026-05-12. Numbers without times also need --step-minutes.
+    /// The first day of a profile that has no dates or no years, such as 2026-05-12. Numbers without times
+    /// also need --step-minutes.
     #[arg(long, value_name = "DAY")]
     first_day: Option<String>,
     /// A TOML file with these options and the role of each column: see docs/reference/meter-files.md.
@@ -73,7 +76,8 @@ pub(super) struct Layout {
     no_guess: bool,
 }
 
-/// An offset such as -06:00 begins with a hyphen, but a forgotten zone must not swallow a flag such as --dry-run.
+/// An offset such as -06:00 begins with a hyphen, but a forgotten zone must not swallow a flag such as
+/// --dry-run.
 fn zone(text: &str) -> Result<String, &'static str> {
     if text.starts_with('-') && text.contains(char::is_alphabetic) {
         return Err("expected a time zone, such as Europe/Vienna or UTC-6");
@@ -82,7 +86,8 @@ fn zone(text: &str) -> Result<String, &'static str> {
 }
 
 impl Layout {
-    /// The flags over a layout from a community's file. `--layout` replaces all of that but its meter, zone and strictness.
+    /// The flags over a layout from a community's file. `--layout` replaces all of that but its meter, zone
+    /// and strictness.
     pub(super) fn over(&self, base: &meters::Layout) -> Result<meters::Layout, Failure> {
         let mut given = self.options()?;
         let mut base = base.clone();

@@ -1,7 +1,8 @@
 //! Finds what the ledger already has for the meters and epochs of a window.
 //!
-//! Only epochs and meters that have statements are read, so importing a new period costs a few requests. Many meters and epochs are
-//! read together. What a node doesn't answer in that way is read from each meter's journal.
+//! Only epochs and meters that have statements are read, so importing a new period costs a few requests. Many
+//! meters and epochs are read together. What a node doesn't answer in that way is read from each meter's
+//! journal.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -55,7 +56,8 @@ impl Total {
         values.rfind(|drawn| *drawn != 0).unwrap_or(0)
     }
 
-    /// Whether this value has been corrected. A 0 counts only as the first one, since a value that is booked again passes through 0.
+    /// Whether this value has been corrected. A 0 counts only as the first one, since a value that is booked
+    /// again passes through 0.
     pub(super) fn has_replaced(&self, drawn: i64) -> bool {
         let place = self.earlier.iter().position(|earlier| *earlier == drawn);
         drawn != self.drawn && place.is_some_and(|place| drawn != 0 || place == 0)
@@ -115,7 +117,8 @@ impl Stored {
         }
     }
 
-    /// The mark that tells cleared totals from a file's estimates of 0. It is numbered because a 0 is booked only once per label.
+    /// The mark that tells cleared totals from a file's estimates of 0. It is numbered because a 0 is booked
+    /// only once per label.
     pub(super) fn next_clear_mark(&self) -> String {
         format!("measured#{} import --clear", self.clear_marks + 1)
     }
@@ -329,7 +332,8 @@ impl<'a> Lookup<'a> {
 
     /// `None` if the asset is unknown.
     async fn ask<R: Call>(&self, request: &R) -> Result<Option<R::Response>, Failure> {
-        // Try a local read first, which needs no round trip to the other nodes, and decode it directly from the bytes.
+        // Try a local read first, which needs no round trip to the other nodes, and decode it directly from
+        // the bytes.
         let ask = ApiRequest::of(request);
         let node = (0..self.client.len()).find(|node| self.client.address(*node) == self.recent);
         if let Ok(reply) = self.client.send(node.unwrap_or(0), &ask.clone().local()).await?
@@ -379,7 +383,8 @@ pub(super) async fn new_meters<'m>(
     Ok(found.into_iter().flatten().collect())
 }
 
-/// Names the meters that nobody has set up. An exchanged meter often has a new id, and its values then reach no contract.
+/// Names the meters that nobody has set up. An exchanged meter often has a new id, and its values then reach
+/// no contract.
 pub(super) async fn note_new_meters(
     client: &Client,
     meters: impl Iterator<Item = &str>,

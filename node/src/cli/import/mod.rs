@@ -41,8 +41,9 @@ type Counts = BTreeMap<u64, u64>;
 
 /// Book the values of meter files: CSV and spreadsheets of grid operators, MSCONS, NEM12, Green Button.
 ///
-/// The layout is detected and summarised in one line. If a file is ambiguous, the error has a draft layout to complete. Values are
-/// booked as totals: the same energy counts once under any heading, and a changed value is a correction.
+/// The layout is detected and summarised in one line. If a file is ambiguous, the error has a draft layout to
+/// complete. Values are booked as totals: the same energy counts once under any heading, and a changed value
+/// is a correction.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal import --dry-run readings.csv            summarise the file; needs no cluster
@@ -53,7 +54,8 @@ pub(super) struct Import {
     /// The files.
     #[arg(value_name = "FILE", required_unless_present = "clear")]
     files: Vec<PathBuf>,
-    /// Book nothing, but save how the files are read, for --layout. Shows each series' total and average day to check it by.
+    /// Book nothing, but save how the files are read, for --layout. Shows each series' total and average day
+    /// to check it by.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seal", "json", "strict"])]
     save_layout: Option<PathBuf>,
     /// Book nothing, but show how the files are read, with their totals and average day.
@@ -62,7 +64,8 @@ pub(super) struct Import {
     /// For programs: with --dry-run a line of JSON for each value, else the summary as JSON.
     #[arg(long)]
     json: bool,
-    /// Seal each epoch as soon as its values are booked, so give all meters' files at once. Unsealed epochs stay in every node's memory.
+    /// Seal each epoch as soon as its values are booked, so give all meters' files at once. Unsealed epochs
+    /// stay in every node's memory.
     #[arg(long, conflicts_with = "dry_run")]
     seal: bool,
     #[command(flatten)]

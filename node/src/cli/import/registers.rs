@@ -11,7 +11,8 @@ pub(super) fn is_their_label(label: &str) -> bool {
     LABELS_OF_READINGS.iter().any(|theirs| theirs.as_str() == label)
 }
 
-/// Whether `gridseal forward` has booked a total, or probably has: release 0.5.0 left no marks, but most use its default labels.
+/// Whether `gridseal forward` has booked a total, or probably has: release 0.5.0 left no marks, but most use
+/// its default labels.
 pub(super) fn is_forwarded(total: &Total) -> bool {
     total.is_forwarded || total.co2 == 0 && ["drawn", "fed-in"].contains(&total.label.as_str())
 }

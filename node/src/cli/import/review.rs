@@ -28,7 +28,8 @@ pub(super) struct Review {
     spans: BTreeMap<String, Range<u64>>,
     /// Whether two files may have values of the same meter and epoch.
     pub(super) may_overlap: bool,
-    /// For each meter that is named after a file: the first such file, and one of the same name in another folder.
+    /// For each meter that is named after a file: the first such file, and one of the same name in another
+    /// folder.
     named_after: BTreeMap<String, (PathBuf, Option<PathBuf>)>,
 }
 

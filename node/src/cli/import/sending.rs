@@ -1,7 +1,8 @@
 //! Sends a window's changes to the cluster and seals its epochs.
 //!
-//! Epochs travel in groups, and one group is booked while the one before it is sealed. Groups are sealed strictly in order, because
-//! contracts with a lifetime cap deliver to the epochs that are sealed first. Booking ahead doesn't affect that.
+//! Epochs travel in groups, and one group is booked while the one before it is sealed. Groups are sealed
+//! strictly in order, because contracts with a lifetime cap deliver to the epochs that are sealed first.
+//! Booking ahead doesn't affect that.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -57,7 +58,8 @@ impl<'a> Sender<'a> {
         Ok(())
     }
 
-    /// Books the changes and seals all epochs of the window, except those that are `up_to_date` and get no change.
+    /// Books the changes and seals all epochs of the window, except those that are `up_to_date` and get no
+    /// change.
     pub(super) async fn book_and_seal(
         &mut self,
         window: &Window,
@@ -155,7 +157,8 @@ fn group_length(entries: &[Entry]) -> usize {
     length
 }
 
-/// How many changes go into the next request. Those of one meter and epoch stay together, so that a replacement is atomic.
+/// How many changes go into the next request. Those of one meter and epoch stay together, so that a
+/// replacement is atomic.
 fn batch_length(changes: &[Change], most: usize) -> usize {
     let ends_cell = |length: &usize| !changes[length - 1].entry.is_same_cell(changes[*length].entry);
     (most..changes.len()).find(ends_cell).unwrap_or(changes.len())

@@ -1,10 +1,11 @@
 //! Keeps a meter's billed energy equal to its register's advance.
 //!
-//! The energy between two readings is spread over their epochs, so an epoch's *share* may really have flowed in its neighbours. The rule is
-//! that an import which replaces only a part of a run of shares must keep that part's sum. Otherwise the remaining shares would repeat or
-//! lack the difference.
+//! The energy between two readings is spread over their epochs, so an epoch's *share* may really have flowed
+//! in its neighbours. The rule is that an import which replaces only a part of a run of shares must keep that
+//! part's sum. Otherwise the remaining shares would repeat or lack the difference.
 //!
-//! Shares are the totals with a gap mark, and all totals of `metering.updateReading`, because the ledger doesn't keep its readings' times.
+//! Shares are the totals with a gap mark, and all totals of `metering.updateReading`, because the ledger
+//! doesn't keep its readings' times.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -106,7 +107,8 @@ impl<'a> Shares<'a> {
         self.parts.values().flatten().any(|part| part.is_changed)
     }
 
-    /// Refuses the import if it changes the sum of a part that adjoins another share. `undone` says what is then left unbooked.
+    /// Refuses the import if it changes the sum of a part that adjoins another share. `undone` says what is
+    /// then left unbooked.
     pub(super) async fn check(
         &self,
         lookup: &Lookup<'_>,

@@ -37,8 +37,9 @@ pub(super) struct Survey<T> {
 }
 
 impl Settings {
-    /// Reads and describes each file, and counts the values that are wanted. Afterwards, the layouts know how each file's counters
-    /// continue in the others. That may take a second pass, so the caller keeps its notes in a state that begins as `unseen`.
+    /// Reads and describes each file, and counts the values that are wanted. Afterwards, the layouts know how
+    /// each file's counters continue in the others. That may take a second pass, so the caller keeps its
+    /// notes in a state that begins as `unseen`.
     pub(super) fn survey<T>(
         &self,
         paths: &[PathBuf],

@@ -19,7 +19,8 @@ const HELD: u64 = 4_000_000;
 
 /// The files of one command.
 pub(super) struct Files<'a> {
-    /// Each file's entry in a community's `files`. `None` if the user named them; only then may they undo a correction.
+    /// Each file's entry in a community's `files`. `None` if the user named them; only then may they undo a
+    /// correction.
     pub(super) entries: Option<&'a [usize]>,
     pub(super) paths: &'a [PathBuf],
     /// One for each path.
@@ -64,11 +65,13 @@ pub(super) struct Window {
     /// Values left out because an earlier file has them, too.
     pub(super) repeated: u64,
     sources: Vec<Source>,
-    /// The values that lost only by the order of two names that one `*` matches, each with the winner's file. Sorted like `entries`.
+    /// The values that lost only by the order of two names that one `*` matches, each with the winner's file.
+    /// Sorted like `entries`.
     lost_by_name: Vec<(Entry, usize)>,
 }
 
-/// The quarter-hours in which one file overruled another, by the places of the loser and the winner, and by the reason.
+/// The quarter-hours in which one file overruled another, by the places of the loser and the winner, and by
+/// the reason.
 #[derive(Default)]
 pub(super) struct Overruled(BTreeMap<([usize; 2], &'static str), u64>);
 
@@ -115,7 +118,8 @@ pub(super) fn are_namesakes(one: &Path, other: &Path) -> bool {
 }
 
 impl Files<'_> {
-    /// The ranges of epochs to load one after the other. Files that clash in a later range must stop the first one, too.
+    /// The ranges of epochs to load one after the other. Files that clash in a later range must stop the
+    /// first one, too.
     pub(super) fn checked_ranges(
         &self,
         counts: &Counts,
@@ -211,7 +215,8 @@ impl Files<'_> {
                 }
             }
             merged.append(&mut known);
-            // Only files of the same entry of `files` are ordered by name; the user chose the order of the entries.
+            // Only files of the same entry of `files` are ordered by name; the user chose the order of the
+            // entries.
             let last = window.file(&cell[cell.len() - 1]);
             let is_by_name = |loser: &Entry| {
                 self.entries
@@ -234,7 +239,8 @@ impl Files<'_> {
         standing(one).outranks(standing(other))
     }
 
-    /// Puts a later file's values of one meter and epoch over the earlier ones that don't outrank them. Returns how many were repeated.
+    /// Puts a later file's values of one meter and epoch over the earlier ones that don't outrank them.
+    /// Returns how many were repeated.
     fn overlay(
         &self,
         window: &Window,
@@ -277,7 +283,8 @@ impl Files<'_> {
         for (place, mut entry) in known.iter().copied().enumerate() {
             let same = changes().find(|new| after[*new].has_label_of(&before[place]));
             if same.is_none() && !comparison.fates.contains(&(place, Fate::Replaced)) {
-                // If a later file confirms a value as measured or with a later issue date, the value inherits that precedence.
+                // If a later file confirms a value as measured or with a later issue date, the value inherits
+                // that precedence.
                 let repeats = precedence::successors(&before, &after, &comparison, place);
                 let weakest = repeats
                     .iter()
@@ -367,7 +374,8 @@ impl Window {
         self.sources.iter().map(|source| &source.channel)
     }
 
-    /// The values of this entry's meter and epoch that lost by their file's name, each with the winner's file.
+    /// The values of this entry's meter and epoch that lost by their file's name, each with the winner's
+    /// file.
     pub(super) fn lost_by_name(&self, cell: &Entry) -> impl Iterator<Item = &(Entry, usize)> {
         let start = (self.lost_by_name)
             .partition_point(|(lost, _)| (lost.epoch, lost.meter) < (cell.epoch, cell.meter));

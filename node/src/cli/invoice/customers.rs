@@ -10,7 +10,8 @@ use formatting::list;
 use server::bill::Proof;
 use server::bill::ppa_invoice::{self, Letterhead, Supply};
 
-/// The bill's buyers, the customers whose fee is due although they got no energy, and those whose pages charged what the bill no longer has.
+/// The bill's buyers, the customers whose fee is due although they got no energy, and those whose pages
+/// charged what the bill no longer has.
 pub(super) fn all(
     proof: &Proof,
     letterheads: &BTreeMap<String, Letterhead>,
@@ -71,7 +72,8 @@ pub(super) fn choose(
     }
 }
 
-/// A customer's supply, without a new period that it has been charged; `None` if the pages have charged all that the proof does.
+/// A customer's supply, without a new period that it has been charged; `None` if the pages have charged all
+/// that the proof does.
 pub(super) fn awaited(proof: &Proof, buyer: &str, pages: &[Page]) -> Result<Option<Supply>, Failure> {
     let claim = Claim::of(proof, buyer).map_err(invalid)?;
     let Ok(outstanding) = History::of(pages, buyer).outstanding(&claim) else {

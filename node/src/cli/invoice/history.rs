@@ -34,7 +34,8 @@ impl Claim {
 #[derive(Default)]
 pub(super) struct Outstanding<'a> {
     pub(super) billed: Option<Part>,
-    /// Each has changes. There are two only if the proof's own period is amended too, and then `billed` is `None`.
+    /// Each has changes. There are two only if the proof's own period is amended too, and then `billed` is
+    /// `None`.
     pub(super) corrections: Vec<Part>,
     /// The page because of which this isn't the whole claim.
     pub(super) amended: Option<Charge<'a>>,
@@ -80,7 +81,8 @@ pub(super) struct Gap<'a> {
     pub(super) newest: Option<Charge<'a>>,
     pub(super) invoiced: i128,
     pub(super) assumed: i128,
-    /// Whether the period has no energy and no page. Then only a fee can be missing, and only its proof can tell.
+    /// Whether the period has no energy and no page. Then only a fee can be missing, and only its proof can
+    /// tell.
     pub(super) is_idle: bool,
 }
 
@@ -125,7 +127,8 @@ impl<'a> History<'a> {
         }
 
         if let Some(part) = &claim.supply.corrected {
-            // If the page is no newer than the baseline, their difference belongs on the invoice of an earlier proof.
+            // If the page is no newer than the baseline, their difference belongs on the invoice of an
+            // earlier proof.
             let correction = match self.differing(part) {
                 Some(newest) if Some(version(newest.part)) > claim.baseline => {
                     outstanding.amended.get_or_insert(newest);

@@ -181,7 +181,8 @@ fn lines(text: Option<String>) -> Vec<String> {
     text.unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
-/// Reads an amount such as `10.00 EUR` as millionths. It may have only the currency's decimals, so that `1,000` isn't taken for 1.
+/// Reads an amount such as `10.00 EUR` as millionths. It may have only the currency's decimals, so that
+/// `1,000` isn't taken for 1.
 fn fee(text: &str, currency: &str) -> Option<i64> {
     let text = text.trim().to_ascii_uppercase();
     let number = text.strip_suffix(currency).unwrap_or(&text).trim_end();

@@ -34,14 +34,16 @@ use server::bill::ppa_invoice::{Invoice, Malformed, Supply};
 
 /// Write a seller's invoice to one buyer, with a number, addresses, VAT and a fee. No node is contacted.
 ///
-/// It charges what the seller's bill charges that buyer: the energy of their PPAs, and the corrections of the previous period. If the
-/// bill's period was billed before, it charges only the changes. A negative total makes a credit note.
+/// It charges what the seller's bill charges that buyer: the energy of their PPAs, and the corrections of the
+/// previous period. If the bill's period was billed before, it charges only the changes. A negative total
+/// makes a credit note.
 ///
-/// It reads your invoices in the folders of the proof and of --out. It refuses to use a number or to charge a period twice, warns of a
-/// proof without an invoice, and gives a correction the VAT of the invoice that it amends.
+/// It reads your invoices in the folders of the proof and of --out. It refuses to use a number or to charge a
+/// period twice, warns of a proof without an invoice, and gives a correction the VAT of the invoice that it
+/// amends.
 ///
-/// Send only the page, because the proof shows all your customers. The buyer checks the page against a bill of its own, with
-/// `gridseal verify ITS.proof.json PAGE --genesis genesis.json`.
+/// Send only the page, because the proof shows all your customers. The buyer checks the page against a bill
+/// of its own, with `gridseal verify ITS.proof.json PAGE --genesis genesis.json`.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The proof of the seller's bill, as `gridseal bill --out` writes it.
@@ -68,7 +70,8 @@ pub(super) struct Command {
     /// Charge only the difference from an invoice of the same period that you have sent, without another fee.
     #[arg(long)]
     amend: bool,
-    /// Print the amounts for a bookkeeping program. Without --out this is a preview, for which other invoices cause only warnings.
+    /// Print the amounts for a bookkeeping program. Without --out this is a preview, for which other invoices
+    /// cause only warnings.
     #[arg(long)]
     json: bool,
     /// Write an example of a letterhead to a new file, or print it.

@@ -31,7 +31,8 @@ struct Omission {
     version: Version,
     periods: Vec<Period>,
     buyers: BTreeSet<String>,
-    /// Whether it was made before the new invoice's proof. Otherwise their invoices may be written in any order.
+    /// Whether it was made before the new invoice's proof. Otherwise their invoices may be written in any
+    /// order.
     is_earlier: bool,
     is_draft: bool,
 }
@@ -80,24 +81,28 @@ impl Desk<'_> {
         self.pages.split_last().map_or(&[], |(_, older)| older)
     }
 
-    /// The periods that the older pages bill. Their corrections don't tell where the pages of the corrected periods are kept.
+    /// The periods that the older pages bill. Their corrections don't tell where the pages of the corrected
+    /// periods are kept.
     fn billed_here(&self) -> impl Iterator<Item = &Part> {
         let pages = self.older_pages().iter();
         pages.filter_map(|page| page.invoice.supply.billed.as_ref())
     }
 
-    /// Sellers may keep their pages elsewhere, so a missing one means something only beside another of its time.
+    /// Sellers may keep their pages elsewhere, so a missing one means something only beside another of its
+    /// time.
     fn keeps_pages_here(&self, period: &Period) -> bool {
         self.billed_here().any(|part| part.period.first <= period.last)
     }
 
-    /// A correction's page is of the time when its proof was made, even if its period is older than all pages here.
+    /// A correction's page is of the time when its proof was made, even if its period is older than all pages
+    /// here.
     fn expects_pages_of(&self, proof: &Proof) -> bool {
         self.keeps_pages_here(&proof.period)
             || self.billed_here().any(|part| version(part) < Version::of(proof))
     }
 
-    /// When the previous period was billed. Its invoices have checked the proofs before it, which are too large to read each time.
+    /// When the previous period was billed. Its invoices have checked the proofs before it, which are too
+    /// large to read each time.
     fn previous_round(&self) -> Option<Version> {
         let new = self.claim.supply.billed.as_ref()?;
         let earlier = self

@@ -3,11 +3,12 @@
 use super::history::has_fee;
 use server::bill::ppa_invoice::{Invoice, Part};
 
-/// An invisible separator, which begins each note that is about a page's correction. The first format has one list for all notes, and a
-/// later correction of the page's own period must not inherit these.
+/// An invisible separator, which begins each note that is about a page's correction. The first format has one
+/// list for all notes, and a later correction of the page's own period must not inherit these.
 const REMARK: char = '\u{2063}';
 
-/// Takes the rate and notes for the invoice's corrections from the one that first charged their period, and names that one.
+/// Takes the rate and notes for the invoice's corrections from the one that first charged their period, and
+/// names that one.
 pub(super) fn inherit(invoice: &mut Invoice, first: &Invoice) {
     let rate = first.letterhead.vat_rate;
     let notes = own_notes(first);

@@ -1,4 +1,5 @@
-//! `gridseal keys card`: creates a party's secret keys, and prints the card with which it founds or joins a cluster.
+//! `gridseal keys card`: creates a party's secret keys, and prints the card with which it founds or joins a
+//! cluster.
 
 use std::path::PathBuf;
 
@@ -24,11 +25,13 @@ pub(super) struct MakeCard {
     /// What the other parties call you.
     #[arg(long)]
     name: String,
-    /// Your host's DNS name or IP address. The node then serves HTTPS, with a certificate that is in the card and lasts two years.
+    /// Your host's DNS name or IP address. The node then serves HTTPS, with a certificate that is in the card
+    /// and lasts two years.
     #[arg(long, conflicts_with_all = ["api", "peer"], value_parser = host)]
     host: Option<String>,
-    /// Instead of --host, if other hosts can't connect to yours, as behind a home router. Your node then opens all of its connections
-    /// itself, and serves HTTPS only to this host. At least one other party needs --host.
+    /// Instead of --host, if other hosts can't connect to yours, as behind a home router. Your node then
+    /// opens all of its connections itself, and serves HTTPS only to this host. At least one other party
+    /// needs --host.
     #[arg(long, conflicts_with_all = ["host", "api", "peer"])]
     dial_out: bool,
     /// With --host or --dial-out: the port for clients.
@@ -37,7 +40,8 @@ pub(super) struct MakeCard {
     /// With --host or --dial-out: the port for the other nodes.
     #[arg(long, value_name = "PORT", default_value_t = 4000, conflicts_with = "api")]
     peer_port: u16,
-    /// With --host or --dial-out: replace the certificate and its key. A running node switches to them at once.
+    /// With --host or --dial-out: replace the certificate and its key. A running node switches to them at
+    /// once.
     #[arg(long, conflicts_with = "api")]
     renew: bool,
     /// Instead of --host, for a card without a certificate: where clients reach your node.
@@ -168,7 +172,8 @@ impl MakeCard {
         keys: [&SigningKey; 2],
         certificate: Option<&HostCertificate>,
     ) -> Result<String, Failure> {
-        // The fingerprint covers a card's time, so a repeated command must print the card that the others may already have.
+        // The fingerprint covers a card's time, so a repeated command must print the card that the others may
+        // already have.
         let earlier = cards::read(&cards::own_card_path(&self.data)).ok();
         // Any other card gets a new time, by which its recipients tell which one is newer.
         let earlier = earlier.filter(|earlier| {

@@ -30,7 +30,8 @@ pub(super) struct MakeGenesis {
     /// The length of an epoch in seconds instead, to try out a market.
     #[arg(long, value_name = "N", conflicts_with = "epoch_minutes", value_parser = clap::value_parser!(u64).range(1..=86_400))]
     epoch_seconds: Option<u64>,
-    /// Don't keep the whole log, which saves disk space and rules out `gridseal audit`. All parties must give this, or none.
+    /// Don't keep the whole log, which saves disk space and rules out `gridseal audit`. All parties must give
+    /// this, or none.
     #[arg(long)]
     no_log: bool,
     #[command(flatten)]
@@ -165,7 +166,8 @@ fn warn_of_card(card: &Card, id: NodeId, problem: &str) {
     );
 }
 
-/// This party's node and its key file. `None` for somebody without a node, such as a customer who only wants the genesis.
+/// This party's node and its key file. `None` for somebody without a node, such as a customer who only wants
+/// the genesis.
 fn own_node(data: &Path, founders: &Founders) -> Result<Option<(NodeId, PathBuf)>, Failure> {
     let Some(path) = cards::node_key(data) else {
         return Ok(None);

@@ -38,30 +38,34 @@ pub(super) struct Keys {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Create a new cluster's identity: keys of the founding nodes, the gateways and the admin, peers.key and genesis.json.
+    /// Create a new cluster's identity: keys of the founding nodes, the gateways and the admin, peers.key and
+    /// genesis.json.
     ///
-    /// It prints the settings that can't be changed later, and overwrites nothing; `up` does this automatically. If nodes run on several machines, give each one genesis.json, peers.key,
-    /// its own node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
-    /// One machine creates all keys, so parties that don't trust each other use `keys card` and `keys genesis` instead.
+    /// It prints the settings that can't be changed later, and overwrites nothing; `up` does this
+    /// automatically. If nodes run on several machines, give each one genesis.json, peers.key, its own
+    /// node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
+    /// One machine creates all keys, so parties that don't trust each other use `keys card` and
+    /// `keys genesis` instead.
     Init(Init),
-    /// Found or join a cluster with other parties, step 1: create your secret keys, and print your public card.
+    /// Found or join a cluster with other parties, step 1: create your secret keys, and print your public
+    /// card.
     Card(card::MakeCard),
-    /// Step 2: make genesis.json, cluster.toml and certificates.pem from all parties' cards, and print the fingerprint to compare. Every party gets the
-    /// same genesis.
+    /// Step 2: make genesis.json, cluster.toml and certificates.pem from all parties' cards, and print the
+    /// fingerprint to compare. Every party gets the same genesis.
     Genesis(founding::MakeGenesis),
-    /// Show the public keys in the genesis; --jwks prints the founders' as a JWK set. For the current voters, use `keys voters`.
+    /// Show the public keys in the genesis; --jwks prints the founders' as a JWK set. For the current voters,
+    /// use `keys voters`.
     Show(Show),
-    /// Print the voters' keys as a JWK set, for `verify --keys`. A verifier must get this list from a trusted source, not from the
-    /// sender of the proof.
+    /// Print the voters' keys as a JWK set, for `verify --keys`. A verifier must get this list from a trusted
+    /// source, not from the sender of the proof.
     Voters(Voters),
-    /// Create a key and print its public key: in FILE for a person or program that will get a role, or with --id for a node that will
-    /// join (`gridseal member add`). An existing key is only printed.
+    /// Create a key and print its public key: in FILE for a person or program that will get a role, or with
+    /// --id for a node that will join (`gridseal member add`). An existing key is only printed.
     New(NewKey),
     /// Replace a node's key (run this on its machine) and print the new public key.
     ///
-    /// Register that with `gridseal member key`, then
-    /// restart the node; until both are done its signatures don't count. The old key is kept as node.old, and earlier
-    /// ones as node.old-1, node.old-2 and so on.
+    /// Register that with `gridseal member key`, then restart the node; until both are done its signatures
+    /// don't count. The old key is kept as node.old, and earlier ones as node.old-1, node.old-2 and so on.
     Renew(New),
 }
 
@@ -108,7 +112,8 @@ struct Show {
 
 #[derive(Debug, Args)]
 struct Voters {
-    /// A proof from balancing.proof: print the list that was in force when it was signed. Members and keys may have changed since.
+    /// A proof from balancing.proof: print the list that was in force when it was signed. Members and keys
+    /// may have changed since.
     #[arg(long, value_name = "FILE")]
     proof: Option<PathBuf>,
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -143,7 +148,8 @@ impl Keys {
                 member_files::paths(&genesis.cluster_file()),
             ]
             .concat(),
-            // A key outside a data directory remains owned by the user who created it, not by the node's user.
+            // A key outside a data directory remains owned by the user who created it, not by the node's
+            // user.
             Action::New(NewKey { file: Some(file), .. }) => {
                 let is_in_data = file
                     .ancestors()

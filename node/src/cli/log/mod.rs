@@ -31,8 +31,9 @@ const POLL: Duration = Duration::from_millis(500);
 
 /// Show the newest actions of the replicated log: who signed what, when, and with which result.
 ///
-/// The results come from replaying the whole log on this machine, so it takes as long as `gridseal audit`, and needs the same: a cluster
-/// that keeps its log, its genesis, and in a jointly founded cluster the role auditor on *.
+/// The results come from replaying the whole log on this machine, so it takes as long as `gridseal audit`,
+/// and needs the same: a cluster that keeps its log, its genesis, and in a jointly founded cluster the role
+/// auditor on *.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// How many of the newest actions to show.
@@ -113,7 +114,8 @@ async fn follow(
     while !printer.is_closed() {
         sleep(POLL).await;
 
-        // A node compresses its newest chunk for each request, so ask for that only if there is something new.
+        // A node compresses its newest chunk for each request, so ask for that only if there is something
+        // new.
         let Some((node, status)) = most_advanced(client, generation).await? else {
             outage.report("no node that responds is in touch with a majority");
             continue;
@@ -149,7 +151,8 @@ async fn follow(
     Ok(())
 }
 
-/// The place and status of the node with the longest log among those in a majority. Fails if any is of a later generation.
+/// The place and status of the node with the longest log among those in a majority. Fails if any is of a
+/// later generation.
 async fn most_advanced(client: &Client, generation: u32) -> Result<Option<(usize, Status)>, Failure> {
     let responses = client.fetch_local_all(&cluster::Status::new()).await?;
     let mut serving = Vec::new();

@@ -1,4 +1,5 @@
-//! Words meter values, PPAs and seals in kWh, cents and local times. Other actions keep the sentences that their signers were shown.
+//! Words meter values, PPAs and seals in kWh, cents and local times. Other actions keep the sentences that
+//! their signers were shown.
 
 use std::fmt::Display;
 

@@ -1,6 +1,8 @@
-//! `gridseal member add CARD`: signs a node's registration and promotion, and enters the node in this party's files.
+//! `gridseal member add CARD`: signs a node's registration and promotion, and enters the node in this party's
+//! files.
 //!
-//! If no leader answers, perhaps because all certificates are new, a known node's card still updates the files.
+//! If no leader answers, perhaps because all certificates are new, a known node's card still updates the
+//! files.
 
 use std::path::Path;
 use std::time::Duration;
@@ -201,8 +203,8 @@ async fn add_with_cluster(addition: &Addition<'_>, client: &Client, status: &Sta
     let listed = files.cluster()?;
     enter(addition, &mut files)?;
 
-    // A founder's first address isn't in the log, and this party's file can't show that the others have the same one. So an admin
-    // signs it even if only the certificate seems to be new.
+    // A founder's first address isn't in the log, and this party's file can't show that the others have the
+    // same one. So an admin signs it even if only the certificate seems to be new.
     let is_registered = member.is_some_and(|member| member.peer.as_ref() == Some(&card.peer));
     let seems_unmoved = member.is_some_and(|member| member.peer.is_none())
         && listed.node(id).is_some_and(|node| node.peer == card.peer);
@@ -271,7 +273,8 @@ fn print_entry(options: &AdminOptions, card: &Card, id: NodeId) {
     );
 }
 
-/// Whether this host has the key of an admin in force. A party that has joined may not be one, or keep its key elsewhere.
+/// Whether this host has the key of an admin in force. A party that has joined may not be one, or keep its
+/// key elsewhere.
 async fn is_admin(client: &Client, data: &Path) -> Result<bool, Failure> {
     let path = identity::admin_key_path(data);
     if !path.exists() {

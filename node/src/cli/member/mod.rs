@@ -1,7 +1,7 @@
 //! `gridseal member`: lists and changes the cluster's members.
 //!
-//! A change is an action in the log, signed here with the admin's key; the leader then changes Raft's membership to match. The
-//! command returns when that is done.
+//! A change is an action in the log, signed here with the admin's key; the leader then changes Raft's
+//! membership to match. The command returns when that is done.
 
 mod card;
 
@@ -47,17 +47,19 @@ const TRANSFERS: usize = 3;
 
 /// Add, promote, remove and list members.
 ///
-/// A party joins a jointly founded cluster with a card: `gridseal keys card` on its machine; `gridseal member add CARD --id 4` at every
-/// other party; `gridseal node --join` on its machine.
+/// A party joins a jointly founded cluster with a card: `gridseal keys card` on its machine;
+/// `gridseal member add CARD --id 4` at every other party; `gridseal node --join` on its machine.
 ///
-/// Without a card, a node joins in four steps: `gridseal keys new --id 4` on its machine; `gridseal member add` with the key it printed; start it
-/// with `gridseal node --id 4` (its directory needs copies of genesis.json, peers.key and gateway.key, and its cluster file an entry for
-/// it with genesis = false); once it has caught up, `gridseal member promote`.
+/// Without a card, a node joins in four steps: `gridseal keys new --id 4` on its machine;
+/// `gridseal member add` with the key it printed; start it with `gridseal node --id 4` (its directory needs
+/// copies of genesis.json, peers.key and gateway.key, and its cluster file an entry for it with genesis =
+/// false); once it has caught up, `gridseal member promote`.
 ///
-/// A node's key is replaced in three: `gridseal keys renew --id 4` on its machine; `gridseal member key` with the key
-/// it printed; restart the node.
+/// A node's key is replaced in three: `gridseal keys renew --id 4` on its machine; `gridseal member key` with
+/// the key it printed; restart the node.
 ///
-/// In a jointly founded cluster there are no shared keys, and a majority of the admins run each change, each with its own admin.key.
+/// In a jointly founded cluster there are no shared keys, and a majority of the admins run each change, each
+/// with its own admin.key.
 ///
 /// The leader refuses a change after which no majority of the voters would respond.
 #[derive(Debug, Args)]
@@ -70,8 +72,9 @@ pub(super) struct Member {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Add a node. With a card, this signs its registration and its promotion, and updates your cluster file and certificates; it also
-    /// takes a member's new card, even if no leader answers. With --peer and --key, the node becomes a learner, which replicates but doesn't vote.
+    /// Add a node. With a card, this signs its registration and its promotion, and updates your cluster file
+    /// and certificates; it also takes a member's new card, even if no leader answers. With --peer and --key,
+    /// the node becomes a learner, which replicates but doesn't vote.
     Add {
         /// The card of the node's party.
         #[arg(value_name = "CARD", required_unless_present_any = ["peer", "key"], conflicts_with_all = ["peer", "key"])]
@@ -95,8 +98,8 @@ enum Action {
         #[arg(long, value_name = "ID")]
         id: u64,
     },
-    /// Remove a node and revoke its key. Its id must not be used again. If its certificate came from a card, this also deletes
-    /// the node from your cluster file and certificates.
+    /// Remove a node and revoke its key. Its id must not be used again. If its certificate came from a card,
+    /// this also deletes the node from your cluster file and certificates.
     Remove {
         /// Its id.
         #[arg(long, value_name = "ID")]
@@ -278,7 +281,8 @@ impl Member {
     }
 }
 
-/// This party's files without a node, if that came from a card. Its own node stays, which couldn't start otherwise.
+/// This party's files without a node, if that came from a card. Its own node stays, which couldn't start
+/// otherwise.
 fn files_without(options: &admin::AdminOptions, id: u64) -> Result<Option<MemberFiles>, Failure> {
     let path = options.cluster_file();
     let data = options.data();
@@ -321,8 +325,8 @@ async fn certified_only(client: &Client, data: &Path, id: u64) -> Option<String>
     })
 }
 
-/// In a jointly founded cluster, names the admin key that a removed node's party still has. Only the genesis pairs nodes with
-/// admins, so a later key can only be a candidate.
+/// In a jointly founded cluster, names the admin key that a removed node's party still has. Only the genesis
+/// pairs nodes with admins, so a later key can only be a candidate.
 async fn remaining_admin(client: &Client, data: &Path, id: u64) -> Option<String> {
     let genesis = identity::load_genesis(data)
         .ok()
@@ -393,8 +397,8 @@ async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, F
     parse_key_x(x).map_err(Failure::Broken)
 }
 
-/// Transfers leadership to `id`, and succeeds once a majority has confirmed that it leads. A retry is safe, because it first checks
-/// which node leads by then.
+/// Transfers leadership to `id`, and succeeds once a majority has confirmed that it leads. A retry is safe,
+/// because it first checks which node leads by then.
 async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), Failure> {
     let view = leader::wait(client).await?;
     if view.status.leader != Some(id) {
@@ -406,7 +410,8 @@ async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), F
     while let Some(current) = status.leader.filter(|leader| *leader != id) {
         let term = status.term;
         let failure = match order(client, data, current, AdminTask::Transfer { to: id }).await {
-            // An older build reports success whichever node wins, so this is the error if `id` doesn't lead afterwards.
+            // An older build reports success whichever node wins, so this is the error if `id` doesn't lead
+            // afterwards.
             Ok(_) => Failure::Refused(format!(
                 "node {id} did not win the election, or lost leadership at once"
             )),
@@ -428,7 +433,8 @@ async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), F
     Ok(())
 }
 
-/// Refuses a successor that would cut a working voter off, because both only dial out. It would soon hand the leadership back.
+/// Refuses a successor that would cut a working voter off, because both only dial out. It would soon hand the
+/// leadership back.
 async fn check_links_of_successor(client: &Client, view: &leader::View, id: u64) -> Result<(), Failure> {
     let dial_outs = dial_out::ask(client, 0..client.len()).await;
     let Some(Some(body)) = dial_outs.get(&id) else {
@@ -473,7 +479,8 @@ async fn find(client: &Client, id: u64) -> Result<leader::View, Failure> {
     }
 }
 
-/// Signs an admin command and sends it to node `id`. It is repeated only if the node has certainly not executed it.
+/// Signs an admin command and sends it to node `id`. It is repeated only if the node has certainly not
+/// executed it.
 pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Obeyed, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
@@ -498,7 +505,8 @@ async fn wait(client: &Client, id: u64, goal: Membership) -> Result<(), Failure>
     let poll = Poll::new(PAUSE, PATIENCE);
     let notice = WaitNotice::new();
     loop {
-        // Until the change is committed, stopping a node may still stop the cluster. A node without a log knows no members at all.
+        // Until the change is committed, stopping a node may still stop the cluster. A node without a log
+        // knows no members at all.
         if let Ok(leader::View { status, .. }) = leader::best_view(client).await
             && goal.reached(&status, id)
             && !status.changing

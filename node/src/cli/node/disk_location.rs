@@ -1,7 +1,7 @@
 //! Detects that a node's files are a copy, or are deleted while the node runs.
 //!
-//! The file `disk/location` holds its own creation time, or its inode number if the file system records none. A copy has the same
-//! content but different metadata.
+//! The file `disk/location` holds its own creation time, or its inode number if the file system records none.
+//! A copy has the same content but different metadata.
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, Write as _};
@@ -38,8 +38,8 @@ pub(super) fn detect_copy(disk: &Path) -> io::Result<Option<State>> {
             let is_copy = recorded != fingerprint(&fs::metadata(&stamp)?).as_bytes();
             Ok(is_copy.then_some(State::Quarantined))
         }
-        // An earlier build ran here last. A copy that preserves times was created after it was modified. Its peers may run that build
-        // too, and could not end a quarantine.
+        // An earlier build ran here last. A copy that preserves times was created after it was modified. Its
+        // peers may run that build too, and could not end a quarantine.
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let preserved = |file: Metadata| Some(file.created().ok()? > file.modified().ok()?);
             let lock = fs::metadata(disk.join("lock")).ok().and_then(preserved);

@@ -34,7 +34,8 @@ pub(super) struct EncryptionFlags {
 }
 
 impl EncryptionFlags {
-    /// `file` is the cluster file, unless the built-in one is used. Also returns the files of the HTTPS certificate.
+    /// `file` is the cluster file, unless the built-in one is used. Also returns the files of the HTTPS
+    /// certificate.
     pub(super) fn load(
         &self,
         (cluster, file): (&Cluster, Option<&Path>),
@@ -79,7 +80,8 @@ impl EncryptionFlags {
     }
 }
 
-/// Whether the node listens where the commands for cards put it, so that no proxy serves its card's certificate for it.
+/// Whether the node listens where the commands for cards put it, so that no proxy serves its card's
+/// certificate for it.
 fn serves_certificate_of_card(member: &Member, cluster_file: &Path) -> bool {
     let (is_https, authority) = split_scheme(&member.api);
     let Ok(files) = MemberFiles::read(cluster_file) else {
@@ -94,7 +96,8 @@ fn serves_certificate_of_card(member: &Member, cluster_file: &Path) -> bool {
     is_default || member.bind_api == authority || is_dial_out(&member.api)
 }
 
-/// Checks that the API address's scheme matches what the node serves. With a different bind address, a proxy may terminate TLS.
+/// Checks that the API address's scheme matches what the node serves. With a different bind address, a proxy
+/// may terminate TLS.
 fn check_scheme(member: &Member, serves_https: bool) -> Result<(), String> {
     let id = member.id;
     let (https, authority) = split_scheme(&member.api);
@@ -111,7 +114,8 @@ fn check_scheme(member: &Member, serves_https: bool) -> Result<(), String> {
     }
 }
 
-/// The key in `node.key` and the earlier ones, any of which may be the registered one. `gridseal keys renew` changes them while the node runs.
+/// The key in `node.key` and the earlier ones, any of which may be the registered one. `gridseal keys renew`
+/// changes them while the node runs.
 fn watch_key_files(path: PathBuf) -> watch::Receiver<Vec<SigningKey>> {
     let read = move || -> Vec<SigningKey> {
         let files = [path.clone()].into_iter().chain(earlier_key_paths(&path));

@@ -1,8 +1,10 @@
-//! Keeps file descriptors in reserve for a node's own files and outgoing connections, by refusing incoming connections.
+//! Keeps file descriptors in reserve for a node's own files and outgoing connections, by refusing incoming
+//! connections.
 //!
-//! The kernel hands out the lowest free descriptor, so that number tells how full the table is, whatever fills it. Clients are refused once
-//! it reaches the reserve at the table's top. Connections to the peer port may take half of the reserve; the rest is for the log,
-//! snapshots, the archive and connections to other nodes.
+//! The kernel hands out the lowest free descriptor, so that number tells how full the table is, whatever
+//! fills it. Clients are refused once it reaches the reserve at the table's top. Connections to the peer port
+//! may take half of the reserve; the rest is for the log, snapshots, the archive and connections to other
+//! nodes.
 
 use std::io;
 use std::os::fd::AsRawFd as _;
@@ -54,7 +56,8 @@ struct ReservingListener {
 }
 
 impl ReservingListener {
-    /// The limit on descriptors, if too few are left for another connection. It is read each time, since `prlimit` may change it.
+    /// The limit on descriptors, if too few are left for another connection. It is read each time, since
+    /// `prlimit` may change it.
     fn exhausted(&self) -> Option<u64> {
         let limit = getrlimit(Resource::Nofile).current?;
         let reserve = (limit / 4).clamp(24, 256) / if self.for_clients { 1 } else { 2 };

@@ -1,4 +1,5 @@
-//! Follows the files that commands update while the node runs: the cluster file, the certificates that it trusts, and its own.
+//! Follows the files that commands update while the node runs: the cluster file, the certificates that it
+//! trusts, and its own.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
@@ -72,7 +73,8 @@ impl MemberMonitor {
         }
     }
 
-    /// Reads the files again if they have changed. A node may be added to the file before or after it joins, so each call compares both.
+    /// Reads the files again if they have changed. A node may be added to the file before or after it joins,
+    /// so each call compares both.
     pub(super) async fn update(&mut self, gateway: &Gateway) {
         let has_changed = match &mut self.watched {
             Some(watched) => watched.has_changed().await,
@@ -82,7 +84,8 @@ impl MemberMonitor {
             self.read().await;
         }
 
-        // These count for non-members too: a node that only dials out may not have heard of a new member until it dials that member.
+        // These count for non-members too: a node that only dials out may not have heard of a new member
+        // until it dials that member.
         for node in &self.listed {
             if self.peers.get(&node.id) != Some(&node.peer) {
                 gateway.report_peer_address(node.id, node.peer.clone());

@@ -1,8 +1,9 @@
-//! `gridseal node --join`: prepares the files of a node that the admins of a jointly founded cluster have added.
+//! `gridseal node --join`: prepares the files of a node that the admins of a jointly founded cluster have
+//! added.
 //!
-//! The fingerprint vouches for the genesis, and the genesis for the founders' keys. A card that is signed with such a key vouches for
-//! its node's certificate. Only those nodes are asked which keys are registered now, because anybody can make a card and serve the
-//! genesis.
+//! The fingerprint vouches for the genesis, and the genesis for the founders' keys. A card that is signed
+//! with such a key vouches for its node's certificate. Only those nodes are asked which keys are registered
+//! now, because anybody can make a card and serve the genesis.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -31,7 +32,8 @@ const PATIENCE: Duration = Duration::from_secs(10);
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
 pub(super) struct Join {
-    /// Join a jointly founded cluster whose admins have run `gridseal member add` with your card. These are the other members' cards.
+    /// Join a jointly founded cluster whose admins have run `gridseal member add` with your card. These are
+    /// the other members' cards.
     #[arg(long = "join", value_name = "CARD", num_args = 1.., requires = "fingerprint", conflicts_with = "named_id")]
     cards: Vec<PathBuf>,
     /// The cluster's fingerprint, as a member told you by phone or in person. `gridseal keys show` prints it.
@@ -61,7 +63,8 @@ impl Join {
         }
     }
 
-    /// Does nothing without `--join`, or if the node has joined before. Nothing is written until all checks have passed.
+    /// Does nothing without `--join`, or if the node has joined before. Nothing is written until all checks
+    /// have passed.
     pub(super) async fn run(&self, place: &ClusterPaths) -> Result<(), Failure> {
         let data = &place.data;
         if self.cards.is_empty() {

@@ -17,8 +17,8 @@ const BACKLOG: u32 = 4096;
 /// TCP whose listeners on `[::]` use IPv4 instead where IPv6 is off.
 #[derive(Clone, Copy)]
 pub(super) struct HostNetwork {
-    /// Whether they also accept IPv4 if the system's default is not to. An operator who wrote `[::]` may rely on that default, to keep
-    /// IPv4 clients out or to leave their port to a proxy.
+    /// Whether they also accept IPv4 if the system's default is not to. An operator who wrote `[::]` may rely
+    /// on that default, to keep IPv4 clients out or to leave their port to a proxy.
     forces_dual_stack: bool,
 }
 

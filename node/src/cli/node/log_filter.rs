@@ -1,6 +1,7 @@
 //! Translates `GRIDSEAL_LOG`, so that the module paths of release 0.1.0 still select the same log lines.
 //!
-//! A log line's target is the path of its module, and a directive matches every target that starts with its own.
+//! A log line's target is the path of its module, and a directive matches every target that starts with its
+//! own.
 
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::ParseError;
@@ -46,8 +47,8 @@ pub(in crate::cli) fn parse(directives: &str) -> Result<EnvFilter, ParseError> {
     EnvFilter::try_new(translate(directives))
 }
 
-/// Returns the directives, plus their equivalents for the current module paths. Targets that they don't cover still log warnings,
-/// because a mistyped level is read as a target, and would otherwise silence the node.
+/// Returns the directives, plus their equivalents for the current module paths. Targets that they don't cover
+/// still log warnings, because a mistyped level is read as a target, and would otherwise silence the node.
 fn translate(directives: &str) -> String {
     // An empty directive would be read as the level `error`.
     let directives = directives.split(',').map(str::trim).filter(|one| !one.is_empty());
@@ -60,7 +61,8 @@ fn translate(directives: &str) -> String {
         .iter()
         .any(|one| one.parse::<tracing::level_filters::LevelFilter>().is_ok());
     let fallback = (!has_level).then(|| "warn,openraft=error".to_owned());
-    // The library re-exports the server's modules, so `gridseal::MODULE` also means `gridseal_server::MODULE`.
+    // The library re-exports the server's modules, so `gridseal::MODULE` also means
+    // `gridseal_server::MODULE`.
     let re_exported = directives.filter_map(|one| one.strip_prefix("gridseal::"));
     given.extend(re_exported.map(|rest| format!("gridseal_server::{rest}")));
 
@@ -70,7 +72,8 @@ fn translate(directives: &str) -> String {
         let lost = targets().filter(|(old, new)| old.starts_with(target) && !new.starts_with(target));
         moved.extend(lost.map(|(_, new)| (target.len(), format!("{new}{rest}"))));
     }
-    // Of two directives for one target the later wins: the more specific old path, and a current path over any old one.
+    // Of two directives for one target the later wins: the more specific old path, and a current path over
+    // any old one.
     moved.sort_by_key(|(specificity, _)| *specificity);
     let all: Vec<String> = fallback
         .into_iter()

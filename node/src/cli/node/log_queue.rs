@@ -1,4 +1,5 @@
-//! Writes the log on a thread of its own, so that a blocked standard error costs log lines instead of stopping the node.
+//! Writes the log on a thread of its own, so that a blocked standard error costs log lines instead of
+//! stopping the node.
 
 use std::io::{self, Write};
 use std::sync::Arc;

@@ -39,20 +39,24 @@ use server::keys::identity::host_certificate;
 use server::keys::identity::{Identity, gateway_key_path, load_lineage, node_dir};
 use server::start::{Home, NodeConfig, NodeOptions, StartError, start_node};
 
-/// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must raise its alarm.
+/// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must
+/// raise its alarm.
 const CORRUPT: &str = "GRIDSEAL_TEST_CORRUPT";
 
 /// How long an exiting node waits for a blocked standard error.
 const LAST_LINES: Duration = Duration::from_secs(2);
 
-/// Run one node. On SIGINT or SIGTERM it transfers leadership, flushes its data and exits. On SIGHUP it reloads its HTTPS certificate.
+/// Run one node. On SIGINT or SIGTERM it transfers leadership, flushes its data and exits. On SIGHUP it
+/// reloads its HTTPS certificate.
 ///
-/// It logs to standard error; the environment variable GRIDSEAL_LOG sets the filter, for example info,raft=debug.
+/// It logs to standard error; the environment variable GRIDSEAL_LOG sets the filter, for example
+/// info,raft=debug.
 #[derive(Debug, Args)]
 pub(super) struct Node {
     #[command(flatten)]
     place: ClusterPaths,
-    /// This node's id in the cluster file; by default that of the only node whose key is in the data directory.
+    /// This node's id in the cluster file; by default that of the only node whose key is in the data
+    /// directory.
     #[arg(long = "id", value_name = "ID")]
     named_id: Option<u64>,
     /// The id, once it has been found.
@@ -183,7 +187,8 @@ impl Node {
             )));
         }
         let directory = self.directory().join("disk");
-        // A node that has run before still starts: the majority may need it, and its log may have a policy that overrides `[seal]`.
+        // A node that has run before still starts: the majority may need it, and its log may have a policy
+        // that overrides `[seal]`.
         if cluster.seal.auto
             && identity.gateway_key.is_none()
             && !identity.genesis.is_joint()
@@ -327,7 +332,8 @@ fn exit_soon(code: u8) {
     });
 }
 
-/// Converts a startup error. Those that the user can fix, such as wrong settings or a port in use, become usage errors.
+/// Converts a startup error. Those that the user can fix, such as wrong settings or a port in use, become
+/// usage errors.
 fn not_started(error: StartError, directory: &Path) -> Failure {
     match error {
         StartError::Raft(raft::StartError::Locked(_)) => Failure::Usage(format!(

@@ -1,4 +1,5 @@
-//! Measures free disk space and memory, and compares them with the reserve that a node needs to seal what it holds.
+//! Measures free disk space and memory, and compares them with the reserve that a node needs to seal what it
+//! holds.
 
 use std::path::Path;
 
@@ -8,7 +9,8 @@ use server::runtime::host::{HostStatus, Resource};
 /// The fixed part of a reserve, for what arrives before all nodes know of the shortage.
 const MARGIN: u64 = 256 << 20;
 
-/// The resources of this process with its data in `directory`. `before` is what it was low on at the last measurement.
+/// The resources of this process with its data in `directory`. `before` is what it was low on at the last
+/// measurement.
 pub(super) fn measure(directory: &Path, before: Option<Resource>) -> HostStatus {
     let disk = rustix::fs::statvfs(directory).ok().map(|space| Capacity {
         free: space.f_bavail.saturating_mul(space.f_frsize),
@@ -27,7 +29,8 @@ pub(super) fn measure(directory: &Path, before: Option<Resource>) -> HostStatus 
     host
 }
 
-/// A reserve is at most a quarter of the capacity. A shortage ends a little above it, so that it doesn't flap.
+/// A reserve is at most a quarter of the capacity. A shortage ends a little above it, so that it doesn't
+/// flap.
 fn is_low(capacity: Capacity, needed: u64, was_low: bool) -> bool {
     let reserve = (MARGIN + needed).min(capacity.total / 4);
     capacity.free < reserve + if was_low { reserve / 8 } else { 0 }

@@ -21,7 +21,8 @@ use server::base::quantity;
 
 /// Add a PPA, behind all others of its seller and its buyer in the merit order.
 ///
-/// If your key operates only one side, the PPA is proposed, and the other side confirms it with `gridseal approve`.
+/// If your key operates only one side, the PPA is proposed, and the other side confirms it with
+/// `gridseal approve`.
 #[derive(Debug, Args)]
 pub(super) struct Add {
     /// A name for the PPA, which bills show.
@@ -39,7 +40,8 @@ pub(super) struct Add {
     /// The price, such as 20ct (per kWh) or 200EUR/MWh.
     #[arg(long, value_parser = quantity::price, allow_hyphen_values = true)]
     price: i64,
-    /// matched: what the seller has and the buyer needs. firm: always the full energy. as_available: what the seller has.
+    /// matched: what the seller has and the buyer needs. firm: always the full energy. as_available: what the
+    /// seller has.
     #[arg(long, default_value = "matched", value_parser = ["matched", "firm", "as_available"])]
     delivery: String,
     /// The most that it delivers in its lifetime, such as 900kWh.

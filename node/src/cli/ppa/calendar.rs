@@ -36,7 +36,8 @@ impl Calendar {
 
     /// For `from` the first epoch that is meant, and for `to` the first one after those.
     pub(super) fn read(&self, option: &'static str, text: &str) -> Result<u64, Failure> {
-        // As an epoch, 2027 is in 1970, so a price that is meant for next year would replace all earlier ones.
+        // As an epoch, 2027 is in 1970, so a price that is meant for next year would replace all earlier
+        // ones.
         if let Ok(year @ 2000..=2099) = text.trim().parse::<u64>() {
             return Err(Failure::Usage(format!(
                 "--{option}: {year} could be a year or an epoch; expected a date such as {year}-01-01, or a time. Epoch {year} begins at {}",

@@ -29,8 +29,9 @@ const SENT_BILLS: &str = "If you have sent bills for the changed epochs, give yo
 
 /// Give a PPA a new price or energy from a date on, or correct them with --from start.
 ///
-/// A figure that you omit stays as it is on that date. The PPA keeps its place in the merit order and its lifetime cap. Bills list its
-/// versions as ID@2, ID@3 and so on. Between two parties, the change waits until the other side has approved it.
+/// A figure that you omit stays as it is on that date. The PPA keeps its place in the merit order and its
+/// lifetime cap. Bills list its versions as ID@2, ID@3 and so on. Between two parties, the change waits until
+/// the other side has approved it.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("figures").required(true).multiple(true))]
 pub(super) struct Change {
@@ -234,7 +235,8 @@ fn check_changeable(session: &Session<'_>, ppa: &Ppa, first: u64) -> Result<(), 
     }))
 }
 
-/// Sends the replacement under the next free id. Both sides choose the same, so the same command from the other side approves it.
+/// Sends the replacement under the next free id. Both sides choose the same, so the same command from the
+/// other side approves it.
 async fn send(session: &Session<'_>, ppa: &Ppa, mut request: Replace) -> Result<ApiResponse, Failure> {
     let id = quoted(ppa.id());
     for number in (ppa.versions.len() + 1..).take(IDS_TRIED) {

@@ -1,4 +1,5 @@
-//! Keeps a key from leaving a request open that its new one contradicts, since others could approve either for 30 days.
+//! Keeps a key from leaving a request open that its new one contradicts, since others could approve either
+//! for 30 days.
 
 use protocol::Call as _;
 use protocol::request::access::{Pending, Withdraw};
@@ -18,7 +19,8 @@ pub(super) enum Effect {
     Write { harm: Option<String> },
 }
 
-/// Refuses a request that does harm or conflicts with this key's waiting ones. With `--force`, it withdraws those instead.
+/// Refuses a request that does harm or conflicts with this key's waiting ones. With `--force`, it withdraws
+/// those instead.
 ///
 /// Call it after all other checks, so that a refused command withdraws nothing.
 pub(super) async fn resolve(
@@ -34,8 +36,8 @@ pub(super) async fn resolve(
         .map_or(0, |offer| offer.notice);
     let start = |request: &Request| request.start(calendar.next(), notice);
     let is_conflict = |old: &Waiting| {
-        // Repeating the first of two price steps, once it is approved, says nothing against the second. With --force, however,
-        // restating the terms in force is how a user takes back a later offer.
+        // Repeating the first of two price steps, once it is approved, says nothing against the second. With
+        // --force, however, restating the terms in force is how a user takes back a later offer.
         let is_repetition = matches!(effect, Effect::Nothing) && !session.is_forced();
         let is_next_step = is_repetition && start(&old.request) > start(new);
         !is_next_step && new.conflicts_with(&old.request, calendar.next(), notice)
@@ -78,7 +80,8 @@ async fn own_requests(session: &Session<'_>, ppas: &[Ppa]) -> Result<Vec<Waiting
 
     let query = Pending::new().key(key_x(&key)).signed(true);
     let mut own = waiting::read(&session.client, query, ppas).await?;
-    // A deferred request can't be withdrawn. It is in the PPA's history already, and the next change supersedes it.
+    // A deferred request can't be withdrawn. It is in the PPA's history already, and the next change
+    // supersedes it.
     own.retain(|waiting| waiting.deferred_until.is_none());
     Ok(own)
 }

@@ -36,9 +36,11 @@ const COLUMNS: [(&str, bool); 11] = [
     ("delivered", true),
 ];
 
-/// List the PPAs in each seller's merit order, with their versions and what waits for approval. Ended ones are included.
+/// List the PPAs in each seller's merit order, with their versions and what waits for approval. Ended ones
+/// are included.
 ///
-/// The contracts of a community, a certified study or the demonstration are summed up in a line, unless you name an asset.
+/// The contracts of a community, a certified study or the demonstration are summed up in a line, unless you
+/// name an asset.
 #[derive(Debug, Args)]
 pub(super) struct List {
     /// Only the PPAs under which this asset sells or buys.

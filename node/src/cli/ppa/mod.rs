@@ -1,7 +1,7 @@
 //! `gridseal ppa`: the life of a PPA in kWh, cents and dates.
 //!
-//! Each write first reads the history. It sends nothing if all is as wanted already, or if it would undo an earlier decision
-//! or conflict with a request that still waits.
+//! Each write first reads the history. It sends nothing if all is as wanted already, or if it would undo an
+//! earlier decision or conflict with a request that still waits.
 
 mod add;
 mod booked;
@@ -26,8 +26,8 @@ use super::{Failure, text};
 
 /// Add, change, end, order and list PPAs: the contracts under which a seller delivers energy to a buyer.
 ///
-/// A write applies from the next epoch, unless --from says otherwise, and is safe to repeat. If it needs another party's signature or
-/// new seals, it prints the command for that.
+/// A write applies from the next epoch, unless --from says otherwise, and is safe to repeat. If it needs
+/// another party's signature or new seals, it prints the command for that.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:

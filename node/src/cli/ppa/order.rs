@@ -21,8 +21,8 @@ use crate::cli::support::ppas;
 
 /// Set a seller's merit order: which PPAs are served first when its energy isn't enough for all.
 ///
-/// The named PPAs come first, and the seller's others follow in the order that they have on that date. A firm PPA always delivers in
-/// full, whatever its place.
+/// The named PPAs come first, and the seller's others follow in the order that they have on that date. A firm
+/// PPA always delivers in full, whatever its place.
 #[derive(Debug, Args)]
 pub(super) struct Order {
     /// The asset that sells.
@@ -121,7 +121,8 @@ impl Order {
             return Ok(());
         }
 
-        // The unnamed PPAs follow in the order of the command's date, so they must be named if that was another.
+        // The unnamed PPAs follow in the order of the command's date, so they must be named if that was
+        // another.
         let (named, rest) = wanted.split_at(self.ids.len());
         let listed = if is_set(rest, span.start) { named } else { wanted };
         let ids: Vec<&str> = listed.iter().map(|ppa| ppa.id()).collect();
@@ -223,7 +224,8 @@ pub(super) fn split_pool<'a>(ppas: &[&'a Ppa], first: u64) -> Option<[&'a str; 2
     })
 }
 
-/// Describes a sale that would change places with another seller's PPA of its buyer, since priorities count across sellers.
+/// Describes a sale that would change places with another seller's PPA of its buyer, since priorities count
+/// across sellers.
 async fn changed_rank(session: &Session<'_>, wanted: &[&Ppa], first: u64) -> Result<Option<String>, Failure> {
     for (sale, priority) in wanted.iter().zip(1i64..) {
         let [seller, buyer] = sale.roles();

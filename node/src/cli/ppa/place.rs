@@ -96,7 +96,8 @@ fn advise_old_place(session: &Session<'_>, new: &Ppa, old: &Ppa, all: &[Ppa]) ->
         .filter(|ppa| rank(ppa) < rank(old) && ppa.overlaps(&(start..u64::MAX)));
     let ids: Vec<&str> = ahead.map(|ppa| ppa.id()).chain([new.id()]).collect();
 
-    // An order numbers the seller's sales from 1, and is sent only if it moves one of them. Others keep their numbers.
+    // An order numbers the seller's sales from 1, and is sent only if it moves one of them. Others keep their
+    // numbers.
     let moves = sales.iter().zip(&ids).any(|(ppa, id)| ppa.id() != *id);
     let priority = i64::try_from(ids.len()).unwrap_or(i64::MAX);
     let (passed, left): (Vec<&Ppa>, Vec<&Ppa>) = rivals
@@ -142,8 +143,8 @@ fn is_in_order_of(seller: &str, ppa: &Ppa) -> bool {
     ppa.roles()[0] == seller && ppa.current.fields.asset == seller
 }
 
-/// A void or earlier PPA of both parties, or else a void one of either. Of several, it is the best placed, because a second wrong
-/// attempt was itself served last.
+/// A void or earlier PPA of both parties, or else a void one of either. Of several, it is the best placed,
+/// because a second wrong attempt was itself served last.
 fn predecessor<'a>(new: &Ppa, all: &'a [Ppa]) -> Option<&'a Ppa> {
     let has_successor = |old: &Ppa| {
         all.iter()

@@ -17,7 +17,8 @@ pub(super) async fn advise(session: &Session<'_>, ppa: &ContractFields, changed:
         return advise_where(session, Booked::To(&sides), changed).await;
     }
 
-    // A firm PPA delivers without values. Of a long range, such as that of a contract since 1970, only booked epochs count.
+    // A firm PPA delivers without values. Of a long range, such as that of a contract since 1970, only booked
+    // epochs count.
     let ended = ended(session, &changed);
     if ended.is_empty() || ended.end - ended.start > MOST_EPOCHS {
         return advise_where(session, Booked::Anywhere, changed).await;

@@ -28,7 +28,8 @@ pub(super) async fn warn(session: &Session<'_>, ppa: &Ppa, waiting: &Pending, pr
         );
     };
 
-    // A notice counts from the present, so the rivals are asked again if the request is still waiting close to its date.
+    // A notice counts from the present, so the rivals are asked again if the request is still waiting close
+    // to its date.
     let calendar = &session.calendar;
     let deadline = calendar.next() + WEEK_MS / calendar.epoch_ms();
     let from = deadline.saturating_add(notice);

@@ -29,15 +29,16 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(20);
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
 pub(super) struct Options {
-    /// The first day (2026-11-01), time (2026-11-01T06:00) or epoch that is affected; by default the next epoch. `last` is the newest
-    /// epoch that has ended. For `change` and `end`, `start` is the PPA's first epoch.
+    /// The first day (2026-11-01), time (2026-11-01T06:00) or epoch that is affected; by default the next
+    /// epoch. `last` is the newest epoch that has ended. For `change` and `end`, `start` is the PPA's first
+    /// epoch.
     #[arg(long, value_name = "WHEN")]
     from: Option<String>,
     /// The time zone of dates, such as Europe/Berlin.
     #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
     zone: String,
-    /// Do it even if it overlaps or undoes something else, and withdraw your waiting requests that conflict with it. The refusal
-    /// without it says what.
+    /// Do it even if it overlaps or undoes something else, and withdraw your waiting requests that conflict
+    /// with it. The refusal without it says what.
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -192,7 +193,8 @@ impl<'a> Session<'a> {
             ))
         };
         let ppa = self.find(id).await?.ok_or_else(unknown)?;
-        // A contract between a community and an outsider isn't from its file, and it must be possible to end it.
+        // A contract between a community and an outsider isn't from its file, and it must be possible to end
+        // it.
         if ppa.roles().into_iter().all(is_of_community) {
             self.refuse_community(ppa.roles()[0]).await?;
         }
@@ -226,7 +228,8 @@ impl<'a> Session<'a> {
             .await?)
     }
 
-    /// Sends a new version with its date as a time. The node would warn of a price step in five years if that came as a number.
+    /// Sends a new version with its date as a time. The node would warn of a price step in five years if that
+    /// came as a number.
     pub(super) async fn send_version(&self, version: &contract::Replace) -> Result<ApiResponse, Failure> {
         let mut body = json!(version);
         if let Some(from) = version.valid_from {
@@ -240,8 +243,9 @@ impl<'a> Session<'a> {
 
     /// Sends an action whose default date would reach into the past, unless another party's consent applies.
     ///
-    /// Only the ledger knows whether it does. So without `--from`, the action is tried for the next epoch. If that has to wait, it is
-    /// withdrawn and sent without a date, so that a late approval can't change the past.
+    /// Only the ledger knows whether it does. So without `--from`, the action is tried for the next epoch. If
+    /// that has to wait, it is withdrawn and sent without a date, so that a late approval can't change the
+    /// past.
     pub(super) async fn send_dated<R: Call + Clone>(
         &self,
         request: R,
@@ -260,7 +264,8 @@ impl<'a> Session<'a> {
         self.send(&request).await
     }
 
-    /// If the write waits for signatures, says what would then be the case and who must sign, and returns true.
+    /// If the write waits for signatures, says what would then be the case and who must sign, and returns
+    /// true.
     pub(super) async fn report_waiting(
         &self,
         response: &ApiResponse,
@@ -295,7 +300,8 @@ impl<'a> Session<'a> {
         true
     }
 
-    /// The epoch from which a request applies without approval. Only the response to its first signature names that.
+    /// The epoch from which a request applies without approval. Only the response to its first signature
+    /// names that.
     async fn deferred_until(&self, waiting: &Pending) -> Option<u64> {
         if waiting.valid_from.is_some() {
             return waiting.valid_from;

@@ -231,7 +231,8 @@ pub(super) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Resul
 
         for mut item in page.actions {
             let digest = item.digest.0;
-            // The list omits large actions, such as a long order. Only one key's are sure to be few enough to fetch.
+            // The list omits large actions, such as a long order. Only one key's are sure to be few enough to
+            // fetch.
             if item.action.is_none() && query.key.is_some() {
                 let mut single = client.fetch(0, &Pending::new().digest(digest)).await?;
                 item.action = single.actions.pop().and_then(|whole| whole.action);

@@ -7,7 +7,8 @@ use clap::{Arg, ArgMatches};
 
 use super::{CLI, shell_option};
 
-/// An option that printed commands inherit. The value's name tells `--key FILE` from the public `--key X` of `member`.
+/// An option that printed commands inherit. The value's name tells `--key FILE` from the public `--key X` of
+/// `member`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Inherited {
     name: &'static str,
@@ -62,7 +63,8 @@ pub(in crate::cli) fn remember_cluster(file: Option<&Path>, data: &Path) {
 }
 
 impl Connection {
-    /// `None` for a command that calls no node. Its `--cluster` and `--data` are those of one host, and its advice is often for others.
+    /// `None` for a command that calls no node. Its `--cluster` and `--data` are those of one host, and its
+    /// advice is often for others.
     pub(super) fn of(mut matches: &ArgMatches) -> Option<Connection> {
         let mut names = Vec::new();
         while let Some((name, inner)) = matches.subcommand() {
@@ -97,7 +99,8 @@ impl Connection {
     /// The options that a command with these words takes and lacks, each after a space.
     pub(super) fn options_for(&self, words: &[&str]) -> String {
         let is_for_another_party = words.windows(2).any(|pair| pair == ["--key", "FILE"]);
-        // Messages name the forwarder only as the source of values, and a grant only as what the admins can do.
+        // Messages name the forwarder only as the source of values, and a grant only as what the admins can
+        // do.
         let is_only_named = words == ["forward"] || words == ["role", "grant"];
         let arguments = arguments_of(words);
         if is_for_another_party || is_only_named || NODE.find(&arguments).is_none() {
@@ -128,7 +131,8 @@ fn without_password(url: &str) -> String {
     }
 }
 
-/// The arguments of the subcommand with which the words begin, including the global ones of the commands above it.
+/// The arguments of the subcommand with which the words begin, including the global ones of the commands
+/// above it.
 fn arguments_of(words: &[&str]) -> Vec<&'static Arg> {
     let mut command: &clap::Command = &CLI;
     let mut arguments = Vec::new();

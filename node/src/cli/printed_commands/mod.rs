@@ -1,8 +1,9 @@
 //! Completes the commands in our messages, so that they work when they are pasted.
 //!
-//! A message, also one from a node, calls the program `gridseal` and names no connection. It has each command in backticks, or at the
-//! end of a line that is indented or has a colon before the command. [`as_called`] puts in the program's path, and the options with
-//! which the user reached the cluster. A command with `--key FILE` is for another party, who has a connection of its own.
+//! A message, also one from a node, calls the program `gridseal` and names no connection. It has each command
+//! in backticks, or at the end of a line that is indented or has a colon before the command. [`as_called`]
+//! puts in the program's path, and the options with which the user reached the cluster. A command with
+//! `--key FILE` is for another party, who has a connection of its own.
 
 mod connection;
 mod program;

@@ -16,7 +16,8 @@ pub(super) static PATH: LazyLock<String> = LazyLock::new(|| {
     }
 });
 
-/// The bare name if the PATH resolves it to this program, else the path that the user typed, else the program's full path.
+/// The bare name if the PATH resolves it to this program, else the path that the user typed, else the
+/// program's full path.
 fn called(program: &Path, typed: &OsStr, path: &OsStr) -> String {
     let found = std::env::split_paths(path)
         .map(|dir| dir.join(NAME))

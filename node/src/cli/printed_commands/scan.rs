@@ -13,7 +13,8 @@ pub(super) struct Printed<'a> {
 }
 
 impl<'a> Printed<'a> {
-    /// `preceding` is the message before the program's name. Returns `None` if nothing marks the command's end.
+    /// `preceding` is the message before the program's name. Returns `None` if nothing marks the command's
+    /// end.
     pub(super) fn read(preceding: &str, text: &'a str) -> Option<Self> {
         let line_so_far = preceding.rsplit('\n').next().unwrap_or_default();
         let in_backticks = line_so_far.ends_with('`');
@@ -38,7 +39,8 @@ impl<'a> Printed<'a> {
     }
 }
 
-/// Splits a line at each unquoted space, up to its end or the closing backtick. Returns `None` if a quotation isn't closed.
+/// Splits a line at each unquoted space, up to its end or the closing backtick. Returns `None` if a quotation
+/// isn't closed.
 fn split(line: &str, in_backticks: bool) -> Option<Vec<&str>> {
     let mut words = Vec::new();
     let mut start = 0;

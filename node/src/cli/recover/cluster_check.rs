@@ -1,6 +1,8 @@
-//! Compares the cluster file with the source of a recovery, because the file decides which nodes stay, and at which addresses.
+//! Compares the cluster file with the source of a recovery, because the file decides which nodes stay, and at
+//! which addresses.
 //!
-//! The built-in file is refused if it contradicts the source, since nobody chose it. A user's own file may differ on purpose.
+//! The built-in file is refused if it contradicts the source, since nobody chose it. A user's own file may
+//! differ on purpose.
 
 use std::path::{Path, PathBuf};
 

@@ -136,7 +136,8 @@ pub(super) fn plan(
     Ok(members)
 }
 
-/// The node that gets the ledger: the one that was asked for, else the source's own node, else the first whose key is here.
+/// The node that gets the ledger: the one that was asked for, else the source's own node, else the first
+/// whose key is here.
 pub(super) fn first(
     asked: Option<NodeId>,
     source: NodeId,

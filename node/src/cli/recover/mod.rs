@@ -1,7 +1,7 @@
 //! `gridseal recover`: starts a new generation of the cluster from a backup or a surviving node.
 //!
-//! Nothing is changed before the plan has been printed and confirmed, and no data is deleted: the old files move into a subdirectory of each
-//! disk, which may be a mount point.
+//! Nothing is changed before the plan has been printed and confirmed, and no data is deleted: the old files
+//! move into a subdirectory of each disk, which may be a mount point.
 
 mod cluster_check;
 mod members;
@@ -36,22 +36,26 @@ use server::{errln, outln};
 
 /// Start a new generation of the cluster from a backup, or from a surviving node after a majority was lost.
 ///
-/// Stop all nodes first, and run it where admin.key is. It prints what is kept and what may be lost, and asks before it changes
-/// anything. It then writes the ledger for one node, and generation.json, which the other machines need a copy of. Nodes with data
-/// of an earlier generation can't rejoin. Everything certified before the cut still verifies.
+/// Stop all nodes first, and run it where admin.key is. It prints what is kept and what may be lost, and asks
+/// before it changes anything. It then writes the ledger for one node, and generation.json, which the other
+/// machines need a copy of. Nodes with data of an earlier generation can't rejoin. Everything certified
+/// before the cut still verifies.
 ///
-/// The cluster file decides which nodes stay, and at which addresses. On a new machine, first copy cluster.toml and any
-/// certificates out of the backup.
+/// The cluster file decides which nodes stay, and at which addresses. On a new machine, first copy
+/// cluster.toml and any certificates out of the backup.
 ///
-/// In a jointly founded cluster it writes recovery.json instead. Other admins add their signatures with --sign, and once a majority
-/// has signed, the first command is run again with --signed. A request works only once.
+/// In a jointly founded cluster it writes recovery.json instead. Other admins add their signatures with
+/// --sign, and once a majority has signed, the first command is run again with --signed. A request works only
+/// once.
 ///
 /// If the command is interrupted, repeat it.
 ///
-/// As long as a majority of the nodes has its data, you don't need this: replace the lost node with `gridseal member`.
+/// As long as a majority of the nodes has its data, you don't need this: replace the lost node with
+/// `gridseal member`.
 #[derive(Debug, Args)]
 pub(super) struct Recover {
-    /// A backup, a node's directory or a data directory; by default the most up-to-date node in the data directory.
+    /// A backup, a node's directory or a data directory; by default the most up-to-date node in the data
+    /// directory.
     #[arg(long, value_name = "DIR")]
     from: Option<PathBuf>,
     #[command(flatten)]
@@ -269,7 +273,8 @@ impl Recover {
         Ok(())
     }
 
-    /// The recovery with enough signatures. If there is no request yet and one signature isn't enough, writes one and returns `None`.
+    /// The recovery with enough signatures. If there is no request yet and one signature isn't enough, writes
+    /// one and returns `None`.
     fn authorize(
         &self,
         source: &Source,

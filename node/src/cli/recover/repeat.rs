@@ -1,4 +1,5 @@
-//! Recognises a repeated recovery: one that was interrupted and must be finished, or a signed request that has been used.
+//! Recognises a repeated recovery: one that was interrupted and must be finished, or a signed request that
+//! has been used.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -39,7 +40,8 @@ impl Interrupted {
         })
     }
 
-    /// Whether the command asks for this recovery. Otherwise, finishing it would report success for something else.
+    /// Whether the command asks for this recovery. Otherwise, finishing it would report success for something
+    /// else.
     pub(super) async fn is_asked_for(
         &self,
         command: &Recover,
@@ -121,8 +123,8 @@ pub(super) fn is_recorded(data: &Path, genesis: &Genesis, recovery: &Recovery) -
     current.0.contains(&recovery.link()) || swaps.any(|swap| swap.has_kept_old_data())
 }
 
-/// Whether a node here has run in the generation that the recovery begins after `parent`. Unlike `generation.json`, that record
-/// outlasts a second recovery from the same backup.
+/// Whether a node here has run in the generation that the recovery begins after `parent`. Unlike
+/// `generation.json`, that record outlasts a second recovery from the same backup.
 pub(super) async fn has_been_run(
     data: &Path,
     genesis: &Genesis,

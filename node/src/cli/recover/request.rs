@@ -1,4 +1,5 @@
-//! The file in which a majority of the admins sign a recovery. It holds no secret, and goes from one admin to the next.
+//! The file in which a majority of the admins sign a recovery. It holds no secret, and goes from one admin to
+//! the next.
 
 use std::fs;
 use std::path::Path;

@@ -1,8 +1,11 @@
-//! Replaces the files of a data directory's disks with those of a new generation, in steps that can be repeated after an interruption.
+//! Replaces the files of a data directory's disks with those of a new generation, in steps that can be
+//! repeated after an interruption.
 //!
 //! 1. The new files are written to a draft, `disk/partial-…` of the node that gets the ledger.
-//! 2. `generation.json` is written, which commits the recovery. No node starts from then on, as long as the draft exists.
-//! 3. The old files of every disk move into its `before-…`. A disk may be a mount point, so it can't be renamed as a whole.
+//! 2. `generation.json` is written, which commits the recovery. No node starts from then on, as long as the
+//!    draft exists.
+//! 3. The old files of every disk move into its `before-…`. A disk may be a mount point, so it can't be
+//!    renamed as a whole.
 //! 4. The new files move out of the draft, which is then removed.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,5 @@
-//! `gridseal approve`: signs a pending action or confirms a proposed contract, after checking it against its digest.
+//! `gridseal approve`: signs a pending action or confirms a proposed contract, after checking it against its
+//! digest.
 
 use clap::Args;
 use ledger::{Action, Digest};
@@ -19,8 +20,8 @@ const FEW_VALUES: usize = 20;
 
 /// Confirm a proposed contract, or add your signature to a pending action.
 ///
-/// It prints what it signs. The digest is computed here from what is printed, so a node can't have you sign anything else. The
-/// exception is meter values that you may not read: these you sign by their digest alone.
+/// It prints what it signs. The digest is computed here from what is printed, so a node can't have you sign
+/// anything else. The exception is meter values that you may not read: these you sign by their digest alone.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct Approve {
     /// A pending action's digest, or a contract's id, as `gridseal pending` lists them.
@@ -46,7 +47,8 @@ impl Approve {
 
     async fn approve(&self) -> Result<(), Failure> {
         let client = self.connection.open(!self.dry_run).await?;
-        // Never look up a digest as a contract id: anybody could name a contract after a pending action's digest.
+        // Never look up a digest as a contract id: anybody could name a contract after a pending action's
+        // digest.
         let action = match Digest::parse(&self.what).filter(|_| self.terms.is_none()) {
             Some(digest) => self.show_action(&client, digest).await?,
             None => self.show_proposal(&client).await?,
@@ -71,7 +73,8 @@ impl Approve {
             say(&as_called(&format!("It is {waiting}.")));
             return Ok(());
         }
-        // The response's type depends on the action. Those with a first epoch all have the fields of `Written`.
+        // The response's type depends on the action. Those with a first epoch all have the fields of
+        // `Written`.
         let written = answer.decode::<Written>().ok();
         answer.ok("approve")?;
         match written.and_then(|written| written.valid_from) {

@@ -1,4 +1,5 @@
-//! What a person needs besides the signed terms to decide: dates, what a proposal discloses, and the sums of old values.
+//! What a person needs besides the signed terms to decide: dates, what a proposal discloses, and the sums of
+//! old values.
 //!
 //! No digest covers this information, so it is only as trustworthy as the node.
 

@@ -63,7 +63,8 @@ fn explain(sentence: &str, epochs: &[u64], notes: &[String], calendar: context::
 
 /// Print a reader token, with which a browser or another program reads what your key may read.
 ///
-/// Whoever has the token can read until it expires, but can't write. Send it as `Authorization: Bearer TOKEN`, or pass it with --token.
+/// Whoever has the token can read until it expires, but can't write. Send it as
+/// `Authorization: Bearer TOKEN`, or pass it with --token.
 #[derive(Debug, Args)]
 pub(super) struct Token {
     /// How long it is valid, by the ledger's time; at most a day.

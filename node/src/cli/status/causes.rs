@@ -1,5 +1,6 @@
-//! Known causes of broken links: injected faults, nodes of another cluster, and nodes that only dial out or don't vote yet. They are
-//! reported in place of their symptoms, whose remedies would send the user to the network.
+//! Known causes of broken links: injected faults, nodes of another cluster, and nodes that only dial out or
+//! don't vote yet. They are reported in place of their symptoms, whose remedies would send the user to the
+//! network.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,7 +34,8 @@ pub(super) struct Causes {
     pub(super) blockers: Vec<Blocker>,
 }
 
-/// A node that no leader of its own cluster has reached has applied no genesis, and is told apart only by its file.
+/// A node that no leader of its own cluster has reached has applied no genesis, and is told apart only by its
+/// file.
 fn cluster_of(status: &Status) -> Option<ClusterId> {
     Some(status.configured_cluster.unwrap_or(status.cluster).0).filter(|cluster| *cluster != Digest::ZERO)
 }
@@ -64,7 +66,8 @@ impl Causes {
         }
     }
 
-    /// Asks a node for the injected faults. Only `gridseal up` injects any, and only a client on its machine may ask.
+    /// Asks a node for the injected faults. Only `gridseal up` injects any, and only a client on its machine
+    /// may ask.
     pub(super) async fn ask_for_faults(&mut self, address: &str) {
         if is_loopback(address) {
             let client = Client::new([address.to_owned()], PATIENCE);

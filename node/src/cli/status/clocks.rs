@@ -1,13 +1,13 @@
-//! Judges each node's clock by all nodes' readings. A node's own figure covers only the clocks of the nodes that it has links with,
-//! and of two clocks it takes the slower for the majority's.
+//! Judges each node's clock by all nodes' readings. A node's own figure covers only the clocks of the nodes
+//! that it has links with, and of two clocks it takes the slower for the majority's.
 
 use std::collections::BTreeMap;
 
 use ledger::NodeId;
 use protocol::response::node::status::Status;
 
-/// How far each clock is ahead of the time that a majority of the voters' clocks have reached, in milliseconds. Empty if too few
-/// readings are known, as with older builds.
+/// How far each clock is ahead of the time that a majority of the voters' clocks have reached, in
+/// milliseconds. Empty if too few readings are known, as with older builds.
 pub(super) fn skews_ms(statuses: &[&Status]) -> BTreeMap<NodeId, i64> {
     let Some(base) = statuses
         .iter()
@@ -79,7 +79,8 @@ mod tests {
 
     const DAY_MS: i64 = 86_400_000;
 
-    /// A node that has read these members' clocks, and considers its own clock and its ledger's time to be right.
+    /// A node that has read these members' clocks, and considers its own clock and its ledger's time to be
+    /// right.
     fn status(node: usize, clocks_ms: [i64; 3], read: &[usize]) -> Status {
         let member = |other: &usize| {
             let ahead_ms = clocks_ms[other - 1] - clocks_ms[node - 1];

@@ -27,7 +27,8 @@ const COLUMNS: [(&str, bool); 13] = [
     ("actors recomputed", false),
 ];
 
-/// Formats the rows in tables of at most [`WIDTH`] columns, each of which begins with the nodes' ids. Only a single cell can exceed that.
+/// Formats the rows in tables of at most [`WIDTH`] columns, each of which begins with the nodes' ids. Only a
+/// single cell can exceed that.
 pub(super) fn render(rows: &[Vec<String>]) -> String {
     let fits = |text: String| text.lines().all(|line| line.chars().count() <= WIDTH);
     let mut tables = Vec::new();

@@ -7,8 +7,8 @@ use super::unknown_keys;
 use crate::cli::Failure;
 use crate::cli::support::leader;
 
-/// The nodes that don't follow the `confirmed` leader, or are still catching up. A node that was removed, has a hung disk, is kept
-/// apart by a key, or knows that it lacks a majority is reported elsewhere.
+/// The nodes that don't follow the `confirmed` leader, or are still catching up. A node that was removed, has
+/// a hung disk, is kept apart by a key, or knows that it lacks a majority is reported elsewhere.
 pub(super) fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Problem> {
     let problem = |status: &&Status| {
         let (what, remedy) = if confirmed.is_none() || status.leader != confirmed {

@@ -7,10 +7,12 @@ use super::problems::Problem;
 use super::unknown_keys;
 use crate::cli::Failure;
 
-/// The number of recent elections from which longer timeouts are suggested. Fewer may be due to restarts or transfers.
+/// The number of recent elections from which longer timeouts are suggested. Fewer may be due to restarts or
+/// transfers.
 const MANY_ELECTIONS: usize = 3;
 
-/// The broken links to the members that `among` selects, as source, target and reason. That includes members that no cluster file lists.
+/// The broken links to the members that `among` selects, as source, target and reason. That includes members
+/// that no cluster file lists.
 fn unreachable<'a>(
     statuses: &[&'a Status],
     causes: &Causes,
@@ -59,7 +61,8 @@ pub(super) fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
         .collect()
 }
 
-/// Why a node lacks the leader, if one of them only dials out and they have no link. The node itself would blame port forwarding.
+/// Why a node lacks the leader, if one of them only dials out and they have no link. The node itself would
+/// blame port forwarding.
 pub(super) fn apart_from_leader(status: &Status, all: &[&Status], causes: &Causes) -> Option<String> {
     let leaders = all.iter().filter(|other| other.leads());
     let leader = leaders.max_by_key(|leader| leader.term)?;

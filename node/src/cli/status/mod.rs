@@ -44,15 +44,17 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// The pause between two checks of --wait.
 const RECHECK: Duration = Duration::from_millis(500);
 
-/// Show each node's status: leader, log position, certified blocks, alarms, free disk, round trips, and what its actors recomputed.
+/// Show each node's status: leader, log position, certified blocks, alarms, free disk, round trips, and what
+/// its actors recomputed.
 ///
 /// The status of a node that only dials out comes through a node that has a link with it.
 ///
-/// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, a missing gateway key, an
-/// overdue epoch, blocks that former voters left uncertified, a lost archive file, or a wrong clock or ledger time;
-/// 3 no leader is confirmed by a majority, or a node sent no readable response, isn't ready, can't reach a voter, is stuck behind,
-/// has a hung disk, waits for an election that can't be held, refuses new values, was removed,
-/// belongs to another cluster, or has an injected fault that breaks a link.
+/// Exit codes: 0 healthy; 1 an alarm, a key that isn't the registered one, [seal] settings that differ, a
+/// missing gateway key, an overdue epoch, blocks that former voters left uncertified, a lost archive file, or
+/// a wrong clock or ledger time; 3 no leader is confirmed by a majority, or a node sent no readable response,
+/// isn't ready, can't reach a voter, is stuck behind, has a hung disk, waits for an election that can't be
+/// held, refuses new values, was removed, belongs to another cluster, or has an injected fault that breaks a
+/// link.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -64,7 +66,8 @@ pub(super) struct Status {
     /// Print JSON: a list with each node's response, its newest block, and its problems with their remedies.
     #[arg(long)]
     json: bool,
-    /// Wait until the cluster is healthy, even if no node runs yet, and then show the status. An alarm ends the wait.
+    /// Wait until the cluster is healthy, even if no node runs yet, and then show the status. An alarm ends
+    /// the wait.
     #[arg(long)]
     wait: bool,
     /// How long --wait waits. It then shows the status, and exits with its code.
@@ -76,7 +79,8 @@ pub(super) struct Status {
 
 /// The nodes to report on.
 struct Targets {
-    /// Their ids. A node that doesn't respond can be identified only through a cluster file, so --node gives none.
+    /// Their ids. A node that doesn't respond can be identified only through a cluster file, so --node gives
+    /// none.
     listed: Vec<u64>,
     addresses: Vec<String>,
     /// The addresses that this host can call.
@@ -88,11 +92,13 @@ struct Report {
     address: String,
     /// The node's position in the client, unless the response came through another node.
     position: Option<usize>,
-    /// The body of a successful response. `--json` prints it unchanged, including fields that this build doesn't know.
+    /// The body of a successful response. `--json` prints it unchanged, including fields that this build
+    /// doesn't know.
     body: Option<Value>,
     /// The decoded body, or why there is none.
     status: Result<NodeStatus, String>,
-    /// Why the node's own API gave no response, if it was called and the response then came through another node.
+    /// Why the node's own API gave no response, if it was called and the response then came through another
+    /// node.
     direct_failure: Option<String>,
     /// Whether the node belongs to another cluster than most, so that nothing in its status can be compared.
     is_foreign: bool,
@@ -270,7 +276,8 @@ impl Targets {
         }
     }
 
-    /// Asks each node for its status, directly or through the others. Also returns the nodes that only dial out.
+    /// Asks each node for its status, directly or through the others. Also returns the nodes that only dial
+    /// out.
     async fn ask(&self, client: &Client) -> Result<(Vec<Report>, BTreeSet<u64>), Failure> {
         let request = ApiRequest::of(&cluster::Status::new()).local();
         let responses = client.request_all(&request).await?;
@@ -300,8 +307,8 @@ impl Targets {
     }
 }
 
-/// The ids and addresses in a node's own cluster file, if it has other voters than `ids`. The built-in file is only a guess, as in
-/// another directory than that of `up --nodes 5`.
+/// The ids and addresses in a node's own cluster file, if it has other voters than `ids`. The built-in file
+/// is only a guess, as in another directory than that of `up --nodes 5`.
 async fn nodes_beyond(client: &Client, ids: &[u64]) -> Option<(Vec<u64>, Vec<String>)> {
     let mut views = leader::views(client).await.ok()?.into_iter().flatten();
     // A node that was removed must still be reported.
@@ -324,9 +331,9 @@ fn statuses(reports: &[Report]) -> Vec<&NodeStatus> {
     reports.iter().filter_map(Report::own_status).collect()
 }
 
-/// Asks all nodes, and has a majority confirm the leader. Returns the reports, the known causes of broken links, and the problems with
-/// the leader. It retries for a few seconds while there are such problems, or broken links although all nodes respond, because a node
-/// may just have started.
+/// Asks all nodes, and has a majority confirm the leader. Returns the reports, the known causes of broken
+/// links, and the problems with the leader. It retries for a few seconds while there are such problems, or
+/// broken links although all nodes respond, because a node may just have started.
 async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Causes, Vec<Problem>), Failure> {
     let poll = Poll::new(4 * PAUSE, REPROBE);
     loop {
@@ -411,7 +418,8 @@ fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
     notes
 }
 
-/// The nodes that lack committed entries and apply none while they are watched. Those that are `cut_off` needn't be watched.
+/// The nodes that lack committed entries and apply none while they are watched. Those that are `cut_off`
+/// needn't be watched.
 async fn stuck(client: &Client, reports: &[Report], cut_off: &[u64]) -> Vec<u64> {
     let statuses = || reports.iter().map(Report::own_status);
     let committed = statuses().flatten().map(|status| status.committed).max();
@@ -563,7 +571,8 @@ impl Report {
         ))
     }
 
-    /// Why a node gave no answer over HTTPS. The table can't tell a refused certificate from a node that is down.
+    /// Why a node gave no answer over HTTPS. The table can't tell a refused certificate from a node that is
+    /// down.
     fn https_failure(&self) -> Option<String> {
         let why = self
             .status
@@ -573,7 +582,8 @@ impl Report {
         Some(format!("No status from {}.", text::printable(why)))
     }
 
-    /// The node's id and the reasons why it isn't ready. If an unknown key or another known cause explains that, only its alarms remain.
+    /// The node's id and the reasons why it isn't ready. If an unknown key or another known cause explains
+    /// that, only its alarms remain.
     fn unready(&self, all: &[&NodeStatus], causes: &Causes) -> Option<(u64, String)> {
         let status = self.status.as_ref().ok().filter(|status| !status.removed)?;
         let is_explained = self.is_foreign

@@ -9,7 +9,8 @@ use crate::cli::Failure;
 
 /// A clock further than this from the majority's is wrong.
 const SKEW_MS: i64 = 10_000;
-/// A ledger time further than this from the majority's clocks is wrong. An idle leader lets it lag by a third of this.
+/// A ledger time further than this from the majority's clocks is wrong. An idle leader lets it lag by a third
+/// of this.
 const LAG_MS: i64 = 60_000;
 
 /// A problem that makes `status` fail.
@@ -35,8 +36,8 @@ impl Problem {
     }
 }
 
-/// All problems of the nodes with these `statuses`. `listed` are the nodes of the cluster file, `stuck` those that apply no entries,
-/// and `cut_off` those for which another problem explains that.
+/// All problems of the nodes with these `statuses`. `listed` are the nodes of the cluster file, `stuck` those
+/// that apply no entries, and `cut_off` those for which another problem explains that.
 pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off: &[u64]) -> Vec<Problem> {
     let is_removed = |node: u64| {
         statuses
@@ -166,7 +167,8 @@ fn key(status: &Status, reference: &Status) -> Option<Problem> {
     Some(Problem::new(node, Failure::Refused, what, &remedy))
 }
 
-/// Advises pinning only a key that the newest log confirms. One pin is enough, because the node then asks that peer for the others.
+/// Advises pinning only a key that the newest log confirms. One pin is enough, because the node then asks
+/// that peer for the others.
 fn unknown_key(status: &Status, all: &[&Status]) -> Option<Problem> {
     let newest = all.iter().max_by_key(|other| other.applied)?;
     let is_registered = |peer: &PresentedKey| {
@@ -205,7 +207,8 @@ fn gateway_key(status: &Status) -> Option<Problem> {
         .then(|| Problem::new(status.node, Failure::Refused, what, remedy))
 }
 
-/// An epoch that is overdue. A leader that seals knows best, because a restarted follower may not know which assets are held.
+/// An epoch that is overdue. A leader that seals knows best, because a restarted follower may not know which
+/// assets are held.
 fn overdue(statuses: &[&Status]) -> Option<Problem> {
     let sealer = statuses
         .iter()

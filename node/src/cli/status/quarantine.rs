@@ -1,5 +1,5 @@
-//! Finds the nodes that wait for the others to elect a leader, although the others never can. The wait protects confirmed writes, so
-//! only an operator may end it.
+//! Finds the nodes that wait for the others to elect a leader, although the others never can. The wait
+//! protects confirmed writes, so only an operator may end it.
 
 use std::collections::BTreeSet;
 
@@ -69,7 +69,8 @@ mod tests {
     use super::*;
     use crate::cli::support::leader::example_status;
 
-    /// A voter for each letter: `r` is reachable and `d` only dials out, `c` is a reachable copy and `l` has lost data.
+    /// A voter for each letter: `r` is reachable and `d` only dials out, `c` is a reachable copy and `l` has
+    /// lost data.
     fn blockers_of(kinds: &str) -> Vec<Blocker> {
         let voters = Vec::from_iter(1..=kinds.len());
         let mut statuses = Vec::new();

@@ -1,8 +1,10 @@
-//! Finds the links that are broken because one node doesn't accept the other's key. The network is not to blame for those.
+//! Finds the links that are broken because one node doesn't accept the other's key. The network is not to
+//! blame for those.
 
 use protocol::response::node::status::{PresentedKey, Status};
 
-/// The unknown keys that explain a broken link of this node. Anybody can present a key, so one beside a working link is ignored.
+/// The unknown keys that explain a broken link of this node. Anybody can present a key, so one beside a
+/// working link is ignored.
 pub(super) fn of<'a>(status: &'a Status, all: &[&Status]) -> Vec<&'a PresentedKey> {
     let is_broken = |from: u64, to: u64| {
         let source = all.iter().find(|other| other.node == from && !other.removed);
@@ -18,7 +20,8 @@ pub(super) fn of<'a>(status: &'a Status, all: &[&Status]) -> Vec<&'a PresentedKe
         .collect()
 }
 
-/// Whether a node's own key is revoked or another node's, according to the newest log. Peers don't list such a key as unknown.
+/// Whether a node's own key is revoked or another node's, according to the newest log. Peers don't list such
+/// a key as unknown.
 fn has_unusable_key(status: &Status, all: &[&Status]) -> bool {
     let newest = all.iter().max_by_key(|other| other.applied);
     let registered = newest.and_then(|newest| newest.member(status.node));
@@ -29,7 +32,8 @@ fn has_unusable_key(status: &Status, all: &[&Status]) -> bool {
             .is_some_and(|(member, own)| member.key != own.x)
 }
 
-/// Whether a key explains why this node lacks a leader or entries: it refuses a peer's key, or a peer refuses its own.
+/// Whether a key explains why this node lacks a leader or entries: it refuses a peer's key, or a peer refuses
+/// its own.
 pub(super) fn explain(status: &Status, all: &[&Status]) -> bool {
     let refuses_it = |other: &&Status| of(other, all).iter().any(|peer| peer.node == status.node);
     !of(status, all).is_empty() || has_unusable_key(status, all) || all.iter().any(refuses_it)

@@ -17,17 +17,17 @@ use server::outln;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
 ///
-/// The community's file defines its members, energy prices and sharing. Tables (CSV, Parquet), an HTML report and a manifest
-/// of digests are written beside it.
-/// Nothing is sent anywhere and no node is needed, except with --certify, where a running cluster reproduces the figures and
-/// signs them.
+/// The community's file defines its members, energy prices and sharing. Tables (CSV, Parquet), an HTML report
+/// and a manifest of digests are written beside it.
+/// Nothing is sent anywhere and no node is needed, except with --certify, where a running cluster reproduces
+/// the figures and signs them.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The community's file, or a folder with a `community.toml`.
     #[arg(value_name = "COMMUNITY.toml", required_unless_present = "example")]
     file: Option<PathBuf>,
-    /// Write an example to start from into this folder: a street of twenty houses, and a week of their meters. A folder named
-    /// `island` gets a village without a grid instead.
+    /// Write an example to start from into this folder: a street of twenty houses, and a week of their
+    /// meters. A folder named `island` gets a village without a grid instead.
     #[arg(long, value_name = "DIR", conflicts_with = "file")]
     example: Option<PathBuf>,
     /// Where the results go; by default `results` beside the community's file.

@@ -35,7 +35,8 @@ pub(in crate::cli) struct AdminOptions {
     /// The cluster file that names the nodes.
     #[arg(long, global = true, value_name = "FILE")]
     cluster: Option<PathBuf>,
-    /// The directory with genesis.json and admin.key, which signs the change; by default that of the `up` that runs here, else data.
+    /// The directory with genesis.json and admin.key, which signs the change; by default that of the `up`
+    /// that runs here, else data.
     // With the id `data`, a global option would inherit the default of `gridseal --data`.
     #[arg(id = "admin_data", long = "data", global = true, value_name = "DIR")]
     data: Option<PathBuf>,
@@ -86,7 +87,8 @@ impl AdminOptions {
     }
 }
 
-/// Signs the action with the admin's key and submits it once there is a leader. Retries send the same envelope, so it applies once.
+/// Signs the action with the admin's key and submits it once there is a leader. Retries send the same
+/// envelope, so it applies once.
 pub(in crate::cli) async fn submit(
     client: &Client,
     data: &Path,
@@ -142,7 +144,8 @@ pub(in crate::cli) fn order(
     Ok(ApiRequest::of(&Order::new(token)))
 }
 
-/// What to tell an admin whose signature was recorded without completing the change; `None` if the change was made.
+/// What to tell an admin whose signature was recorded without completing the change; `None` if the change was
+/// made.
 pub(in crate::cli) fn pending_notice(response: &ApiResponse) -> Result<Option<String>, Failure> {
     if response.pending().is_none() {
         return Ok(None);

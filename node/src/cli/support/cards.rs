@@ -1,4 +1,5 @@
-//! What the commands that found and join a cluster share: cards, the fingerprint, and the key of a node that has no id yet.
+//! What the commands that found and join a cluster share: cards, the fingerprint, and the key of a node that
+//! has no id yet.
 
 use std::fs;
 use std::io::Read as _;
@@ -68,7 +69,8 @@ pub(in crate::cli) fn unspecified(whose: &str, api: &str, peer: &str) -> Vec<Str
         .collect()
 }
 
-/// Warns of a card's addresses if they can't work, or if its certificate vouches for the host of one of the `others`.
+/// Warns of a card's addresses if they can't work, or if its certificate vouches for the host of one of the
+/// `others`.
 pub(in crate::cli) fn warn_of_addresses<'a>(
     signed: &SignedCard,
     others: impl IntoIterator<Item = &'a Member>,
@@ -128,7 +130,8 @@ pub(in crate::cli) fn number_key(data: &Path, path: &Path, id: NodeId) -> Result
     fs::rename(path, &numbered).map_err(at(path))?;
     fs::File::open(identity::node_dir(data, id))
         .and_then(|dir| dir.sync_all())
-        // Undo the rename, so that a retry repeats it. After a failed fsync, a second one may succeed without writing anything.
+        // Undo the rename, so that a retry repeats it. After a failed fsync, a second one may succeed without
+        // writing anything.
         .inspect_err(|_| drop(fs::rename(&numbered, path)))
         .map_err(at(data))
 }

@@ -14,7 +14,8 @@ use crate::cli::Failure;
 const PATIENCE: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// What the newest block lacks according to the node that has applied the most. One that is cut off may not know that block.
+/// What the newest block lacks according to the node that has applied the most. One that is cut off may not
+/// know that block.
 pub(in crate::cli) fn awaited<'a>(
     statuses: impl IntoIterator<Item = &'a Status>,
 ) -> Option<&'a AwaitedCertificate> {
@@ -27,7 +28,8 @@ pub(in crate::cli) fn has_checked(status: &Status, index: u64) -> bool {
     status.applied >= index + status.actors.map_or(0, |actors| actors.lag)
 }
 
-/// The statuses of the nodes that respond. It gives working nodes a moment to sign a new block, so that they aren't named as missing.
+/// The statuses of the nodes that respond. It gives working nodes a moment to sign a new block, so that they
+/// aren't named as missing.
 pub(in crate::cli) async fn statuses_after_signing(client: &Client) -> Result<Vec<Status>, Failure> {
     let poll = Poll::new(PAUSE, PATIENCE);
     loop {

@@ -1,4 +1,5 @@
-//! What every subcommand that calls the API needs: node addresses, credentials, a connection check, idempotency keys and JSON output.
+//! What every subcommand that calls the API needs: node addresses, credentials, a connection check,
+//! idempotency keys and JSON output.
 
 use std::ffi::OsString;
 use std::io::ErrorKind;
@@ -42,8 +43,8 @@ impl Connection {
         self.credentials.client(nodes, patience)
     }
 
-    /// A client of the nodes, unless all of them refuse connections. `patience` bounds the attempts of each call, and a slow
-    /// call says what it waits for.
+    /// A client of the nodes, unless all of them refuse connections. `patience` bounds the attempts of each
+    /// call, and a slow call says what it waits for.
     pub(in crate::cli) async fn connect(&self, patience: Duration) -> Result<Client, Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
         check_listening(&nodes).await?;
@@ -60,7 +61,8 @@ pub(in crate::cli) struct Credentials {
     /// A token of `gridseal token`, to read without the key; by default $GRIDSEAL_TOKEN.
     #[arg(long, value_name = "TOKEN")]
     pub(in crate::cli) token: Option<String>,
-    /// The genesis of the only cluster to trust; by default genesis.json beside the key, here or in data/, if there is one.
+    /// The genesis of the only cluster to trust; by default genesis.json beside the key, here or in data/, if
+    /// there is one.
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) genesis: Option<PathBuf>,
 }
@@ -76,7 +78,8 @@ impl Credentials {
         self.key.clone().or_else(|| inherited().map(PathBuf::from))
     }
 
-    /// A client of these nodes with the key or the token, if there is one. Options win over the environment, and a key over a token.
+    /// A client of these nodes with the key or the token, if there is one. Options win over the environment,
+    /// and a key over a token.
     pub(in crate::cli) fn client(&self, nodes: Vec<String>, patience: Duration) -> Result<Client, Failure> {
         let client = Client::new(nodes, patience);
         let Some(path) = self.key_path() else {
@@ -104,8 +107,8 @@ impl Credentials {
     }
 }
 
-/// Fails if all of these nodes refuse connections, since there is then no cluster to wait for, or if retrying can't
-/// help because their certificates are refused.
+/// Fails if all of these nodes refuse connections, since there is then no cluster to wait for, or if retrying
+/// can't help because their certificates are refused.
 pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Failure> {
     if simulated_nodes().is_some() {
         return Ok(());
@@ -139,7 +142,8 @@ pub(in crate::cli) async fn check_listening(nodes: &[String]) -> Result<(), Fail
     )))
 }
 
-/// The nodes of the command line, else of the simulator, else those of the cluster file that this host can call, as `host:port` or `https://host:port`.
+/// The nodes of the command line, else of the simulator, else those of the cluster file that this host can
+/// call, as `host:port` or `https://host:port`.
 pub(in crate::cli) fn addresses(
     named: &[String],
     cluster: Option<&std::path::Path>,

@@ -1,4 +1,5 @@
-//! Nodes that only dial out: their addresses, which nodes a host can call, and whether enough nodes are reachable.
+//! Nodes that only dial out: their addresses, which nodes a host can call, and whether enough nodes are
+//! reachable.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -32,7 +33,8 @@ pub(in crate::cli) fn peer_host(party: &str) -> String {
     label(party) + DIAL_OUT_PEER_DOMAIN
 }
 
-/// A party's name as a DNS label. If the name has to be changed for that, its hash keeps different names apart.
+/// A party's name as a DNS label. If the name has to be changed for that, its hash keeps different names
+/// apart.
 fn label(party: &str) -> String {
     let words = party.split(|character: char| !character.is_ascii_alphanumeric());
     let mut plain = Vec::from_iter(words.filter(|word| !word.is_empty())).join("-");
@@ -46,7 +48,8 @@ fn label(party: &str) -> String {
     format!("{plain}-{hash}").trim_start_matches('-').to_owned()
 }
 
-/// Whether this is the party's own node that only dials out. Only its own cluster file says where that listens.
+/// Whether this is the party's own node that only dials out. Only its own cluster file says where that
+/// listens.
 fn is_own(node: &Member) -> bool {
     is_dial_out(&node.api) && node.bind_api != split_scheme(&node.api).1
 }
@@ -56,7 +59,8 @@ pub(in crate::cli) fn callable_apis(cluster: &Cluster) -> Vec<String> {
     let reachable = Vec::from_iter(cluster.nodes.iter().filter(|node| !is_dial_out(&node.api)));
     let own = Vec::from_iter(cluster.nodes.iter().filter(|node| is_own(node)));
 
-    // A node collects a bill's confirmations over its own links, and the party's node has links only with the reachable ones.
+    // A node collects a bill's confirmations over its own links, and the party's node has links only with the
+    // reachable ones.
     let own_confirms_bills = reachable.len() + 1 >= quorum(cluster.nodes.len());
     let groups = if own_confirms_bills {
         [own, reachable]
@@ -107,8 +111,8 @@ pub(in crate::cli) fn check_change(before: &Cluster, after: &Cluster) -> Result<
     Ok(())
 }
 
-/// The members that only dial out according to the nodes at these positions, each with its status if one of them got it. Older builds
-/// name none.
+/// The members that only dial out according to the nodes at these positions, each with its status if one of
+/// them got it. Older builds name none.
 pub(in crate::cli) async fn ask(
     client: &Client,
     positions: impl IntoIterator<Item = usize>,

@@ -99,7 +99,8 @@ pub(in crate::cli) async fn open(from: &Path, genesis: &Genesis) -> Result<(Path
     Ok((disk, image))
 }
 
-/// Refuses a disk whose log an interrupted recovery has moved away. Its snapshot alone would pass for a whole disk.
+/// Refuses a disk whose log an interrupted recovery has moved away. Its snapshot alone would pass for a whole
+/// disk.
 async fn check_not_split(disk: &Path) -> Result<(), Failure> {
     let Some(Owner {
         group, disk: None, ..
@@ -132,7 +133,8 @@ pub(in crate::cli) async fn loss_warning(disk: &Path) -> Result<Option<String>, 
     }))
 }
 
-/// Checks a backup against its manifest. Without it, a truncated log would pass for one that was being written during a crash.
+/// Checks a backup against its manifest. Without it, a truncated log would pass for one that was being
+/// written during a crash.
 fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
     let path = identity::backup_manifest_path(backup);
     if !path.exists() {
@@ -158,7 +160,8 @@ fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
     }
 }
 
-/// Describes the disks here, and the running nodes elsewhere, that have more than the source, whose last entry is `last`.
+/// Describes the disks here, and the running nodes elsewhere, that have more than the source, whose last
+/// entry is `last`.
 pub(in crate::cli) async fn newer_elsewhere(
     disks: &BTreeMap<NodeId, PathBuf>,
     running: &BTreeMap<NodeId, Status>,

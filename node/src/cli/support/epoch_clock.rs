@@ -20,7 +20,8 @@ pub(in crate::cli) struct EpochClock {
 impl EpochClock {
     pub(in crate::cli) async fn fetch(client: &Client) -> Result<Self, Failure> {
         let response = client.call(0, &ApiRequest::of(&cluster::Genesis::new())).await?;
-        // An idle ledger's time lags, so it is used only in a simulation, where this machine's clock means nothing.
+        // An idle ledger's time lags, so it is used only in a simulation, where this machine's clock means
+        // nothing.
         let simulated = response.now.filter(|_| simulated_nodes().is_some());
         let genesis: Genesis = response.parse("cluster.genesis")?;
         Ok(Self {

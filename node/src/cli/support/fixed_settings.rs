@@ -1,4 +1,5 @@
-//! The settings that a genesis fixes for good: tells a cluster's founder of them, and compares them with a cluster file.
+//! The settings that a genesis fixes for good: tells a cluster's founder of them, and compares them with a
+//! cluster file.
 
 use std::path::Path;
 
@@ -12,7 +13,8 @@ use server::base::seams::{Clock as _, SystemClock};
 use server::errln;
 use server::keys::identity::{self, IdentityError, os_entropy};
 
-/// Loads the genesis in `data`. If there is none, founds a cluster, and says on standard error what can't be changed later.
+/// Loads the genesis in `data`. If there is none, founds a cluster, and says on standard error what can't be
+/// changed later.
 pub(in crate::cli) fn found(
     data: &Path,
     cluster: &Cluster,

@@ -20,7 +20,8 @@ const GZIP: [u8; 2] = [0x1f, 0x8b];
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Args)]
 pub(in crate::cli) struct InputLimit {
-    /// Refuse input that is larger than this when unpacked. The limits on JSON values and on line lengths grow with it, and so does memory use.
+    /// Refuse input that is larger than this when unpacked. The limits on JSON values and on line lengths
+    /// grow with it, and so does memory use.
     #[arg(long, value_name = "MB", default_value_t = DEFAULT_MB, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     max_input_mb: u64,
 }
@@ -42,7 +43,8 @@ impl InputLimit {
         }
     }
 
-    /// Reads a file, or standard input for `-`, and unpacks it if necessary. The bytes that are `held` already count towards the limit.
+    /// Reads a file, or standard input for `-`, and unpacks it if necessary. The bytes that are `held`
+    /// already count towards the limit.
     pub(in crate::cli) fn read(self, path: &Path, held: u64) -> Result<String, Failure> {
         let mut size = 0;
         if path != Path::new("-") {
@@ -75,7 +77,8 @@ impl InputLimit {
         check_json(path, text, self.bytes() / 1024, self.bytes() / 1024)
     }
 
-    /// A value of `--max-input-mb` with which a proof can be read, unless both this limit and the default are enough.
+    /// A value of `--max-input-mb` with which a proof can be read, unless both this limit and the default are
+    /// enough.
     pub(in crate::cli) fn needed_for(self, proof: &str) -> Option<u64> {
         let fits = |limit: InputLimit| {
             proof.len() as u64 <= limit.bytes() && limit.check_typed(Path::new(""), proof).is_ok()
@@ -97,7 +100,8 @@ impl InputLimit {
         format!(" --max-input-mb {}", self.max_input_mb)
     }
 
-    /// Checks a study's results. Tables and certificates are read as streams, so only their lines are limited.
+    /// Checks a study's results. Tables and certificates are read as streams, so only their lines are
+    /// limited.
     pub(in crate::cli) fn check_results(self, folder: &Path) -> Result<(), Failure> {
         for path in entries(folder).filter(|path| path.is_file()) {
             match path.extension().and_then(|ending| ending.to_str()) {
@@ -185,7 +189,8 @@ fn exceeded(path: &Path, limit: &str) -> Failure {
     ))
 }
 
-/// Allows `most` JSON documents, each with eight times as many values, and `max_containers` objects and arrays. Other text passes.
+/// Allows `most` JSON documents, each with eight times as many values, and `max_containers` objects and
+/// arrays. Other text passes.
 fn check_json(path: &Path, text: &str, most: u64, max_containers: u64) -> Result<(), Failure> {
     if !text.trim_start().starts_with(['{', '[']) {
         return Ok(());
@@ -226,7 +231,8 @@ fn check_json(path: &Path, text: &str, most: u64, max_containers: u64) -> Result
     Ok(())
 }
 
-/// What follows the quote that ends a string. Most of a proof is strings, so they are searched instead of read one character at a time.
+/// What follows the quote that ends a string. Most of a proof is strings, so they are searched instead of
+/// read one character at a time.
 fn after_string(mut rest: &str) -> &str {
     while let Some((inside, after)) = rest.split_once('"') {
         let backslashes = inside.bytes().rev().take_while(|byte| *byte == b'\\').count();

@@ -1,7 +1,8 @@
 //! Finds a leader that a majority has confirmed, for `status` and the admin commands.
 //!
-//! A node's status alone proves nothing: a restarted node names the leader that it had before, and a node that has lost its leader
-//! takes seconds to notice. A linearizable read does, because it succeeds only after a majority has acknowledged the leader.
+//! A node's status alone proves nothing: a restarted node names the leader that it had before, and a node
+//! that has lost its leader takes seconds to notice. A linearizable read does, because it succeeds only after
+//! a majority has acknowledged the leader.
 
 use std::time::Duration;
 
@@ -61,8 +62,8 @@ pub(in crate::cli) async fn views(client: &Client) -> Result<Vec<Result<View, Er
         .collect())
 }
 
-/// Whether a node names a leader and has caught up since its start. Each alarm is also listed in `missing`, but is ignored here,
-/// because admins must be able to repair a cluster that has one.
+/// Whether a node names a leader and has caught up since its start. Each alarm is also listed in `missing`,
+/// but is ignored here, because admins must be able to repair a cluster that has one.
 pub(in crate::cli) fn is_serving(status: &Status) -> bool {
     let missing = status.missing.as_ref().map_or(0, Vec::len);
     status.leader.is_some() && !status.removed && !status.disk_hung && missing <= status.alarms.len()
@@ -96,8 +97,9 @@ pub(in crate::cli) async fn best_view(client: &Client) -> Result<View, Failure> 
     }
 }
 
-/// Has a majority confirm the leader that the node at `position` named in `before`. Returns that node's view afterwards, which
-/// reflects every write acknowledged before this call, or `None` if the leader wasn't confirmed.
+/// Has a majority confirm the leader that the node at `position` named in `before`. Returns that node's view
+/// afterwards, which reflects every write acknowledged before this call, or `None` if the leader wasn't
+/// confirmed.
 pub(in crate::cli) async fn confirm(client: &Client, position: usize, before: &Status) -> Option<View> {
     if !is_serving(before) {
         return None;
@@ -137,7 +139,8 @@ pub(in crate::cli) async fn require_within(client: &Client, limit: Duration) -> 
     }
 }
 
-/// Like [`wait`], for commands that also work without a majority. After a few seconds it returns the best view, with no leader.
+/// Like [`wait`], for commands that also work without a majority. After a few seconds it returns the best
+/// view, with no leader.
 pub(in crate::cli) async fn wait_briefly(client: &Client) -> Result<View, Failure> {
     wait_within(client, ELECTION).await
 }
@@ -175,7 +178,8 @@ fn no_leader(status: &Status) -> String {
     )
 }
 
-/// A response for tests: the fields that every release sends, for a ready leader of three nodes, and then `fields`.
+/// A response for tests: the fields that every release sends, for a ready leader of three nodes, and then
+/// `fields`.
 #[cfg(test)]
 pub(in crate::cli) fn example_status(fields: &serde_json::Value) -> Status {
     let zeros = ledger::Digest::ZERO;

@@ -23,7 +23,8 @@ pub(in crate::cli) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
     entries.filter_map(disk).collect()
 }
 
-/// The answers to `cluster.status` of those nodes of the cluster file that are running and belong to this genesis.
+/// The answers to `cluster.status` of those nodes of the cluster file that are running and belong to this
+/// genesis.
 pub(in crate::cli) async fn running(
     cluster: &Cluster,
     genesis: &Genesis,
@@ -34,7 +35,8 @@ pub(in crate::cli) async fn running(
     Ok(ours.map(|status| (status.node, status)).collect())
 }
 
-/// The successful responses of several nodes. It warns of a malformed one, so that its node isn't mistaken for one that is down.
+/// The successful responses of several nodes. It warns of a malformed one, so that its node isn't mistaken
+/// for one that is down.
 pub(in crate::cli) fn readable<T>(responses: Vec<Result<T, Error>>) -> impl Iterator<Item = T> {
     for response in &responses {
         if let Err(error @ Error::Impossible(_)) = response {

@@ -1,7 +1,8 @@
-//! Gives the files that root creates in a service's data directory to that directory's owner, so that the service can read them.
+//! Gives the files that root creates in a service's data directory to that directory's owner, so that the
+//! service can read them.
 //!
-//! Dropping root's privileges instead would lock a command out of root's own backups and keys. Files that existed before keep their
-//! owner: `admin.key` may belong to root on purpose.
+//! Dropping root's privileges instead would lock a command out of root's own backups and keys. Files that
+//! existed before keep their owner: `admin.key` may belong to root on purpose.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, Metadata};
@@ -34,7 +35,8 @@ fn is_another_users(directory: &Metadata) -> bool {
     directory.uid() != 0 && directory.mode() & STICKY == 0
 }
 
-/// Runs a command that writes to these paths. As root, it then changes the owner of the new files, even if the command failed.
+/// Runs a command that writes to these paths. As root, it then changes the owner of the new files, even if
+/// the command failed.
 pub(in crate::cli) async fn preserving(
     paths: Vec<PathBuf>,
     command: impl Future<Output = Result<(), Failure>>,
@@ -125,7 +127,8 @@ fn is_needed_by_node(path: &Path) -> bool {
     path.ancestors().take(DEPTH).any(is_node_directory) || shared.iter().any(|name| path.ends_with(name))
 }
 
-/// Root's files and directories among these paths, their entries, and everything in nodes' directories. Parents come first.
+/// Root's files and directories among these paths, their entries, and everything in nodes' directories.
+/// Parents come first.
 fn owned_by_root(paths: &BTreeSet<PathBuf>) -> Vec<(PathBuf, Metadata)> {
     let mut found = Vec::new();
     let mut stack: Vec<_> = paths.iter().rev().map(|path| (path.clone(), 0, false)).collect();
@@ -152,7 +155,8 @@ fn owned_by_root(paths: &BTreeSet<PathBuf>) -> Vec<(PathBuf, Metadata)> {
     found
 }
 
-/// Durably gives a file its directory's owner. It works on descriptors, because that owner can replace either name meanwhile.
+/// Durably gives a file its directory's owner. It works on descriptors, because that owner can replace either
+/// name meanwhile.
 fn inherit_owner(path: &Path, expected: FileId) -> io::Result<()> {
     let (parent, name) = path
         .parent()

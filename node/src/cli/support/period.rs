@@ -14,7 +14,8 @@ use crate::cli::{Failure, text};
 use server::bill::Period;
 use server::client::Client;
 
-/// The start of the year 2000 in Unix milliseconds. A year or a month that is read as an epoch lies before it.
+/// The start of the year 2000 in Unix milliseconds. A year or a month that is read as an epoch lies before
+/// it.
 const YEAR_2000_MS: u64 = 946_684_800_000;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
@@ -23,8 +24,8 @@ pub(in crate::cli) struct PeriodOptions {
     /// A calendar month, such as 2026-11.
     #[arg(long, value_name = "YYYY-MM", conflicts_with_all = ["from", "to"], required_unless_present_any = ["from", "at"])]
     month: Option<String>,
-    /// The first day (2026-11-01) or epoch, or the time at which the period begins (2026-11-01T06:00). `last` is the newest epoch that
-    /// has ended.
+    /// The first day (2026-11-01) or epoch, or the time at which the period begins (2026-11-01T06:00). `last`
+    /// is the newest epoch that has ended.
     #[arg(long, value_name = "WHEN", requires = "to")]
     from: Option<String>,
     /// The last day or epoch, or the time at which the period ends; or `last`.
@@ -39,7 +40,8 @@ pub(in crate::cli) struct PeriodOptions {
 }
 
 impl PeriodOptions {
-    /// Replaces `last` and `--at` by numbers, so that the period stays the same while the command runs. `last` means the same as in `call`.
+    /// Replaces `last` and `--at` by numbers, so that the period stays the same while the command runs.
+    /// `last` means the same as in `call`.
     pub(in crate::cli) async fn resolve_last(
         &mut self,
         connection: &Connection,

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-/// The interval and the time limit of a polling loop, which checks its condition and then calls [`Poll::again`].
+/// The interval and the time limit of a polling loop, which checks its condition and then calls
+/// [`Poll::again`].
 #[derive(Debug)]
 pub(in crate::cli) struct Poll {
     interval: Duration,

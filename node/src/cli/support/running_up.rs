@@ -1,6 +1,7 @@
 //! Tells the commands in a directory which cluster `gridseal up` runs there.
 //!
-//! `up` writes a file and holds its lock. The lock ends with the process, so a file that a killed `up` has left behind is ignored.
+//! `up` writes a file and holds its lock. The lock ends with the process, so a file that a killed `up` has
+//! left behind is ignored.
 
 use std::fs::{File, TryLockError};
 use std::io::Write as _;
@@ -42,7 +43,8 @@ impl RunningUp {
         }
     }
 
-    /// Lets [`RunningUp::find`] find it. Returns `None` if the directory is read-only, or another `up` was there first.
+    /// Lets [`RunningUp::find`] find it. Returns `None` if the directory is read-only, or another `up` was
+    /// there first.
     pub(in crate::cli) async fn announce(&self, directory: &Path) -> Option<Announcement> {
         let path = directory.join(FILE);
         // In a shared directory, somebody else's link could otherwise make this overwrite any file.

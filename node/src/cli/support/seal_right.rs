@@ -47,7 +47,8 @@ pub(in crate::cli) async fn sealer(client: &Client) -> Result<Sealer, Failure> {
     })
 }
 
-/// Whether `gridseal seal` is good advice for this client. If the nodes don't tell, it is, since its refusal names the missing role.
+/// Whether `gridseal seal` is good advice for this client. If the nodes don't tell, it is, since its refusal
+/// names the missing role.
 pub(in crate::cli) async fn may_seal(client: &Client) -> bool {
     if client.signer().is_none() {
         let genesis = client.fetch(0, &cluster::Genesis::new()).await;
@@ -70,7 +71,8 @@ pub(in crate::cli) fn how_to_seal(may_seal: bool, first: u64, last: u64) -> Stri
     format!("run {}", Vec::from_iter(commands).join(" and "))
 }
 
-/// Whether `--seal` should seal. If the key may not and the nodes seal by themselves, it says so and returns false.
+/// Whether `--seal` should seal. If the key may not and the nodes seal by themselves, it says so and returns
+/// false.
 pub(in crate::cli) async fn check(client: &Client) -> Result<bool, Failure> {
     match sealer(client).await? {
         Sealer::Client => Ok(true),

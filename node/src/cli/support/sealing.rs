@@ -80,7 +80,8 @@ pub(in crate::cli) async fn needing_no_seal(
     Ok(found)
 }
 
-/// Seals ascending epochs, and returns those in which there was anything to seal. `key` is the idempotency key.
+/// Seals ascending epochs, and returns those in which there was anything to seal. `key` is the idempotency
+/// key.
 ///
 /// # Errors
 /// `Refused` if an epoch can't be sealed completely.
@@ -114,7 +115,8 @@ pub(in crate::cli) fn require_complete(result: &EpochResult) -> Result<(), Failu
     )))
 }
 
-/// Seals as many of these epochs as the node takes in one request, and returns their results. `epochs` must not be empty.
+/// Seals as many of these epochs as the node takes in one request, and returns their results. `epochs` must
+/// not be empty.
 pub(in crate::cli) async fn seal_some(
     client: &Client,
     node: usize,
@@ -139,7 +141,8 @@ pub(in crate::cli) async fn seal_some(
     Ok(results)
 }
 
-/// Seals one epoch, or its part `under` an asset, and returns the result in the form of `balancing.sealEpochs`.
+/// Seals one epoch, or its part `under` an asset, and returns the result in the form of
+/// `balancing.sealEpochs`.
 pub(in crate::cli) async fn seal_one(
     client: &Client,
     node: usize,

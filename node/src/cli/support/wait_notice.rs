@@ -51,7 +51,8 @@ pub(in crate::cli) fn with_notices(client: Client) -> Client {
     client.with_progress(move |what| notice.on(&text::printable(what)))
 }
 
-/// Awaits `work`, and says once if it lacks a leader. A node holds a request while it waits for one, so the client sees only silence.
+/// Awaits `work`, and says once if it lacks a leader. A node holds a request while it waits for one, so the
+/// client sees only silence.
 pub(in crate::cli) async fn noting_missing_leader<T>(client: &Client, work: impl Future<Output = T>) -> T {
     let watch = async {
         sleep(LEADER_CHECK).await;

@@ -35,7 +35,8 @@ use server::base::output;
 use server::keys::identity;
 use server::{errln, outln};
 
-/// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its handover.
+/// How long to wait for exiting nodes to release their ports. A leader may spend five seconds on its
+/// handover.
 const PORTS: Duration = Duration::from_secs(7);
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -44,32 +45,37 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Start every node of the cluster file on this machine, run the demonstration, and keep running.
 ///
-/// The demonstration is the worked example of the EAF's balancing tutorial, and a week of a SimBench-derived street: 170 meters, 672
-/// quarter-hours and PPAs between neighbours, all settled, sealed and certified by the nodes. Ctrl-C shuts the nodes down cleanly.
-/// A restart keeps the data, and adds to the demonstration only with --demo, --demo-epochs or --live.
+/// The demonstration is the worked example of the EAF's balancing tutorial, and a week of a SimBench-derived
+/// street: 170 meters, 672 quarter-hours and PPAs between neighbours, all settled, sealed and certified by
+/// the nodes. Ctrl-C shuts the nodes down cleanly. A restart keeps the data, and adds to the demonstration
+/// only with --demo, --demo-epochs or --live.
 ///
-/// After the demonstration, it reports seals, elections, faults and alarms on standard error. Each node logs to DATA/node-<id>/log,
-/// with the filter in GRIDSEAL_LOG or else RUST_LOG; the previous run's log is kept as log.old.
+/// After the demonstration, it reports seals, elections, faults and alarms on standard error. Each node logs
+/// to DATA/node-<id>/log, with the filter in GRIDSEAL_LOG or else RUST_LOG; the previous run's log is kept as
+/// log.old.
 #[derive(Debug, Args)]
 #[command(mut_arg("data", |data| data.default_value_if("market", "true", "data-market")))]
 pub(super) struct Up {
     #[command(flatten)]
     pub(super) place: ClusterPaths,
-    /// Found the cluster with this many nodes, from 1 to 9, on consecutive ports. Its cluster file is kept as DATA/nodes.toml.
+    /// Found the cluster with this many nodes, from 1 to 9, on consecutive ports. Its cluster file is kept as
+    /// DATA/nodes.toml.
     #[arg(long, value_name = "N", conflicts_with = "cluster", value_parser = clap::value_parser!(u8).range(1..=9))]
     nodes: Option<u8>,
     /// Start the nodes without the demonstration.
     #[arg(long)]
     no_demo: bool,
-    /// Add the demonstration even to a ledger that has other data, or complete a shortened one. This can't be undone.
+    /// Add the demonstration even to a ledger that has other data, or complete a shortened one. This can't be
+    /// undone.
     #[arg(long, conflicts_with_all = ["no_demo", "market"])]
     demo: bool,
-    /// After the demonstration, keep trading the street's data: an epoch about every two seconds, up to 1 344 epochs. The web
-    /// page has a switch for the same.
+    /// After the demonstration, keep trading the street's data: an epoch about every two seconds, up to 1 344
+    /// epochs. The web page has a switch for the same.
     #[arg(long)]
     live: bool,
-    /// Demonstrate a market instead: twenty houses trade an epoch every five seconds, up to 1 344 epochs, each through its own
-    /// node. The default of --data becomes data-market. A cluster file's epoch length is kept if it is at most a minute.
+    /// Demonstrate a market instead: twenty houses trade an epoch every five seconds, up to 1 344 epochs,
+    /// each through its own node. The default of --data becomes data-market. A cluster file's epoch length is
+    /// kept if it is at most a minute.
     #[arg(long, conflicts_with_all = ["live", "no_demo"])]
     market: bool,
     /// Leave the orders of this house, such as House_07, to your own agent; may be given several times.
@@ -80,7 +86,8 @@ pub(super) struct Up {
     pub(super) once: bool,
     #[command(flatten)]
     rules: rules::FirstRules,
-    /// Found a development cluster that doesn't keep its whole action log. That saves disk space, but the log can't be read or audited.
+    /// Found a development cluster that doesn't keep its whole action log. That saves disk space, but the log
+    /// can't be read or audited.
     #[arg(long)]
     no_log: bool,
     /// Don't report seals, elections, faults and alarms.
@@ -180,7 +187,8 @@ impl Up {
         outcome
     }
 
-    /// Runs the demonstration and trading on the started nodes. `adopts` means that the cluster is new and its genesis names no rules.
+    /// Runs the demonstration and trading on the started nodes. `adopts` means that the cluster is new and
+    /// its genesis names no rules.
     async fn work(
         &self,
         cluster: &Cluster,
@@ -229,7 +237,8 @@ impl Up {
         };
 
         let shown = match self.demonstrate(ready, kept_epochs).await {
-            // Keep the cluster running: the demonstration may have failed only because users have added their own data.
+            // Keep the cluster running: the demonstration may have failed only because users have added their
+            // own data.
             Err(failure) if !self.once => {
                 errln!(
                     "The demonstration ended early: {}",
@@ -286,7 +295,8 @@ impl Up {
         narrated(narrator, console, trading.boxed_local()).await
     }
 
-    /// Runs the demonstration on the `ready` nodes, unless an earlier one is kept as it is. Returns whether it has run.
+    /// Runs the demonstration on the `ready` nodes, unless an earlier one is kept as it is. Returns whether
+    /// it has run.
     async fn demonstrate(
         &self,
         ready: Vec<String>,
@@ -357,7 +367,8 @@ async fn narrated(
     }
 }
 
-/// The variable that passes `RUST_LOG` on to the nodes. They ignore that one themselves, because it may be meant for other programs.
+/// The variable that passes `RUST_LOG` on to the nodes. They ignore that one themselves, because it may be
+/// meant for other programs.
 fn inherited_log_filter() -> Option<(String, OsString)> {
     let variable = |name| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
     if variable("GRIDSEAL_LOG").is_some() {
@@ -420,8 +431,8 @@ fn lock(data: &Path) -> Result<File, Failure> {
     }
 }
 
-/// Waits until the ports are free, because the nodes of a killed `up` take a moment to exit. On timeout, the error names
-/// the port that is in use.
+/// Waits until the ports are free, because the nodes of a killed `up` take a moment to exit. On timeout, the
+/// error names the port that is in use.
 async fn wait_for_ports(cluster: &Cluster, patience: Duration) -> Result<(), Failure> {
     let poll = Poll::new(PAUSE, patience);
     while let Err(failure) = free_ports(cluster) {

@@ -119,7 +119,8 @@ fn resized(cluster: &Cluster, text: &str, count: usize) -> Result<String, Failur
     Ok(format!("{HEADER}{options}"))
 }
 
-/// The id, API address and peer address that follow those of the last node, skipping addresses that a node has.
+/// The id, API address and peer address that follow those of the last node, skipping addresses that a node
+/// has.
 fn next_node(nodes: &[(u64, String, String)]) -> Option<(u64, String, String)> {
     let after = |address: &str, taken: &str| {
         let (host, port) = address.rsplit_once(':')?;

@@ -50,8 +50,8 @@ pub(in crate::cli) async fn ready(client: &Client) -> Result<(), Failure> {
     }
 }
 
-/// Returns the positions of the nodes that become ready in time, and the error of the first that doesn't. `ids` are the nodes' ids
-/// in the client's order; those that aren't members are skipped.
+/// Returns the positions of the nodes that become ready in time, and the error of the first that doesn't.
+/// `ids` are the nodes' ids in the client's order; those that aren't members are skipped.
 async fn readiness(
     client: &Client,
     ids: &[u64],

@@ -16,7 +16,8 @@ use crate::cli::{Failure, text};
 use server::bill::ppa_invoice::is_page;
 use server::bill::{Bill, Format, Proof};
 
-/// A saved response of `balancing.bill`. Unlike `BillWithProof`, it keeps the bill as it was claimed, so that any change is detected.
+/// A saved response of `balancing.bill`. Unlike `BillWithProof`, it keeps the bill as it was claimed, so that
+/// any change is detected.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Response {
@@ -64,7 +65,8 @@ pub(super) struct Verdict {
     /// The bill and what was proved, in words.
     pub(super) words: String,
     pub(super) bill: Bill,
-    /// Whether the proof has all periods of the sellers' invoices among the documents; `None` if there is no such invoice.
+    /// Whether the proof has all periods of the sellers' invoices among the documents; `None` if there is no
+    /// such invoice.
     pub(super) is_compared: Option<bool>,
 }
 

@@ -9,7 +9,8 @@ use super::conflicts;
 use super::trust::{Additions, TrustedKeys, Verified, broken, whose_keys};
 use crate::cli::{Failure, text};
 
-/// Selects the field `proof`. Parsing an untrusted file as `ProvedClearing` would buffer all its unknown fields, at many times their size.
+/// Selects the field `proof`. Parsing an untrusted file as `ProvedClearing` would buffer all its unknown
+/// fields, at many times their size.
 #[derive(Deserialize)]
 struct Response<T> {
     proof: T,

@@ -1,4 +1,5 @@
-//! Verifies the proofs of a community's invoices against a genesis, and that the given pages and tables show their figures.
+//! Verifies the proofs of a community's invoices against a genesis, and that the given pages and tables show
+//! their figures.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -54,7 +55,8 @@ fn refused(file: &Path, why: impl std::fmt::Display) -> Failure {
     Failure::Refused(format!("{}: {why}", file.display()))
 }
 
-/// The verdict in words. `read` returns the text of the file at a position, given the bytes that are held already.
+/// The verdict in words. `read` returns the text of the file at a position, given the bytes that are held
+/// already.
 pub(super) fn check(
     files: &[PathBuf],
     mut read: impl FnMut(usize, u64) -> Result<String, Failure>,
@@ -82,7 +84,8 @@ pub(super) fn check(
             ));
         }
 
-        // Drop the quarter-hour values to save memory. They are most of a proof, and no page or table shows them.
+        // Drop the quarter-hour values to save memory. They are most of a proof, and no page or table shows
+        // them.
         proof.quarter_hours = Default::default();
         let number = proof.invoice.number.clone();
         let proved = Proved {

@@ -1,4 +1,5 @@
-//! `gridseal verify`: checks proofs of seals, a bill, invoices, or the results of a study, offline, against trusted keys.
+//! `gridseal verify`: checks proofs of seals, a bill, invoices, or the results of a study, offline, against
+//! trusted keys.
 //!
 //! This module finds out what kind of files it was given, applies the options, and prints the verdict.
 //!
@@ -37,52 +38,61 @@ use server::bill::ppa_invoice::is_page;
 use server::keys::{identity, jwks};
 use server::outln;
 
-/// Verify offline a bill, invoices, the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a study's folder of results.
+/// Verify offline a bill, invoices, the proofs from `gridseal call balancing.proof assetId=… epoch=…`, or a
+/// study's folder of results.
 ///
-/// A bill's proof needs only --genesis. The bill is recomputed from it and printed; any other files must be that bill in one of its formats,
-/// or pages of `gridseal invoice`, which are compared with the proof of either party.
+/// A bill's proof needs only --genesis. The bill is recomputed from it and printed; any other files must be
+/// that bill in one of its formats, or pages of `gridseal invoice`, which are compared with the proof of
+/// either party.
 /// Likewise for a community's invoice: name its proof and its page, or the folder of a whole run.
 ///
-/// For seals, and for one response of market.clearing, trust comes only from a genesis.json that you hold (--genesis), or from your own
-/// lists of node keys (--keys, as `gridseal keys voters` prints them for someone you trust). After a change of members or keys, a proof
-/// carries the endorsements that lead from the genesis to its voters. A list must instead be that of the voters when the proof was
-/// signed, which `gridseal keys voters --proof FILE` prints. No node is contacted.
+/// For seals, and for one response of market.clearing, trust comes only from a genesis.json that you hold
+/// (--genesis), or from your own lists of node keys (--keys, as `gridseal keys voters` prints them for
+/// someone you trust). After a change of members or keys, a proof carries the endorsements that lead from the
+/// genesis to its voters. A list must instead be that of the voters when the proof was signed, which
+/// `gridseal keys voters --proof FILE` prints. No node is contacted.
 ///
-/// Several proofs are also checked against each other: two different seals of one asset, epoch and version are a contradiction, and a
-/// proof from after the cut of a recovery is abandoned.
+/// Several proofs are also checked against each other: two different seals of one asset, epoch and version
+/// are a contradiction, and a proof from after the cut of a recovery is abandoned.
 ///
-/// A folder of results is checked against its manifest. If it is certified, all its seals must be there, and the bills are recomputed
-/// from them. Without keys the signers are not checked; with keys, results that are not certified fail.
+/// A folder of results is checked against its manifest. If it is certified, all its seals must be there, and
+/// the bills are recomputed from them. Without keys the signers are not checked; with keys, results that are
+/// not certified fail.
 ///
-/// Exit codes: 0 all is valid, 1 something is invalid (the error names the failing part), 2 a file is missing, empty, too large
-/// or not JSON.
+/// Exit codes: 0 all is valid, 1 something is invalid (the error names the failing part), 2 a file is
+/// missing, empty, too large or not JSON.
 #[derive(Debug, Args)]
 pub(super) struct Verify {
-    /// Files with one or more concatenated proofs, as returned by balancing.proof; - is standard input. Or the proof of a bill
-    /// or an invoice, and its documents. Or one folder of results or invoices.
+    /// Files with one or more concatenated proofs, as returned by balancing.proof; - is standard input. Or
+    /// the proof of a bill or an invoice, and its documents. Or one folder of results or invoices.
     #[arg(required = true)]
     file: Vec<PathBuf>,
-    /// The node keys you trust, as a JWK set. Repeat it for proofs from before and after a change of members or keys.
+    /// The node keys you trust, as a JWK set. Repeat it for proofs from before and after a change of members
+    /// or keys.
     #[arg(long, value_name = "FILE")]
     keys: Vec<PathBuf>,
     /// The genesis whose node keys you trust; the proofs must belong to its cluster.
     #[arg(long, value_name = "FILE")]
     genesis: Option<PathBuf>,
-    /// For a folder of results: the folder of the community file. It and all input files must be there, unchanged.
+    /// For a folder of results: the folder of the community file. It and all input files must be there,
+    /// unchanged.
     #[arg(long, value_name = "DIR")]
     inputs: Option<PathBuf>,
-    /// For a bill: the proof of the earlier bill that you received. The new one must carry the corrections since exactly that one.
+    /// For a bill: the proof of the earlier bill that you received. The new one must carry the corrections
+    /// since exactly that one.
     #[arg(long, value_name = "PROOF")]
     since: Option<PathBuf>,
-    /// Accept a bill that no quorum has confirmed, and name the epochs whose terms aren't bound. Its sender may have left epochs out.
+    /// Accept a bill that no quorum has confirmed, and name the epochs whose terms aren't bound. Its sender
+    /// may have left epochs out.
     #[arg(long)]
     allow_unconfirmed: bool,
-    /// Refuse a bill that isn't final, an invoice of a run with missing values, and a seller's invoice that corrects a period which
-    /// the proof lacks.
+    /// Refuse a bill that isn't final, an invoice of a run with missing values, and a seller's invoice that
+    /// corrects a period which the proof lacks.
     #[arg(long)]
     strict: bool,
-    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", for valid bills "confirmed" and "final",
-    /// and with a seller's invoice "compared", which is false if the proof lacks its corrected period.
+    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", for valid bills
+    /// "confirmed" and "final", and with a seller's invoice "compared", which is false if the proof lacks its
+    /// corrected period.
     #[arg(long)]
     json: bool,
     #[command(flatten)]

@@ -61,7 +61,8 @@ pub(super) fn check(
     };
 
     let seals = read_seals(&folder.join(CERTIFICATES), cluster, trusted)?;
-    // Check the manifest's sealed digest first, because a changed manifest would otherwise be reported as a changed report.
+    // Check the manifest's sealed digest first, because a changed manifest would otherwise be reported as a
+    // changed report.
     results.check_entry(&seals).map_err(Failure::Refused)?;
     let files = results.check_files().map_err(Failure::Refused)?;
     let bills = results.check_seals(&seals).map_err(Failure::Refused)?;

@@ -52,8 +52,8 @@ pub(in crate::cli) fn read_proof(text: &str) -> Result<Proof, Failure> {
     })
 }
 
-/// Splits a text into its JSON values, each with the number of its first line. From the first text that is not an
-/// object or array, the rest becomes one last item.
+/// Splits a text into its JSON values, each with the number of its first line. From the first text that is
+/// not an object or array, the rest becomes one last item.
 fn split(text: &str) -> Vec<(usize, &str)> {
     let mut items = Vec::new();
     let mut line = 1;

@@ -24,7 +24,8 @@ type KeyList = Vec<(NodeId, PublicKey)>;
 /// What a proof is verified against.
 #[derive(Default)]
 pub(in crate::cli) struct TrustedKeys {
-    /// Lists of voters' keys. A proof must fit one of them, unless its links lead from the genesis to its voters.
+    /// Lists of voters' keys. A proof must fit one of them, unless its links lead from the genesis to its
+    /// voters.
     lists: Vec<KeyList>,
     /// It also names the cluster: another one may have the same keys.
     genesis: Option<Genesis>,
@@ -32,8 +33,9 @@ pub(in crate::cli) struct TrustedKeys {
     followed: RefCell<Option<(EncodedLinks, Trust)>>,
 }
 
-/// The fields that a proof has after a recovery, or after a change of members or keys. They are read in a second pass, because parsing
-/// an untrusted file as `SealProof` would buffer all its unknown fields, at many times their size.
+/// The fields that a proof has after a recovery, or after a change of members or keys. They are read in a
+/// second pass, because parsing an untrusted file as `SealProof` would buffer all its unknown fields, at many
+/// times their size.
 #[derive(Deserialize)]
 pub(super) struct Additions {
     generation: Option<GenerationProof>,
@@ -72,7 +74,8 @@ impl TrustedKeys {
         self.lists.push(keys);
     }
 
-    /// Checks the cluster and generation of a proof's block, and that `verify` accepts a trusted list of keys.
+    /// Checks the cluster and generation of a proof's block, and that `verify` accepts a trusted list of
+    /// keys.
     pub(super) fn verify(
         &self,
         header: &Header,

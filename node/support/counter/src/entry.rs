@@ -61,7 +61,8 @@ pub enum Event {
     Returned,
     /// It is not the newest, and can't be placed among the other readings. It is ignored.
     Misplaced,
-    /// It follows an outage that ended with the old value, and is plausible only if its energy flowed during the outage. It counts.
+    /// It follows an outage that ended with the old value, and is plausible only if its energy flowed during
+    /// the outage. It counts.
     CaughtUp,
 }
 

@@ -4,7 +4,8 @@ use crate::entry::{Entry, Event, Link, Reading, Step};
 use crate::path::cheapest;
 use crate::pieces::{Cut, Pieces, is_slight};
 
-/// For each reading, how it follows the previous true one, or `None` if it is false. The second result is the work that this took.
+/// For each reading, how it follows the previous true one, or `None` if it is false. The second result is the
+/// work that this took.
 pub(crate) fn links<T: Copy>(pieces: &Pieces<'_, T>) -> (Vec<Option<Link>>, usize) {
     let own = |entry: &Entry<T>| match entry.step {
         Step::Break => Link::Start,

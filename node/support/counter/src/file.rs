@@ -1,7 +1,8 @@
 //! Explains the readings of a file, which are all known at once.
 //!
-//! The rules are those for live readings. But a file rarely comes with a power limit, and its register may restart every day or
-//! charging session. Unless the user states these two things, they are derived from the readings.
+//! The rules are those for live readings. But a file rarely comes with a power limit, and its register may
+//! restart every day or charging session. Unless the user states these two things, they are derived from the
+//! readings.
 
 use std::cmp::Reverse;
 
@@ -42,8 +43,9 @@ impl Interval {
 
 /// The power limit that a register's own rises suggest, in watts.
 ///
-/// It is ten times the steepest rise that faults can't account for. A false first and last reading make two false rises, and each fall may
-/// be a glitch that returns in three. A fixed quantile would instead take a rarely used fast charger for a fault.
+/// It is ten times the steepest rise that faults can't account for. A false first and last reading make two
+/// false rises, and each fall may be a glitch that returns in three. A fixed quantile would instead take a
+/// rarely used fast charger for a fault.
 pub fn derived_limit(readings: &[Reading]) -> u64 {
     let mut powers = Vec::from_iter(readings.array_windows().map(|[from, to]| watts(from, to)));
     let falls = powers.iter().filter(|power| **power < 0.0).count();
@@ -84,7 +86,8 @@ pub fn evident_restarts(readings: &[Reading], possible: &[usize]) -> Vec<usize> 
     if are_sessions { possible.to_vec() } else { daily }
 }
 
-/// The falls around their commonest hour of the day, if they are on several days. An hour to either side allows for summer time.
+/// The falls around their commonest hour of the day, if they are on several days. An hour to either side
+/// allows for summer time.
 fn daily(readings: &[Reading], falls: &[usize]) -> Vec<usize> {
     let hour = |place: &usize| readings[*place].time_ms.rem_euclid(DAY_MS) / HOUR_MS;
     let day = |place: &usize| readings[*place].time_ms.div_euclid(DAY_MS);
@@ -121,7 +124,8 @@ pub fn explain(readings: &[Reading], max_watts: u64, restarts: &[usize]) -> Vec<
     intervals
 }
 
-/// The steepest counted rise, if it is large and unlike the third steepest. In a short file, a false rise can set the derived limit itself.
+/// The steepest counted rise, if it is large and unlike the third steepest. In a short file, a false rise can
+/// set the derived limit itself.
 pub fn outlier(readings: &[Reading], intervals: &[Interval]) -> Option<Interval> {
     let mut top = Vec::<(f64, Interval)>::new();
     for one in intervals
@@ -141,7 +145,8 @@ pub fn outlier(readings: &[Reading], intervals: &[Interval]) -> Option<Interval>
 
 /// The counted rises that undo a lasting fall, and are over twice as large as any other counted rise.
 ///
-/// This checks an explanation, whatever led to it. If such a fall was false, the rise books the same energy again.
+/// This checks an explanation, whatever led to it. If such a fall was false, the rise books the same energy
+/// again.
 pub fn comebacks(readings: &[Reading], intervals: &[Interval]) -> Vec<Interval> {
     let mut found = Vec::new();
     let mut last_fall = None;

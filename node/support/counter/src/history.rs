@@ -1,4 +1,5 @@
-//! The recent readings of one register, true and false, and the moment from which their explanation can still change.
+//! The recent readings of one register, true and false, and the moment from which their explanation can still
+//! change.
 
 use serde::{Deserialize, Serialize};
 
@@ -45,7 +46,8 @@ pub struct Explanation<T = ()> {
 }
 
 impl<T: Copy> History<T> {
-    /// Creates the history of a register that advances by at most `max_per_hour`. With `None`, no rise is too steep.
+    /// Creates the history of a register that advances by at most `max_per_hour`. With `None`, no rise is too
+    /// steep.
     pub fn new(max_per_hour: Option<i128>) -> Self {
         History {
             max_per_hour,
@@ -55,7 +57,8 @@ impl<T: Copy> History<T> {
         }
     }
 
-    /// Creates a history from the true readings of an earlier explanation, which were thinned to the ends of periods of this length.
+    /// Creates a history from the true readings of an earlier explanation, which were thinned to the ends of
+    /// periods of this length.
     pub fn resume(max_per_hour: Option<i128>, accepted: &[Reading<T>], period_ms: i64) -> Self {
         let mut history = History::new(max_per_hour);
         let mut last_period = None;
@@ -170,7 +173,8 @@ impl<T: Copy> History<T> {
             };
             (from.value..=to.value).contains(&value) && is_plausible()
         };
-        // It may be older than all that is kept. If such readings go on for days, though, they are another meter's.
+        // It may be older than all that is kept. If such readings go on for days, though, they are another
+        // meter's.
         let is_forgotten = value < first.value
             && is_slight(last.value - value, last.value)
             && reading.time_ms - last.time_ms < REPLAY_MS;
@@ -205,7 +209,8 @@ impl<T: Copy> History<T> {
 
     /// The first break that later readings may well undo, however old it is.
     fn first_doubtful_break(&self, links: &[Option<Link>], newest_ms: i64) -> Option<usize> {
-        // The first break since the register last advanced, the first recent one, and the first before a recent long bridge.
+        // The first break since the register last advanced, the first recent one, and the first before a
+        // recent long bridge.
         let mut stalled = None;
         let mut recent = None;
         let mut contested = None;
@@ -220,7 +225,8 @@ impl<T: Copy> History<T> {
             } else if entry.value > last.value {
                 stalled = None;
             }
-            // While a glitch lasts, it can look like the return to an earlier one, with the true readings in between as the glitch.
+            // While a glitch lasts, it can look like the return to an earlier one, with the true readings in
+            // between as the glitch.
             if link == Link::Bridged && age_ms < RETRACTABLE_MS && entry.time_ms - last.time_ms > HOUR_MS {
                 contested = recent;
             }
@@ -229,7 +235,8 @@ impl<T: Copy> History<T> {
         stalled.into_iter().chain(contested).min()
     }
 
-    /// Makes the whole explanation final, and lets the next reading start a stretch. Use it when the readings get another source.
+    /// Makes the whole explanation final, and lets the next reading start a stretch. Use it when the readings
+    /// get another source.
     pub fn interrupt(&mut self) {
         let (links, _) = links(&self.pieces());
         self.settle_first(links.len(), links.len(), &links);
@@ -239,7 +246,8 @@ impl<T: Copy> History<T> {
     /// Settles the true readings among the first `count`, and drops the false ones among the first `old`.
     fn settle_first(&mut self, count: usize, old: usize, links: &[Option<Link>]) {
         let count = count.max(self.settled);
-        // A glitch that reaches beyond the old readings stays whole, since a part of it could be explained otherwise.
+        // A glitch that reaches beyond the old readings stays whole, since a part of it could be explained
+        // otherwise.
         let is_undecided = |place: usize| links[place..].iter().flatten().next() == Some(&Link::Start);
         let end = if old < links.len() && is_undecided(old) {
             old
@@ -276,7 +284,8 @@ impl<T: Copy> History<T> {
         self.entries.shrink_to_fit();
     }
 
-    /// Keeps only a few readings of each period up to a time. The ends of the periods, pieces and long standstills remain.
+    /// Keeps only a few readings of each period up to a time. The ends of the periods, pieces and long
+    /// standstills remain.
     pub fn thin(&mut self, until_ms: i64, period_ms: i64) {
         let periods = |history: &Self| {
             let end = history.count_until(until_ms);

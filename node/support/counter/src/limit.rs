@@ -4,7 +4,8 @@ use crate::entry::{DAY_MS, Entry, HOUR_MS, Reading};
 
 /// Added to an interval when its power is judged, because a value may be a little older than its message.
 const SLACK_MS: i64 = 60_000;
-/// A value that is shown repeatedly may be this old, even if the register has never stood still for so long before.
+/// A value that is shown repeatedly may be this old, even if the register has never stood still for so long
+/// before.
 const LONGEST_REFRESH_MS: i64 = 2 * HOUR_MS;
 
 /// What makes a rise plausible.
@@ -43,17 +44,20 @@ impl Limit {
     }
 }
 
-/// Whether the rise that ends a standstill is too large to have flowed since its `last` reading, so that it must be spread over the
-/// standstill. `allowance` is the part of the rise that has another explanation, such as a coarse resolution.
+/// Whether the rise that ends a standstill is too large to have flowed since its `last` reading, so that it
+/// must be spread over the standstill. `allowance` is the part of the rise that has another explanation, such
+/// as a coarse resolution.
 pub fn catches_up(last: &Reading, next: &Reading, max_watts: u64, allowance: i128) -> bool {
     (next.value - last.value - allowance) * i128::from(HOUR_MS)
         > i128::from(max_watts) * i128::from(next.time_ms - last.time_ms)
 }
 
-/// For each reading, the earliest time at which the register may have had its value. The next rise is judged from that time.
+/// For each reading, the earliest time at which the register may have had its value. The next rise is judged
+/// from that time.
 ///
-/// Many devices refresh their register less often than they report it. So a repeated value may be as old as its first reading, and once
-/// a register has taken a step that only this explains, any of its values may be as old as that one was.
+/// Many devices refresh their register less often than they report it. So a repeated value may be as old as
+/// its first reading, and once a register has taken a step that only this explains, any of its values may be
+/// as old as that one was.
 pub(crate) fn earliest_times<T>(entries: &[Entry<T>], limit: Limit) -> Vec<i64> {
     let mut since_ms = Vec::with_capacity(entries.len());
     // The time of the last reading that wasn't delayed.

@@ -1,10 +1,13 @@
-//! Finds the cheapest explanation of a register's pieces, as a shortest path from the first piece to the last.
+//! Finds the cheapest explanation of a register's pieces, as a shortest path from the first piece to the
+//! last.
 //!
-//! The path gets from one piece to a later one by a *bridge*, which counts the energy in between, or by a *break*, which is a
-//! lasting fault. The readings that it passes over are false. Calling readings false is cheaper than any break, so it needs a reason:
-//! they are too few to tell, or they are too high or too low for the true readings on both sides.
+//! The path gets from one piece to a later one by a *bridge*, which counts the energy in between, or by a
+//! *break*, which is a lasting fault. The readings that it passes over are false. Calling readings false is
+//! cheaper than any break, so it needs a reason: they are too few to tell, or they are too high or too low
+//! for the true readings on both sides.
 //!
-//! Each piece is compared with a bounded number of others, so the time is linear in the readings, apart from a search tree.
+//! Each piece is compared with a bounded number of others, so the time is linear in the readings, apart from
+//! a search tree.
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeSet;
@@ -17,8 +20,8 @@ use crate::pieces::{Cut, Pieces};
 const FEW: usize = 3;
 /// Readings that span this long are evidence even if they are few, as those of a meter that is read monthly.
 const LONGEST_BRIEF_MS: i64 = 2 * DAY_MS;
-/// The number of earlier readings from which a bridge to a reading is tried. It takes that many with the nearest values, and
-/// as many of the latest.
+/// The number of earlier readings from which a bridge to a reading is tried. It takes that many with the
+/// nearest values, and as many of the latest.
 const CANDIDATES: usize = 8;
 /// The most pieces that a bridge passes over, not counting brief ones.
 const MAX_SKIPPED: usize = 32;
@@ -29,7 +32,8 @@ struct Cost {
     breaks: usize,
     /// The leaps that it takes for energy.
     leaps: usize,
-    /// The different values among its true readings, and their number. Unlike the false ones, they compare paths of any length.
+    /// The different values among its true readings, and their number. Unlike the false ones, they compare
+    /// paths of any length.
     truths: Reverse<(usize, usize)>,
     energy: i128,
 }
@@ -60,14 +64,16 @@ struct Search<'a, T> {
     follows_tenfold: bool,
     /// The pieces so far that are not brief.
     lengthy: Vec<usize>,
-    /// For each piece, how many up to it show a counting register: they rise, or continue the piece before last with a rise.
+    /// For each piece, how many up to it show a counting register: they rise, or continue the piece before
+    /// last with a rise.
     counting: Vec<usize>,
     /// For each reading, how often the register has risen up to it.
     rises: Vec<usize>,
     steps: usize,
 }
 
-/// The runs of true readings from the anchor on, each with the link to its first reading, and the work that the search took.
+/// The runs of true readings from the anchor on, each with the link to its first reading, and the work that
+/// the search took.
 pub(crate) fn cheapest<T: Copy>(pieces: &Pieces<'_, T>) -> (Vec<(Range<usize>, Link)>, usize) {
     if pieces.cuts.is_empty() {
         return (vec![(pieces.range(0), Link::Direct)], 0);
@@ -140,13 +146,15 @@ impl<T: Copy> Search<'_, T> {
         self.update_breakable(piece);
     }
 
-    /// Decides whether a later break continues the path through this piece, or passes over the piece and so drops its energy.
+    /// Decides whether a later break continues the path through this piece, or passes over the piece and so
+    /// drops its energy.
     fn update_breakable(&mut self, piece: usize) {
         let pieces = self.pieces;
         let range = self.pieces.range(piece);
         let whole = self.paths.len() - 1;
         let is_brief = self.is_brief(&range);
-        // What is shown between two faults in quick succession is more likely a part of them than a meter that counts.
+        // What is shown between two faults in quick succession is more likely a part of them than a meter
+        // that counts.
         let is_doubtful = match piece.checked_sub(1).map(|cut| pieces.cuts[cut].1) {
             Some(Cut::Jump) => is_brief || pieces.duration_ms(&range) < HOUR_MS,
             Some(_) => is_brief,
@@ -160,11 +168,13 @@ impl<T: Copy> Search<'_, T> {
         self.lengthy.extend((!is_brief).then_some(piece));
     }
 
-    /// Whether a piece seems to show tenfold values, so that it would count tenfold energy. Such values may jump or step back on their way.
+    /// Whether a piece seems to show tenfold values, so that it would count tenfold energy. Such values may
+    /// jump or step back on their way.
     fn is_tenfold(&self, piece: usize) -> bool {
         let pieces = self.pieces;
         let range = self.pieces.range(piece);
-        // True readings look like this during a glitch that shows a tenth, which must have time to end before they are settled.
+        // True readings look like this during a glitch that shows a tenth, which must have time to end before
+        // they are settled.
         if piece == 0 || pieces.duration_ms(&range) >= DAY_MS / 2 {
             return false;
         }
@@ -294,7 +304,8 @@ impl<T: Copy> Search<'_, T> {
         if last + 1 == first || !pieces.is_plausible(last, first) {
             return false;
         }
-        // False readings on both sides of one fall would explain any step back. A 0 is suspect by itself, though.
+        // False readings on both sides of one fall would explain any step back. A 0 is suspect by itself,
+        // though.
         let surrounds_one_cut = is_tail_false && is_head_false && from.piece + 1 == to.piece;
         if surrounds_one_cut && pieces.value(first - 1) != 0 {
             return false;
@@ -332,7 +343,8 @@ impl<T: Copy> Search<'_, T> {
         let range = self.pieces.range(piece);
         let first = range.start;
         let last = range.end - 1;
-        // Whether the piece is too low, fitting or too high for the reading before it, and for the one after it.
+        // Whether the piece is too low, fitting or too high for the reading before it, and for the one after
+        // it.
         let start = if pieces.value(first) < pieces.value(before) {
             Ordering::Less
         } else if pieces.cuts[piece - 1].1.is_mirror() || !pieces.is_plausible(before, first) {
@@ -347,7 +359,8 @@ impl<T: Copy> Search<'_, T> {
         } else {
             Ordering::Equal
         };
-        // A piece that is too high or too low at both ends, or shows a tenth of the count, can be false however long it counts on.
+        // A piece that is too high or too low at both ends, or shows a tenth of the count, can be false
+        // however long it counts on.
         let is_offset = start == end && start.is_ne();
         let is_tenth = start.is_lt() && pieces.shifts_point(before, first);
         if is_offset || is_tenth {

@@ -1,7 +1,7 @@
 //! Cuts readings into *pieces*, within which each reading plausibly follows the one before.
 //!
-//! A piece ends where the register falls, where it rises faster than the power limit allows, and at a rise that mirrors a fall next
-//! to it, which is more likely the other end of a glitch than energy.
+//! A piece ends where the register falls, where it rises faster than the power limit allows, and at a rise
+//! that mirrors a fall next to it, which is more likely the other end of a glitch than energy.
 
 use std::ops::Range;
 
@@ -19,7 +19,8 @@ pub(crate) enum Cut {
     Jump,
     /// A rise that makes up for most of a deep fall.
     Rebound,
-    /// A rise that exceeds its neighbours by about as much as the register fell. Unlike the others, it may be energy after all.
+    /// A rise that exceeds its neighbours by about as much as the register fell. Unlike the others, it may be
+    /// energy after all.
     Leap,
 }
 
@@ -95,8 +96,9 @@ impl<'a, T: Copy> Pieces<'a, T> {
         self.cuts.dedup_by_key(|cut| cut.0);
     }
 
-    /// The rises within the power limit that may be the other end of a fall's glitch. The fall either ends a spike, which began with a rise
-    /// in the piece before it, or begins a dip, which ends with one or more rises in the piece after it.
+    /// The rises within the power limit that may be the other end of a fall's glitch. The fall either ends a
+    /// spike, which began with a rise in the piece before it, or begins a dip, which ends with one or more
+    /// rises in the piece after it.
     fn mirrors_of(&self, fall: usize) -> Vec<(usize, Cut)> {
         let before = self.range(fall);
         let mut after = self.range(fall + 1);
@@ -127,7 +129,8 @@ impl<'a, T: Copy> Pieces<'a, T> {
         mirrors
     }
 
-    /// The values at one end of the pieces next to a fall. A short piece may be another glitch, so the next one counts too.
+    /// The values at one end of the pieces next to a fall. A short piece may be another glitch, so the next
+    /// one counts too.
     fn levels(
         &self,
         pieces: impl Iterator<Item = usize>,
@@ -151,7 +154,8 @@ impl<'a, T: Copy> Pieces<'a, T> {
         })
     }
 
-    /// The rise from which a piece showed tenfold values, if it falls to a tenth and stays there. Small values can rise so plausibly.
+    /// The rise from which a piece showed tenfold values, if it falls to a tenth and stays there. Small
+    /// values can rise so plausibly.
     fn tenfold_rise(&self, piece: &Range<usize>, next: &Range<usize>) -> Option<usize> {
         let stays = next.end == self.entries.len() || self.duration_ms(next) >= HOUR_MS;
         if !stays || !self.shifts_point(piece.end - 1, next.start) {
@@ -161,7 +165,8 @@ impl<'a, T: Copy> Pieces<'a, T> {
             .rfind(|place| (1..=self.value(*place) / 10).contains(&self.value(place - 1)))
     }
 
-    /// Whether one reading plausibly follows another once the decimal point of one of them is moved by a place.
+    /// Whether one reading plausibly follows another once the decimal point of one of them is moved by a
+    /// place.
     pub(crate) fn shifts_point(&self, from: usize, to: usize) -> bool {
         let (low, high) = match (self.value(from), self.value(to)) {
             (from, to) if from > to && from % 10 == 0 => (from / 10, to),
@@ -181,7 +186,8 @@ impl<'a, T: Copy> Pieces<'a, T> {
         }
         (piece.start + 1..piece.end).find_map(|place| {
             let rise = self.single_rise(place).filter(|rise| 2 * rise >= fall)?;
-            // After a fall to less than half, a rise by half of that fall is never energy. In doubt, this counts less.
+            // After a fall to less than half, a rise by half of that fall is never energy. In doubt, this
+            // counts less.
             let is_rebound = 2 * first < level && self.value(place - 1) < level;
             let is_leap = || 10 * rise >= 9 * fall && self.stands_out(place, piece, fall);
             if is_rebound {

@@ -1,11 +1,13 @@
-//! Bounds the readings that are kept of each period, without changing their explanation or the energy at the periods' ends.
+//! Bounds the readings that are kept of each period, without changing their explanation or the energy at the
+//! periods' ends.
 
 use std::ops::Range;
 
 use crate::entry::{Entry, Link, Step};
 use crate::pieces::Pieces;
 
-/// A period with more readings than this after thinning loses its false ones, and then as many others as necessary.
+/// A period with more readings than this after thinning loses its false ones, and then as many others as
+/// necessary.
 pub(crate) const CROWDED: usize = 16;
 /// The number of rises that are kept of a period because a later fall may mirror them.
 const LEAPS: usize = 2;
@@ -24,7 +26,8 @@ pub(crate) fn periods<T>(entries: &[Entry<T>], range: Range<usize>, period_ms: i
     periods
 }
 
-/// Merges the steps within each period, except around cuts, false readings, long standstills and possible leaps.
+/// Merges the steps within each period, except around cuts, false readings, long standstills and possible
+/// leaps.
 pub(crate) fn merged<T: Copy>(
     pieces: &Pieces<'_, T>,
     links: &[Option<Link>],
@@ -50,7 +53,8 @@ pub(crate) fn merged<T: Copy>(
         if entries[place].value != entries[since].value {
             since = place;
         }
-        // The ends of a standstill tell when a coarse register stepped. One that still lasts may get long enough.
+        // The ends of a standstill tell when a coarse register stepped. One that still lasts may get long
+        // enough.
         let ends = entries
             .get(place + 1)
             .map(|next| next.value != entries[place].value);
@@ -106,7 +110,8 @@ fn possible_leaps<T: Copy>(pieces: &Pieces<'_, T>, period: &Range<usize>) -> imp
     found.into_iter().take(LEAPS).map(|(_, place)| place)
 }
 
-/// Drops these readings, which are false or have no energy worth keeping. The first and the last reading must stay.
+/// Drops these readings, which are false or have no energy worth keeping. The first and the last reading must
+/// stay.
 pub(crate) fn without<T: Copy>(
     entries: &[Entry<T>],
     links: &[Option<Link>],
@@ -133,7 +138,8 @@ pub(crate) fn without<T: Copy>(
 
 /// Which readings must go for each period to be no longer crowded.
 pub(crate) fn surplus(links: &[Option<Link>], periods: &[Range<usize>]) -> Vec<bool> {
-    // A reading that a break passes over may yet prove to be the first true one after it, so the earliest ones stay.
+    // A reading that a break passes over may yet prove to be the first true one after it, so the earliest
+    // ones stay.
     let mut is_undecided = vec![false; links.len()];
     let mut is_break = false;
     for (place, link) in links.iter().enumerate().rev() {

@@ -40,7 +40,8 @@ impl Allocator {
     }
 }
 
-/// Returns a loopback `host:port` that is free now and was not returned before, in this process or in another that still runs.
+/// Returns a loopback `host:port` that is free now and was not returned before, in this process or in another
+/// that still runs.
 pub fn free_address() -> io::Result<String> {
     static ALLOCATOR: Mutex<Allocator> = Mutex::new(Allocator::new());
     let port = ALLOCATOR.lock().next();

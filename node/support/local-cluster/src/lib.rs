@@ -1,5 +1,6 @@
-//! Building blocks for a cluster of `gridseal node` processes on one machine, shared by `gridseal up`, `gridseal bench`,
-//! `sim chaos` and the end-to-end tests. Each of them polls for readiness itself, with its own HTTP client.
+//! Building blocks for a cluster of `gridseal node` processes on one machine, shared by `gridseal up`,
+//! `gridseal bench`, `sim chaos` and the end-to-end tests. Each of them polls for readiness itself, with its
+//! own HTTP client.
 
 mod cluster_file;
 mod process;

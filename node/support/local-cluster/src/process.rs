@@ -43,8 +43,9 @@ impl NodeSpec {
         }
     }
 
-    /// Ties the node's life to this process, even if that is killed with -9: its standard input is a socket from here,
-    /// and it shuts down when that closes. It also gets its own process group, so Ctrl-C reaches only this process.
+    /// Ties the node's life to this process, even if that is killed with -9: its standard input is a socket
+    /// from here, and it shuts down when that closes. It also gets its own process group, so Ctrl-C reaches
+    /// only this process.
     pub fn supervised(mut self) -> Self {
         self.arguments.push(UNTIL_STDIN_ENDS.into());
         self

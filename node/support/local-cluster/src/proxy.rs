@@ -1,11 +1,14 @@
-//! A TCP proxy in front of the nodes' peer ports that can cut, delay, throttle or reset each direction of each link.
+//! A TCP proxy in front of the nodes' peer ports that can cut, delay, throttle or reset each direction of
+//! each link.
 //!
-//! There is one listener per node. It reads the caller's id from a connection's first frame, raft's hello: 8 bytes of frame
-//! header, 6 of magic, 2 of version, 1 of lane, 32 of cluster, then `from` and `to`, 8 bytes big-endian each. A call-back begins with
-//! a frame of that shape too, so a refusal concerns the node that dials, whichever node asked for the connection.
+//! There is one listener per node. It reads the caller's id from a connection's first frame, raft's hello: 8
+//! bytes of frame header, 6 of magic, 2 of version, 1 of lane, 32 of cluster, then `from` and `to`, 8 bytes
+//! big-endian each. A call-back begins with a frame of that shape too, so a refusal concerns the node that
+//! dials, whichever node asked for the connection.
 //!
-//! As on a real network, cutting one direction holds its bytes (and a close) on all connections between the two nodes, and
-//! delivers them when the cut ends. A proxy can't drop or reorder bytes; that takes network namespaces.
+//! As on a real network, cutting one direction holds its bytes (and a close) on all connections between the
+//! two nodes, and delivers them when the cut ends. A proxy can't drop or reorder bytes; that takes network
+//! namespaces.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -133,7 +136,8 @@ impl Proxy {
         }
     }
 
-    /// Resets every connection between two, each after at most `after` more bytes per direction, possibly mid-frame.
+    /// Resets every connection between two, each after at most `after` more bytes per direction, possibly
+    /// mid-frame.
     pub fn reset(&self, a: u64, b: u64, after: usize) {
         for (from, to) in [(a, b), (b, a)] {
             self.change(from, to, |link| link.resets = (link.resets.0 + 1, after));
@@ -173,7 +177,8 @@ impl Proxy {
         }
         let mut there = self.link(from, to);
         let mut back = self.link(to, from);
-        // Read before the refusals, so that a concurrent `disconnect` either refuses this connection or resets it.
+        // Read before the refusals, so that a concurrent `disconnect` either refuses this connection or
+        // resets it.
         let resets = (there.borrow().resets.0, back.borrow().resets.0);
         if there.borrow_and_update().refusals > 0 {
             return inbound.set_zero_linger();
@@ -206,7 +211,8 @@ fn or_closed<T>(told: Result<T, watch::error::RecvError>) -> io::Result<()> {
     told.map(drop).map_err(|_| io::ErrorKind::BrokenPipe.into())
 }
 
-/// Forwards `first` and then one direction's bytes until EOF, or until the link's reset count differs from `resets`.
+/// Forwards `first` and then one direction's bytes until EOF, or until the link's reset count differs from
+/// `resets`.
 async fn pump(
     mut from: impl AsyncRead + Unpin,
     mut to: impl AsyncWrite + Unpin,

@@ -1,7 +1,7 @@
 //! Everything that GridSeal uses of Linux alone: `/proc`, a thread's own priority, and two file system calls.
 //!
-//! On other Unix systems the functions come from `portable.rs`. There, what a node needs degrades harmlessly, and measurements and
-//! disk faults fail with [`std::io::ErrorKind::Unsupported`].
+//! On other Unix systems the functions come from `portable.rs`. There, what a node needs degrades harmlessly,
+//! and measurements and disk faults fail with [`std::io::ErrorKind::Unsupported`].
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 

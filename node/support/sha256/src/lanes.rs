@@ -1,6 +1,7 @@
 //! SHA-256 (FIPS 180-4) of several messages at once, with one message in each lane of a vector register.
 //!
-//! Neither `sha2` nor `ring` offers this. The code is portable, and the compiler vectorizes its loops over the lanes.
+//! Neither `sha2` nor `ring` offers this. The code is portable, and the compiler vectorizes its loops over
+//! the lanes.
 
 use crate::INITIAL;
 

@@ -1,7 +1,8 @@
 //! SHA-256 by the library that is faster on this processor.
 //!
-//! With SHA instructions that is `sha2`, which has the least overhead per message. Without them it is `ring`, which has assembly
-//! where `sha2` falls back to portable code. With AVX2, hashing several messages at once is faster still; see [`digest_many`].
+//! With SHA instructions that is `sha2`, which has the least overhead per message. Without them it is `ring`,
+//! which has assembly where `sha2` falls back to portable code. With AVX2, hashing several messages at once
+//! is faster still; see [`digest_many`].
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
@@ -84,7 +85,8 @@ fn digest(bytes: &[u8]) -> [u8; 32] {
 
 /// The digest of the first `length` bytes of `blocks`, whose remaining 9 to 72 bytes must be zeros.
 ///
-/// This is for messages of a few blocks. With SHA instructions, copying those into a hasher costs as much as hashing them.
+/// This is for messages of a few blocks. With SHA instructions, copying those into a hasher costs as much as
+/// hashing them.
 #[inline]
 pub fn digest_in_place(blocks: &mut [[u8; 64]], length: usize) -> [u8; 32] {
     if has_sha_instructions() {
@@ -113,7 +115,8 @@ pub fn digest_many<'a>(messages: &'a [&[u8]]) -> impl Iterator<Item = [u8; 32]> 
     })
 }
 
-/// Debug builds don't vectorize the lanes. This crate's tests use them anyway, and whichever library the processor prefers.
+/// Debug builds don't vectorize the lanes. This crate's tests use them anyway, and whichever library the
+/// processor prefers.
 #[inline]
 fn uses_lanes() -> bool {
     cfg!(test) || (prefers_batches() && !cfg!(debug_assertions))

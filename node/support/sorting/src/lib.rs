@@ -1,4 +1,5 @@
-//! Deprecated: use the standard `sort_by`, `sort_by_key` and `collect`. The crate remains for programs that use its released items.
+//! Deprecated: use the standard `sort_by`, `sort_by_key` and `collect`. The crate remains for programs that
+//! use its released items.
 
 #![allow(deprecated, reason = "the crate implements and tests its deprecated traits")]
 
@@ -25,7 +26,8 @@ impl<T> SharedSort<T> for [T] {
 /// Collects into an ordered map without sorting.
 #[deprecated(note = "use `collect`")]
 pub trait CollectMap<K, V>: Iterator<Item = (K, V)> + Sized {
-    /// Like [`Iterator::collect`], but inserts the entries one by one. Of several values with equal keys, the last is kept.
+    /// Like [`Iterator::collect`], but inserts the entries one by one. Of several values with equal keys, the
+    /// last is kept.
     ///
     /// The bound `FromIterator` only lets the compiler infer the map's types as it does for `collect`.
     fn collect_map<M: Default + Extend<(K, V)> + FromIterator<(K, V)>>(self) -> M {
@@ -43,7 +45,8 @@ mod tests {
 
     use super::*;
 
-    /// Every list of up to five keys from 0 to 4, which includes all permutations and ties, and a long one. The values are the positions.
+    /// Every list of up to five keys from 0 to 4, which includes all permutations and ties, and a long one.
+    /// The values are the positions.
     fn lists() -> impl Iterator<Item = Vec<(u32, u32)>> {
         let short = (0..=5).flat_map(|length| {
             let list = move |code: u32| (0..length).map(|at| (code / 5u32.pow(at) % 5, at)).collect();

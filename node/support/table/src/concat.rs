@@ -1,7 +1,8 @@
 //! Joins Parquet files of one schema into one, without decoding them.
 //!
-//! The result is the files, byte for byte and one after the other, followed by a footer that lists all their row groups. Readers find
-//! columns by the offsets in the last footer and skip the others. Each original can still be cut out and read alone.
+//! The result is the files, byte for byte and one after the other, followed by a footer that lists all their
+//! row groups. Readers find columns by the offsets in the last footer and skip the others. Each original can
+//! still be cut out and read alone.
 
 use std::io;
 
@@ -23,7 +24,8 @@ pub struct Concatenation {
 }
 
 impl Concatenation {
-    /// Starts an empty one with room for `capacity` bytes. Only the column `indexed` keeps its minimum and maximum, which keeps the footer small.
+    /// Starts an empty one with room for `capacity` bytes. Only the column `indexed` keeps its minimum and
+    /// maximum, which keeps the footer small.
     pub fn new(indexed: &'static str, capacity: usize) -> Concatenation {
         Concatenation {
             out: Vec::with_capacity(capacity),

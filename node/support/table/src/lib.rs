@@ -1,6 +1,8 @@
-//! Writes and reads Parquet tables with columns of integers, floats, text and bytes. [`toml_file`] reads the text of TOML files.
+//! Writes and reads Parquet tables with columns of integers, floats, text and bytes. [`toml_file`] reads the
+//! text of TOML files.
 //!
-//! The output depends only on the values. Nodes compare digests of their archive files, so the writer's settings must not change.
+//! The output depends only on the values. Nodes compare digests of their archive files, so the writer's
+//! settings must not change.
 
 mod concat;
 mod file;
@@ -29,8 +31,8 @@ use file::key_values;
 /// Text or bytes, reference-counted.
 pub type Text = ByteArray;
 
-/// The number of a column's values that are encoded at a time, so that they stay in the processor's cache. The library would cut a
-/// whole column at the same places, and write the same bytes.
+/// The number of a column's values that are encoded at a time, so that they stay in the processor's cache.
+/// The library would cut a whole column at the same places, and write the same bytes.
 #[doc(hidden)]
 pub const BATCH: usize = DEFAULT_WRITE_BATCH_SIZE;
 
@@ -41,8 +43,8 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// A layout that is quick to write: only the `repeated` columns get a dictionary, the `random` ones aren't compressed, only the
-    /// `indexed` one has statistics, and there is no page index.
+    /// A layout that is quick to write: only the `repeated` columns get a dictionary, the `random` ones
+    /// aren't compressed, only the `indexed` one has statistics, and there is no page index.
     pub fn lean(schema: &str, repeated: &[&str], random: &[&str], indexed: &str) -> io::Result<Layout> {
         let mut properties = common_properties()
             .set_dictionary_enabled(false)
@@ -79,8 +81,8 @@ pub struct Writer<W: Write> {
 }
 
 impl<W: Write + Send> Writer<W> {
-    /// Starts a table in `out`. `schema` is a Parquet message type. Columns named in `plain` hold distinct values and get no
-    /// dictionary.
+    /// Starts a table in `out`. `schema` is a Parquet message type. Columns named in `plain` hold distinct
+    /// values and get no dictionary.
     pub fn new(schema: &str, metadata: Vec<(&str, String)>, plain: &[&str], out: W) -> io::Result<Self> {
         let mut properties = common_properties().set_statistics_enabled(EnabledStatistics::Chunk);
         for column in plain {
@@ -175,7 +177,8 @@ impl<W: Write + Send> Group<'_, W> {
         self.required::<ByteArrayType>(values)
     }
 
-    /// Like [`Self::texts`] for borrowed values, which are copied into shared buffers instead of one allocation each.
+    /// Like [`Self::texts`] for borrowed values, which are copied into shared buffers instead of one
+    /// allocation each.
     pub fn borrowed<'a>(&mut self, values: impl Iterator<Item = &'a [u8]>) -> io::Result<()> {
         self.column::<ByteArrayType>(|column| {
             for batch in batches(values, BATCH) {
@@ -248,7 +251,8 @@ impl Table {
         metadata.iter().find(|entry| entry.key == key)?.value.as_deref()
     }
 
-    /// All of one column. Values may be missing only where `present` is asked for, which then has a 1 for each that isn't.
+    /// All of one column. Values may be missing only where `present` is asked for, which then has a 1 for
+    /// each that isn't.
     fn column<T: DataType>(&self, name: &str, mut present: Option<&mut Vec<i16>>) -> io::Result<Vec<T::T>> {
         let mut values = Vec::new();
         for group in 0..self.groups() {
@@ -257,7 +261,8 @@ impl Table {
         Ok(values)
     }
 
-    /// Whether this table has the columns and rows of `other`, however they are encoded. The `ignored` column's values may differ.
+    /// Whether this table has the columns and rows of `other`, however they are encoded. The `ignored`
+    /// column's values may differ.
     pub fn has_rows_of(&self, other: &Table, ignored: Option<&str>) -> io::Result<bool> {
         let [own, expected] = [self, other].map(|table| table.file.metadata().file_metadata());
         if own.schema() != expected.schema() || own.num_rows() != expected.num_rows() {

@@ -1,5 +1,5 @@
-//! How many cases the tests try. A plain `cargo test` tries few, and `GRIDSEAL_FULL_TESTS=1`, which `.ci/release` sets, restores the full
-//! numbers. The variable is read at run time, so both use one build.
+//! How many cases the tests try. A plain `cargo test` tries few, and `GRIDSEAL_FULL_TESTS=1`, which
+//! `.ci/release` sets, restores the full numbers. The variable is read at run time, so both use one build.
 
 const VARIABLE: &str = "GRIDSEAL_FULL_TESTS";
 

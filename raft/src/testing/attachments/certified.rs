@@ -1,4 +1,5 @@
-//! Checkpoints, and peers that forge snapshots and files. A shared list of the captured states replaces signatures.
+//! Checkpoints, and peers that forge snapshots and files. A shared list of the captured states replaces
+//! signatures.
 
 use super::*;
 use crate::{Forger, Offer, Outgoing, Position, SnapshotVerifier, VerifyError};

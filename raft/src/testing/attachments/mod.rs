@@ -1,4 +1,5 @@
-//! Snapshots that refer to files, tested with a state machine that moves applied payloads into attachments, eight per file.
+//! Snapshots that refer to files, tested with a state machine that moves applied payloads into attachments,
+//! eight per file.
 
 mod batch;
 mod certified;
@@ -286,7 +287,8 @@ async fn attachments_are_deleted_once_neither_the_state_nor_the_newest_snapshot_
     write(&replica, 0..20).await;
     let old = archived(&disk);
     assert!(!old.is_empty());
-    // The state machine drops its references during the snapshot. The snapshot still refers to the files, so they stay.
+    // The state machine drops its references during the snapshot. The snapshot still refers to the files, so
+    // they stay.
     machine.forgets.store(true, Ordering::Relaxed);
     replica.trigger_snapshot(PATIENCE).await.expect("a good disk");
     machine.forgets.store(false, Ordering::Relaxed);
@@ -347,7 +349,8 @@ async fn an_attachment_whose_guard_is_dropped_during_a_sweep_is_kept() {
     assert_eq!(archived(&disk).len(), 1);
 }
 
-/// A leader's disk with a snapshot of `entries` entries, and its attachments. 20 entries are enough to produce some.
+/// A leader's disk with a snapshot of `entries` entries, and its attachments. 20 entries are enough to
+/// produce some.
 async fn saved(entries: u64) -> (MemoryDisk, Vec<Attachment>) {
     let (disk, network) = (MemoryDisk::default(), MemoryNetwork::default());
     let machine = Mover::new(&disk);

@@ -80,7 +80,8 @@ async fn a_repair_is_retried_until_a_member_has_the_file() {
     }
 }
 
-/// The state machine can't continue without the file, and would otherwise stop although another member has it.
+/// The state machine can't continue without the file, and would otherwise stop although another member has
+/// it.
 #[tokio::test(start_paused = true)]
 async fn the_state_machine_waits_for_a_slow_repair_while_a_client_read_times_out() {
     let (disks, files, machine, replicas) = pair().await;

@@ -1,7 +1,7 @@
 //! Transfers one attachment in chunks, each acknowledged before the next is sent.
 //!
-//! Used for the files that a snapshot's receiver lacks, and by [`fetch`], which requests a corrupt or missing file on the
-//! attachment lane.
+//! Used for the files that a snapshot's receiver lacks, and by [`fetch`], which requests a corrupt or missing
+//! file on the attachment lane.
 
 pub(super) mod repair;
 
@@ -123,7 +123,8 @@ pub(super) async fn send(
     Ok(())
 }
 
-/// Receives and checks the file `listed[index]`. The caller responds to its end marker, once it has stored the file.
+/// Receives and checks the file `listed[index]`. The caller responds to its end marker, once it has stored
+/// the file.
 ///
 /// # Errors
 /// The transfer failed, possibly because of a disk error on either side.
@@ -157,7 +158,8 @@ fn announced_index(frame: &[u8]) -> Option<u32> {
     }
 }
 
-/// Writes chunks to the draft until the end marker, and then checks its content. Each round first acknowledges the previous frame.
+/// Writes chunks to the draft until the end marker, and then checks its content. Each round first
+/// acknowledges the previous frame.
 async fn receive_chunks(frames: &mut Frames, draft: &mut Draft, deadline: Duration) -> io::Result<()> {
     loop {
         answer(frames, Bytes::new()).await?;

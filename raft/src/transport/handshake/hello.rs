@@ -1,7 +1,8 @@
 //! The frames of the handshake: the client's *hello* and the server's *welcome*.
 //!
-//! Each side proves that it knows the peers' secret with a [`mac`] that is valid only for this direction, pair of nodes and lane.
-//! This keeps outsiders from connecting. Without TLS, an attacker on the path can replay a hello and alter what follows it.
+//! Each side proves that it knows the peers' secret with a [`mac`] that is valid only for this direction,
+//! pair of nodes and lane. This keeps outsiders from connecting. Without TLS, an attacker on the path can
+//! replay a hello and alter what follows it.
 
 use std::ops::RangeInclusive;
 
@@ -82,7 +83,8 @@ pub(crate) fn mac(
         .chain_update(disk.to_be_bytes())
 }
 
-/// Authenticates the refusal, by node `by`, of node `of` with that disk. The suffix makes it useless in a hello.
+/// Authenticates the refusal, by node `by`, of node `of` with that disk. The suffix makes it useless in a
+/// hello.
 pub(super) fn refusal_mac(secret: &Secret, cluster: &[u8; 32], by: u64, of: u64, disk: u128) -> [u8; 32] {
     let mac = mac(secret, cluster, by, of, Lane::Control, disk).chain_update(b"refused");
     mac.finalize().into_bytes().into()
@@ -118,7 +120,8 @@ pub(crate) struct CallBack {
     pub(crate) ticket: Ticket,
 }
 
-/// Encodes a [`CallBack`]. It begins like a hello, so that a proxy finds the two nodes' ids in the same place.
+/// Encodes a [`CallBack`]. It begins like a hello, so that a proxy finds the two nodes' ids in the same
+/// place.
 pub(crate) fn call_back(us: &Identity, target: u64, ticket: Ticket) -> Bytes {
     let mut out = BytesMut::with_capacity(128);
     put_head(&mut out, us, target, CALL_BACK);
@@ -127,7 +130,8 @@ pub(crate) fn call_back(us: &Identity, target: u64, ticket: Ticket) -> Bytes {
 }
 
 impl CallBack {
-    /// Parses a connection's first frame. Returns `None` unless it is a call-back. Only its ticket proves anything.
+    /// Parses a connection's first frame. Returns `None` unless it is a call-back. Only its ticket proves
+    /// anything.
     pub(super) fn read(frame: Bytes) -> Option<CallBack> {
         let mut reader = Reader::new(frame);
         let magic = reader.take(MAGIC.len(), "magic").ok()?;
@@ -146,7 +150,8 @@ impl CallBack {
     }
 }
 
-/// A hello that offers TLS, and plain text too unless TLS is `required`. Older builds ignore what follows the MAC.
+/// A hello that offers TLS, and plain text too unless TLS is `required`. Older builds ignore what follows the
+/// MAC.
 pub(super) fn tls_hello(hello: &[u8], required: bool, hints: &[KeyHint], client_hello: &[u8]) -> Bytes {
     let mut out = BytesMut::with_capacity(HELLO_BYTES);
     out.put_slice(MAGIC);
@@ -156,7 +161,8 @@ pub(super) fn tls_hello(hello: &[u8], required: bool, hints: &[KeyHint], client_
     // Only the versions differ from the plain hello.
     out.put_slice(&hello[out.len()..]);
     if required {
-        // Blank the disk id and the MAC, which an eavesdropper could replay to a node that still accepts plain text.
+        // Blank the disk id and the MAC, which an eavesdropper could replay to a node that still accepts
+        // plain text.
         let len = out.len();
         out[len - PROOF_BYTES..].fill(0);
     }
@@ -298,7 +304,8 @@ impl Claims {
     }
 }
 
-/// A hello from another node of this cluster that knows the secret. Its disk is not yet compared with the pinned one.
+/// A hello from another node of this cluster that knows the secret. Its disk is not yet compared with the
+/// pinned one.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ValidHello {
     /// The newest protocol version that both sides support.

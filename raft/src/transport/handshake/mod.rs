@@ -1,7 +1,8 @@
 //! The handshake: exchanges hello and welcome, and starts TLS if both sides have it.
 //!
-//! With TLS the first hello only negotiates. It is repeated inside TLS, and only that one, from an accepted key, pins a disk or
-//! counts as a rejection. The ClientHello travels in the first hello, so TLS costs one more round trip.
+//! With TLS the first hello only negotiates. It is repeated inside TLS, and only that one, from an accepted
+//! key, pins a disk or counts as a rejection. The ClientHello travels in the first hello, so TLS costs one
+//! more round trip.
 
 pub(super) mod hello;
 mod refusal;
@@ -36,8 +37,8 @@ fn denied(why: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::PermissionDenied, why.into())
 }
 
-/// Waits for a connection and completes the handshake, within the connect timeout. A non-empty `request` is sent right
-/// after the hello.
+/// Waits for a connection and completes the handshake, within the connect timeout. A non-empty `request` is
+/// sent right after the hello.
 ///
 /// # Errors
 /// `TimedOut`, `PermissionDenied` with the reason if either side refuses the other, or the network's error.
@@ -117,7 +118,8 @@ impl Encrypted {
     }
 }
 
-/// The error for a response in plain text where TLS is required. Anybody may have sent it, so it has no other effect.
+/// The error for a response in plain text where TLS is required. Anybody may have sent it, so it has no other
+/// effect.
 async fn not_encrypted(context: &Context, target: u64, frames: &mut Frames, answer: &[u8]) -> io::Error {
     if let [REFUSED, reason @ ..] = answer {
         let Refusal { code, reason } = Refusal::receive(frames, reason, context.identity.node).await;
@@ -216,8 +218,8 @@ fn established(context: &Context, peer: u64, frames: &mut Frames) {
     }
 }
 
-/// Accepts a peer, within the deadline for connecting, or refuses it with a reason. Returns `None` for a call-back, whose handshake
-/// is left to the dial that has asked for it.
+/// Accepts a peer, within the deadline for connecting, or refuses it with a reason. Returns `None` for a
+/// call-back, whose handshake is left to the dial that has asked for it.
 ///
 /// # Errors
 /// The peer was refused, with the reason, or a network error occurred.
@@ -276,7 +278,8 @@ fn negotiate(us: &Identity, tls: &PeerTls, hello: Bytes, checked: Result<ValidHe
         return NextStep::Respond(checked);
     }
 
-    // Refuse only other clusters here. Another generation of this cluster is refused inside TLS, where the refusal is authenticated.
+    // Refuse only other clusters here. Another generation of this cluster is refused inside TLS, where the
+    // refusal is authenticated.
     if generation_of(&offer.cluster, &us.cluster).is_none() {
         return refuse("the two nodes belong to different clusters");
     }
@@ -303,7 +306,8 @@ async fn accept_tls(
     Ok(Encrypted::new(context, offer.from, session))
 }
 
-/// Validates the hello inside TLS. It must come from the node `from`, since `key_verdict` is about that node's keys.
+/// Validates the hello inside TLS. It must come from the node `from`, since `key_verdict` is about that
+/// node's keys.
 fn check_repeated_hello(
     context: &Context,
     hello: Bytes,

@@ -1,7 +1,8 @@
-//! A refused handshake on the wire: a frame with the reason for people, then a frame with a code for the peer to act on.
+//! A refused handshake on the wire: a frame with the reason for people, then a frame with a code for the peer
+//! to act on.
 //!
-//! Releases up to 0.4.0 send and read only the first frame, and recognise four reasons by their wording. That wording must not change
-//! while such peers are supported; [`Code::of_legacy_reason`] defines it.
+//! Releases up to 0.4.0 send and read only the first frame, and recognise four reasons by their wording. That
+//! wording must not change while such peers are supported; [`Code::of_legacy_reason`] defines it.
 
 use std::io;
 
@@ -24,7 +25,8 @@ pub(super) enum Code {
     NoCommonVersion,
     /// The refusing node has pinned the disk id `known` for the other.
     LostDisk { known: u128 },
-    /// The refusing node is in a later generation. This stops the other node, so it carries the first 8 bytes of a MAC under the peers' secret.
+    /// The refusing node is in a later generation. This stops the other node, so it carries the first 8 bytes
+    /// of a MAC under the peers' secret.
     Superseded { mac: [u8; 8] },
     /// The refused node was removed from the cluster.
     Removed,
@@ -142,7 +144,8 @@ impl Refusal {
         frames.flush().await
     }
 
-    /// Reads the code that follows the `reason` with which `node` was refused. An older peer closes the connection instead.
+    /// Reads the code that follows the `reason` with which `node` was refused. An older peer closes the
+    /// connection instead.
     pub(super) async fn receive(frames: &mut Frames, reason: &[u8], node: u64) -> Refusal {
         let reason = String::from_utf8_lossy(reason).into_owned();
         let code = match frames.next().await {

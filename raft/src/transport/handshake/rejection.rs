@@ -46,7 +46,8 @@ impl Rejections {
     pub(super) fn refused(&self, peer: u64, code: Code, mac: &[u8; 32]) {
         let rejection = match code {
             Code::Superseded { mac: shown } if mac.starts_with(&shown) => Some(Rejection::Superseded),
-            // This code has no MAC and could be forged, so it is ignored if the peer has already accepted this disk.
+            // This code has no MAC and could be forged, so it is ignored if the peer has already accepted
+            // this disk.
             Code::LostDisk { known } if !self.accepted.lock().contains(&peer) => {
                 Some(Rejection::LostDisk { known })
             }

@@ -1,7 +1,8 @@
 //! Verifies received snapshots before openraft sees them, and replaces a refused one with another member's.
 //!
-//! In Raft only the leader sends snapshots, so a leader that forges them would keep a lagging node behind. Any member's snapshot
-//! holds only committed entries, so it can be installed under the leader's vote instead. The leader then continues with the log.
+//! In Raft only the leader sends snapshots, so a leader that forges them would keep a lagging node behind.
+//! Any member's snapshot holds only committed entries, so it can be installed under the leader's vote
+//! instead. The leader then continues with the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -47,7 +48,8 @@ enum Decision {
 }
 
 impl Installer {
-    /// Receives the leader's snapshot. Responds with this node's vote once it has the entries that the snapshot covers.
+    /// Receives the leader's snapshot. Responds with this node's vote once it has the entries that the
+    /// snapshot covers.
     pub(in crate::transport) async fn receive(&self, mut frames: Frames, sender: u64) -> io::Result<()> {
         let begin = receive_begin(&self.context, &mut frames).await?;
         if self.refused.lock().contains(&sender) {
@@ -60,7 +62,8 @@ impl Installer {
 
         let mut result = self.process_transfer(&mut frames, sender, &begin).await;
         if matches!(result, Err(VerifyError::Invalid(_))) && self.refused.lock().insert(sender) {
-            // Fetch a snapshot from another member before responding: while the leader waits, it keeps the log after its snapshot.
+            // Fetch a snapshot from another member before responding: while the leader waits, it keeps the
+            // log after its snapshot.
             self.fetch_from_others(sender, &begin).await;
             self.refused.lock().remove(&sender);
             if self.committed() >= begin.meta.last_log_id {
@@ -95,7 +98,8 @@ impl Installer {
         committed.max(self.applier.covered())
     }
 
-    /// Receives, verifies and installs a snapshot. Reports the sender of an invalid one, and keeps none of its files.
+    /// Receives, verifies and installs a snapshot. Reports the sender of an invalid one, and keeps none of
+    /// its files.
     async fn process_transfer(
         &self,
         frames: &mut Frames,
@@ -107,7 +111,8 @@ impl Installer {
             self.context.refused(sender, reason);
         }
 
-        // After a failure that says nothing against the snapshot, its staged files stay, so that a retry can resume.
+        // After a failure that says nothing against the snapshot, its staged files stay, so that a retry can
+        // resume.
         if !matches!(result, Err(VerifyError::Unavailable(_))) {
             self.store.attachments.discard_staged().await?;
         }
@@ -156,7 +161,8 @@ impl Installer {
             return Ok(Decision::NotNeeded);
         };
 
-        // Refuse a snapshot whose last entry is from a later leader than the sender's; openraft would panic on it.
+        // Refuse a snapshot whose last entry is from a later leader than the sender's; openraft would panic
+        // on it.
         if position.last.leader_id > vote.leader_id {
             return Err(io::Error::other("the snapshot has entries of a later leader").into());
         }
@@ -177,7 +183,8 @@ impl Installer {
         let verdict = verifier.verify(&offer).await;
         draft.verified = verdict.is_ok().then_some(offer.body);
 
-        // If this node has caught up meanwhile, ignore the verdict, which may be based on keys newer than the snapshot.
+        // If this node has caught up meanwhile, ignore the verdict, which may be based on keys newer than the
+        // snapshot.
         if !is_needed(&position) {
             return Ok(Decision::NotNeeded);
         }

@@ -1,8 +1,9 @@
-//! The snapshot lane: a begin frame, the attachments that the receiver lacks, the body in chunks, and an end frame. Each frame
-//! is acknowledged before the next is sent, so only one chunk is in memory and each has its own timeout.
+//! The snapshot lane: a begin frame, the attachments that the receiver lacks, the body in chunks, and an end
+//! frame. Each frame is acknowledged before the next is sent, so only one chunk is in memory and each has its
+//! own timeout.
 //!
-//! Attachments precede the body and are staged one by one, so a retry after an interrupted transfer resumes with the file
-//! that was in progress.
+//! Attachments precede the body and are staged one by one, so a retry after an interrupted transfer resumes
+//! with the file that was in progress.
 
 pub(super) mod install;
 
@@ -28,10 +29,12 @@ use crate::types::{SnapshotMeta, Vote};
 /// The lowest expected speed of verifying and installing a snapshot, in bytes per millisecond.
 const INSTALLED_BYTES_PER_MS: u64 = 2 << 10;
 
-/// The maximum number of attachments listed per frame. It is small in tests, so that several frames are needed.
+/// The maximum number of attachments listed per frame. It is small in tests, so that several frames are
+/// needed.
 const MAX_LISTED: usize = if cfg!(test) { 2 } else { 512 };
 
-/// Sends a snapshot with its attachments, and returns the receiver's vote after it has installed it (or refused it for a higher one).
+/// Sends a snapshot with its attachments, and returns the receiver's vote after it has installed it (or
+/// refused it for a higher one).
 ///
 /// # Errors
 /// The transfer failed, possibly because of a disk error on either side.
@@ -193,7 +196,8 @@ async fn send_body(
         offset += chunk.len() as u64;
         crc = crc32c_append(crc, &chunk);
         if offset >= file.body_bytes && crc != file.body_crc {
-            // The local file is corrupt, so stop this node. The last chunk is withheld, so the peer never installs the snapshot.
+            // The local file is corrupt, so stop this node. The last chunk is withheld, so the peer never
+            // installs the snapshot.
             let corrupt = io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!("{}: the snapshot is corrupt", file.path),
@@ -296,7 +300,8 @@ async fn receive_attachments(
             }
         }
 
-        // The first response below answers the list. Each later one answers the end of the previous file, once that is staged.
+        // The first response below answers the list. Each later one answers the end of the previous file,
+        // once that is staged.
         response = codec::encode_postcard(&lacking);
         for index in lacking {
             answer(frames, std::mem::take(&mut response)).await?;

@@ -1,5 +1,6 @@
-//! Durability: an acknowledged settlement is in the journal once, and a refused one is absent. One with an unknown outcome is there at
-//! most once, with all or none of its batch. A settlement sent twice without a key is booked twice.
+//! Durability: an acknowledged settlement is in the journal once, and a refused one is absent. One with an
+//! unknown outcome is there at most once, with all or none of its batch. A settlement sent twice without a
+//! key is booked twice.
 
 use std::collections::BTreeMap;
 
@@ -164,7 +165,8 @@ impl<'a> Booked<'a> {
     }
 }
 
-/// Groups settlements by how often they are booked. Each group shows only one example, because a large batch would fill pages.
+/// Groups settlements by how often they are booked. Each group shows only one example, because a large batch
+/// would fill pages.
 fn summarize<'a>(booked: impl Iterator<Item = (&'a Reported, &'a usize)>) -> String {
     let mut by_times: BTreeMap<usize, Vec<&Reported>> = BTreeMap::new();
     for (settled, times) in booked {

@@ -1,7 +1,9 @@
-//! Exactly once: the response to an operation matches the committed log, the log executed it once, and a retry gets the same response.
+//! Exactly once: the response to an operation matches the committed log, the log executed it once, and a
+//! retry gets the same response.
 //!
-//! All attempts at an operation have one idempotency key, and so one [`nonce`]. The log may contain that nonce several times, but only
-//! its first envelope is executed. A [`FirstAnswer`] is the result of such an execution, so each nonce must have at most one.
+//! All attempts at an operation have one idempotency key, and so one [`nonce`]. The log may contain that
+//! nonce several times, but only its first envelope is executed. A [`FirstAnswer`] is the result of such an
+//! execution, so each nonce must have at most one.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! The journals that users' programs read, compared with the log.
 //!
-//! A program's labels needn't be unique, so log indexes give the order. Every read returns a journal as it was after some entry. Unless
-//! the read is local, that entry is no older than any that a program had learned of, or that was acknowledged to a built-in client,
-//! before the read was sent.
+//! A program's labels needn't be unique, so log indexes give the order. Every read returns a journal as it
+//! was after some entry. Unless the read is local, that entry is no older than any that a program had learned
+//! of, or that was acknowledged to a built-in client, before the read was sent.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,8 @@ use crate::oracle::model::Statement;
 /// A journal's statements, each with its log index.
 type Journal<'a> = Vec<(u64, &'a Statement)>;
 
-/// Checks the reads of journals, except those with statements after `last_index`. Returns their number, and the violations.
+/// Checks the reads of journals, except those with statements after `last_index`. Returns their number, and
+/// the violations.
 pub(crate) fn check(
     reads: &[ProgramRead],
     operations: &[Operation],
@@ -75,7 +76,8 @@ fn acknowledged_before(operations: &[Operation], at_ms: u64) -> u64 {
     indexes.max().unwrap_or(0)
 }
 
-/// Checks that a page has the journal's statements in their places, and ends early only before an entry after `required_index`.
+/// Checks that a page has the journal's statements in their places, and ends early only before an entry after
+/// `required_index`.
 fn find_defect(page: &JournalPage, journal: &[(u64, &Statement)], mut required_index: u64) -> Option<String> {
     let mut expected = journal
         .iter()

@@ -1,7 +1,9 @@
-//! The writes of users' programs, compared with the log. Unlike the workload's, their labels and keys needn't be unique.
+//! The writes of users' programs, compared with the log. Unlike the workload's, their labels and keys needn't
+//! be unique.
 //!
-//! The nodes must keep every acknowledged write, and book a settlement at most once per idempotency key, or per request without one.
-//! A program must not get a settlement booked twice by retrying it without its key. That is reported as its own mistake.
+//! The nodes must keep every acknowledged write, and book a settlement at most once per idempotency key, or
+//! per request without one. A program must not get a settlement booked twice by retrying it without its key.
+//! That is reported as its own mistake.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -131,7 +133,8 @@ fn times_booked(log: &[FirstAnswer]) -> BTreeMap<Value<'_>, usize> {
     booked
 }
 
-/// The writes that can be compared with the log. If the run ended early, the monitor may not have seen the newest entries.
+/// The writes that can be compared with the log. If the run ended early, the monitor may not have seen the
+/// newest entries.
 fn known_writes<'a>(
     history: &History,
     writes: &'a [ProgramWrite],
@@ -176,7 +179,8 @@ fn judge(value: Value<'_>, requests: &[Request<'_>], booked: usize) -> Option<(u
     let program = &first.program;
     let booked_times = times(booked);
 
-    // The lower bound assumes that the nodes never forget a key, and the upper bound that they forget it as early as they may.
+    // The lower bound assumes that the nodes never forget a key, and the upper bound that they forget it as
+    // early as they may.
     let acknowledged = executions(requests, |outcome| *outcome == Outcome::Done, u64::MAX);
     let possible = executions(
         requests,
@@ -210,7 +214,8 @@ fn judge(value: Value<'_>, requests: &[Request<'_>], booked: usize) -> Option<(u
     Some((retry.asked_ms, DOUBLE_BOOKING, what))
 }
 
-/// The first retry that the nodes could not recognise as one, if the value is booked more often than the programs intended.
+/// The first retry that the nodes could not recognise as one, if the value is booked more often than the
+/// programs intended.
 ///
 /// A request is a retry if the same program's previous one with this value wasn't acknowledged.
 fn harmful_retry<'a>(requests: &[Request<'a>], booked: usize) -> Option<&'a ProgramWrite> {
@@ -231,7 +236,8 @@ fn harmful_retry<'a>(requests: &[Request<'a>], booked: usize) -> Option<&'a Prog
     if booked > intended { unrecognisable } else { None }
 }
 
-/// How often the requests with a matching outcome book their value, if an id counts once within `remembered_ms`.
+/// How often the requests with a matching outcome book their value, if an id counts once within
+/// `remembered_ms`.
 fn executions(requests: &[Request<'_>], matches: impl Fn(&Outcome) -> bool, remembered_ms: u64) -> usize {
     let mut first_sent_ms: BTreeMap<_, u64> = BTreeMap::new();
     let mut total = 0;

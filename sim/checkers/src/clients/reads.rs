@@ -1,12 +1,13 @@
-//! Linearizable reads: the writes and reads of a journal have an order that respects real time, in which every read returns exactly
-//! the writes before it.
+//! Linearizable reads: the writes and reads of a journal have an order that respects real time, in which
+//! every read returns exactly the writes before it.
 //!
-//! Journals only grow, so the final content gives that order: a write takes a journal from one length to another, and a read returns one
-//! length. It remains to check that an operation that ended before another began is ordered first. An unanswered write may take effect
-//! at any time, or never. Identical writes are indistinguishable: the second needs two requests, and exists once two are acknowledged.
+//! Journals only grow, so the final content gives that order: a write takes a journal from one length to
+//! another, and a read returns one length. It remains to check that an operation that ended before another
+//! began is ordered first. An unanswered write may take effect at any time, or never. Identical writes are
+//! indistinguishable: the second needs two requests, and exists once two are acknowledged.
 //!
-//! A local read may be stale, but it returns committed data, and no less than its process returned before. A node that has reported
-//! ready returns everything acknowledged before it started.
+//! A local read may be stale, but it returns committed data, and no less than its process returned before. A
+//! node that has reported ready returns everything acknowledged before it started.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -139,7 +140,8 @@ fn journals(history: &History) -> BTreeMap<(&str, u64), Journal<'_>> {
 
 impl Journal<'_> {
     fn check(mut self, history: &History) -> Vec<(u64, String)> {
-        // Identical writes can't be told apart, so the earliest request and acknowledgement are matched with the first occurrence.
+        // Identical writes can't be told apart, so the earliest request and acknowledgement are matched with
+        // the first occurrence.
         for times in self.writes.values_mut() {
             times.asked.sort_unstable();
             times.acknowledged.sort_unstable();
@@ -164,7 +166,8 @@ impl Journal<'_> {
                 continue;
             }
 
-            // A local read may be stale, so it counts as sent when its ready process started, or else at the start of the run.
+            // A local read may be stale, so it counts as sent when its ready process started, or else at the
+            // start of the run.
             let asked = if read.local {
                 read.ready_since.unwrap_or_default()
             } else {
@@ -253,8 +256,8 @@ fn first_misordered(events: &[Event<'_>]) -> Option<(u64, String)> {
     None
 }
 
-/// Identifies the process that answered, by its node and incarnation. `None` if starts were not recorded, or the node restarted during
-/// the read.
+/// Identifies the process that answered, by its node and incarnation. `None` if starts were not recorded, or
+/// the node restarted during the read.
 fn process(history: &History, read: &Read) -> Option<(u64, usize)> {
     let starts_until = |moment: Moment| {
         let starts = history.began.iter();

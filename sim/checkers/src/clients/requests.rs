@@ -7,8 +7,9 @@ use serde_json::{Map, Value, json};
 use crate::oracle::digest::hex;
 use crate::oracle::entry::{Action, Key, Settlement};
 
-/// Describes how a logged action differs from its request. Contracts are compared through their responses instead
-/// ([`crate::history::write_response`]). Actions on nodes are skipped, because the admin signs them directly.
+/// Describes how a logged action differs from its request. Contracts are compared through their responses
+/// instead ([`crate::history::write_response`]). Actions on nodes are skipped, because the admin signs them
+/// directly.
 /// [`crate::market`] compares orders.
 pub fn differs(request: &Value, action: &Action) -> Option<String> {
     match action {
@@ -161,7 +162,8 @@ fn auditors_mismatch(request: &Value, auditors: &[Key]) -> Option<String> {
     mismatch("auditors", &requested, &logged)
 }
 
-/// The response to a batch doesn't show its contracts, so every field that the request gives is compared here.
+/// The response to a batch doesn't show its contracts, so every field that the request gives is compared
+/// here.
 fn batch_item_mismatch(request: &Value, item: &Action) -> Option<String> {
     let Action::AddContract {
         terms,
@@ -213,7 +215,8 @@ fn settlement_mismatch(request: &Value, settlement: &Settlement) -> Option<Strin
         .or_else(|| figure_mismatch("co2eq", settlement.co2eq))
 }
 
-/// Rounds a figure as the ledger books it: to the nearest integer, with halves away from zero. A missing figure is 0.
+/// Rounds a figure as the ledger books it: to the nearest integer, with halves away from zero. A missing
+/// figure is 0.
 fn round_figure(figure: &Value) -> Option<i64> {
     if figure.is_null() {
         return Some(0);

@@ -1,7 +1,9 @@
-//! Rights, in a jointly founded cluster: no write or read succeeds without authorization, and no authorized one is refused.
+//! Rights, in a jointly founded cluster: no write or read succeeds without authorization, and no authorized
+//! one is refused.
 //!
-//! A request is judged by the grants in force at some log index between its start and its response. A read with `consistency=local`
-//! may see any earlier index too. The oracle judges the envelopes in the log exactly; this covers what nodes decide outside the log.
+//! A request is judged by the grants in force at some log index between its start and its response. A read
+//! with `consistency=local` may see any earlier index too. The oracle judges the envelopes in the log
+//! exactly; this covers what nodes decide outside the log.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -191,7 +193,8 @@ struct Requirement {
 }
 
 impl Requirement {
-    /// The requirement for a role on one of the assets with these ids. An id that is missing stands for all assets.
+    /// The requirement for a role on one of the assets with these ids. An id that is missing stands for all
+    /// assets.
     fn on(roles: &'static [&'static str], ids: &[&Value]) -> Self {
         let scope = |id: &&Value| id.as_str().map_or(Scope::All, |id| Scope::Asset(id.to_owned()));
         let scopes = ids.iter().map(scope).collect();

@@ -1,4 +1,5 @@
-//! Waiters: a request waiting on a node is answered as soon as that node's ledger has the outcome, however it got there.
+//! Waiters: a request waiting on a node is answered as soon as that node's ledger has the outcome, however it
+//! got there.
 //!
 //! Clients can't detect a missed notification, because a retry hides it.
 
@@ -25,8 +26,8 @@ struct RequestId {
 enum Since {
     /// The outcome is not available yet.
     NotYet,
-    /// The outcome was already available at the first observation. Such a request is a retry, which is answered only when it is in the
-    /// log again.
+    /// The outcome was already available at the first observation. Such a request is a retry, which is
+    /// answered only when it is in the log again.
     Always,
     /// The outcome became available at this time, in milliseconds, while the request was waiting.
     At(u64),
@@ -35,8 +36,8 @@ enum Since {
 }
 
 impl Waiters {
-    /// Checks the requests waiting on a node, each given as its number and whether the ledger has its outcome. Pass an empty list unless
-    /// the node has been running for the last [`ANSWERED_WITHIN_MS`].
+    /// Checks the requests waiting on a node, each given as its number and whether the ledger has its
+    /// outcome. Pass an empty list unless the node has been running for the last [`ANSWERED_WITHIN_MS`].
     pub fn look(
         &mut self,
         at_ms: u64,

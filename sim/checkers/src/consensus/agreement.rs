@@ -2,21 +2,25 @@
 //!
 //! The check compares the nodes' API responses with each other, in three ways:
 //!
-//! 1. **Journals.** When the faults have ended and the nodes have caught up, the run reads the same journals from each node, and keeps
-//!    the responses in [`History::shown`]. A journal is the list of one asset's statements in one epoch. Each node must return the same
-//!    JSON as the node with the lowest id. If the read is refused, they must return the same error.
-//! 2. **Contracts.** The run also reads each node's list of contracts then. The lists must be equal, including their order.
-//! 3. **Seal digests.** Throughout the run, clients record the digest of each seal in a response, in [`History::seals`]. All digests of
-//!    the same asset, epoch and version must be equal, whichever node returned them, and whenever it did.
+//! 1. **Journals.** When the faults have ended and the nodes have caught up, the run reads the same journals
+//!    from each node, and keeps the responses in [`History::shown`]. A journal is the list of one asset's
+//!    statements in one epoch. Each node must return the same JSON as the node with the lowest id. If the
+//!    read is refused, they must return the same error.
+//! 2. **Contracts.** The run also reads each node's list of contracts then. The lists must be equal,
+//!    including their order.
+//! 3. **Seal digests.** Throughout the run, clients record the digest of each seal in a response, in
+//!    [`History::seals`]. All digests of the same asset, epoch and version must be equal, whichever node
+//!    returned them, and whenever it did.
 //!
-//! The run doesn't read the final state of a node that has left the cluster, has halted, or was deliberately damaged. With fewer than
-//! two final states, only the digests are compared.
+//! The run doesn't read the final state of a node that has left the cluster, has halted, or was deliberately
+//! damaged. With fewer than two final states, only the digests are compared.
 //!
-//! This check reads no log and no state digest. That nodes have the same state at the same log index, which is Raft's state machine
-//! safety, is checked by [`super::states`].
+//! This check reads no log and no state digest. That nodes have the same state at the same log index, which
+//! is Raft's state machine safety, is checked by [`super::states`].
 //!
-//! Nodes can agree on a wrong result, which this check doesn't notice. [`crate::clients::answers`] compares the journals and contracts
-//! with the oracle, and [`super::replay`] compares the state digests, blocks and seal digests with a replay of the log.
+//! Nodes can agree on a wrong result, which this check doesn't notice. [`crate::clients::answers`] compares
+//! the journals and contracts with the oracle, and [`super::replay`] compares the state digests, blocks and
+//! seal digests with a replay of the log.
 
 use std::collections::BTreeMap;
 
@@ -32,8 +36,8 @@ struct FinalState<'a> {
     shown: &'a Shown,
 }
 
-/// Compares the nodes' final journals and contracts, and the seal digests that clients received. Returns each violation as a time in
-/// milliseconds and a message.
+/// Compares the nodes' final journals and contracts, and the seal digests that clients received. Returns each
+/// violation as a time in milliseconds and a message.
 pub fn check(history: &History) -> Vec<(u64, String)> {
     let mut violations = differing_final_states(history);
     violations.extend(differing_seals(history));
@@ -83,7 +87,8 @@ fn differing_journals(reference: &FinalState, other: &FinalState) -> Vec<(u64, S
     violations
 }
 
-/// The part of a response that must be equal on all nodes: the whole journal, or only the `error` field of a refusal.
+/// The part of a response that must be equal on all nodes: the whole journal, or only the `error` field of a
+/// refusal.
 ///
 /// The rest of a refusal has the ledger's time, which may advance between the reads from two nodes.
 fn journal_or_error(response: &Value) -> &Value {
@@ -108,7 +113,8 @@ fn differing_contracts(reference: &FinalState, other: &FinalState) -> Option<(u6
 
 /// Compares each seal digest with the first one that a client received for the same asset, epoch and version.
 ///
-/// A seal never changes, because a correction makes a new version. So digests from any time of the run are comparable.
+/// A seal never changes, because a correction makes a new version. So digests from any time of the run are
+/// comparable.
 fn differing_seals(history: &History) -> Vec<(u64, String)> {
     let mut violations = Vec::new();
     let mut first_seen = BTreeMap::new();

@@ -1,8 +1,11 @@
-//! Isolation: a node that can't hear from a majority must not answer a linearizable read that was sent after it was cut off.
+//! Isolation: a node that can't hear from a majority must not answer a linearizable read that was sent after
+//! it was cut off.
 //!
-//! With synchronized clocks, a leader that trusts its lease never returns stale data, so the check is that it answered at all.
+//! With synchronized clocks, a leader that trusts its lease never returns stale data, so the check is that it
+//! answered at all.
 //!
-//! A build with another peer protocol version is isolated regardless of the network, and must apply nothing committed meanwhile.
+//! A build with another peer protocol version is isolated regardless of the network, and must apply nothing
+//! committed meanwhile.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +28,8 @@ struct Period {
 }
 
 impl Isolation {
-    /// Records the nodes that currently can't hear from a majority. Call it on every change, in chronological order.
+    /// Records the nodes that currently can't hear from a majority. Call it on every change, in chronological
+    /// order.
     pub fn look(&mut self, at_ms: u64, isolated: &BTreeSet<u64>) {
         let ended = self.since.extract_if(.., |node, _| !isolated.contains(node));
         for (node, since_ms) in ended {
@@ -41,8 +45,8 @@ impl Isolation {
         }
     }
 
-    /// Discards the open periods after a membership change. The new quorum may already have applied for a moment, so it is unknown which
-    /// nodes are isolated, and since when.
+    /// Discards the open periods after a membership change. The new quorum may already have applied for a
+    /// moment, so it is unknown which nodes are isolated, and since when.
     pub fn forget(&mut self) {
         self.since.clear();
     }
@@ -52,7 +56,8 @@ impl Isolation {
         self.look(at_ms, &BTreeSet::new());
     }
 
-    /// Returns the node's period of isolation that contains both the request and its response, if there is one.
+    /// Returns the node's period of isolation that contains both the request and its response, if there is
+    /// one.
     fn enclosing_period(&self, node: u64, asked: Moment, answered: Moment) -> Option<Period> {
         // A request in the same millisecond as the partition may have preceded it.
         let mut periods = self.periods.get(&node)?.iter().copied();
@@ -112,13 +117,15 @@ const MIN_MISSED_ENTRIES: u64 = 20;
 /// Checks nodes whose peer protocol is incompatible with that of all others.
 #[derive(Clone, Debug, Default)]
 pub struct IncompatibleNodes {
-    /// The highest index on any disk when each node was first seen to be incompatible. The node may apply the log up to there.
+    /// The highest index on any disk when each node was first seen to be incompatible. The node may apply the
+    /// log up to there.
     written: BTreeMap<u64, u64>,
 }
 
 impl IncompatibleNodes {
-    /// Checks the `applied` index of every incompatible node, given how far the log is `written` and `committed`. Returns the number of
-    /// nodes that have missed entries, and a violation if one has applied an entry that it should not have received.
+    /// Checks the `applied` index of every incompatible node, given how far the log is `written` and
+    /// `committed`. Returns the number of nodes that have missed entries, and a violation if one has applied
+    /// an entry that it should not have received.
     pub fn look(
         &mut self,
         applied: &BTreeMap<u64, u64>,
@@ -168,7 +175,8 @@ mod tests {
         );
         assert_eq!(look(&[(4, 100)], 120, 120), (1, false));
         assert_eq!(look(&[(4, 101)], 120, 120), (0, true));
-        // Back on the current build, the node catches up. If it becomes incompatible again, the bound is taken anew.
+        // Back on the current build, the node catches up. If it becomes incompatible again, the bound is
+        // taken anew.
         assert_eq!(look(&[], 130, 130), (0, false));
         assert_eq!(look(&[(4, 130)], 140, 140), (0, false));
     }

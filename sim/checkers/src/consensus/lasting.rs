@@ -1,6 +1,8 @@
-//! Progress in a lasting [`Situation`]: writes and certificates resume where they are promised, and leadership comes to rest.
+//! Progress in a lasting [`Situation`]: writes and certificates resume where they are promised, and
+//! leadership comes to rest.
 //!
-//! Every deadline starts again with each change. [`super::progress`] also checks the writes of the built-in clients amid changes.
+//! Every deadline starts again with each change. [`super::progress`] also checks the writes of the built-in
+//! clients amid changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,13 +22,17 @@ const CERTIFICATES: &str = "certificate progress";
 const SEAL_MS: u64 = 10_000;
 /// Writes count as stopped if one fails that was sent this long after the last acknowledgement.
 const SILENCE_MS: u64 = 10_000;
-/// The same beside a voter that half works. A leader whose entries are lost waits for ten seconds before it gives way.
+/// The same beside a voter that half works. A leader whose entries are lost waits for ten seconds before it
+/// gives way.
 const DEGRADED_SILENCE_MS: u64 = 20_000;
-/// The time limits are multiplied by this under wide-area timing, in which each test of a cut link takes five seconds.
+/// The time limits are multiplied by this under wide-area timing, in which each test of a cut link takes five
+/// seconds.
 const WIDE_AREA_FACTOR: u64 = 3;
-/// How often a node may take over. The second time may follow a handover that failed, because a voter didn't know yet that its disk hangs.
+/// How often a node may take over. The second time may follow a handover that failed, because a voter didn't
+/// know yet that its disk hangs.
 const MAX_TAKEOVERS: usize = 2;
-/// How often a node that acknowledges other writes may refuse a trade's change. An election may coincide with an attempt or two.
+/// How often a node that acknowledges other writes may refuse a trade's change. An election may coincide with
+/// an attempt or two.
 const MAX_REFUSALS: usize = 2;
 
 /// What the cluster has reached at one moment.
@@ -107,7 +113,8 @@ struct Current {
     failing: BTreeMap<u64, u64>,
     /// When each node last acknowledged a write.
     served_ms: BTreeMap<u64, u64>,
-    /// For each of a trade's changes, when it was refused by a node that had acknowledged another write since the refusal before.
+    /// For each of a trade's changes, when it was refused by a node that had acknowledged another write since
+    /// the refusal before.
     refusals_ms: BTreeMap<String, Vec<u64>>,
     /// Describes a change that has been refused for too long.
     refused_change: Option<String>,
@@ -129,9 +136,11 @@ struct CertificateLimits {
 pub struct Lasting {
     /// Whether the cluster has the timing for distant sites.
     pub is_wide_area: bool,
-    /// For any timing: the time limits, in per cent of the usual ones. It takes precedence over `is_wide_area`.
+    /// For any timing: the time limits, in per cent of the usual ones. It takes precedence over
+    /// `is_wide_area`.
     pub limits_percent: Option<u64>,
-    /// The nodes that no client can reach. They count towards a majority, but no write ever gets an answer from them.
+    /// The nodes that no client can reach. They count towards a majority, but no write ever gets an answer
+    /// from them.
     #[doc(hidden)]
     pub closed_to_clients: BTreeSet<u64>,
     current: Current,
@@ -182,7 +191,8 @@ impl Lasting {
         }
     }
 
-    /// Records that a node has refused a trade's change for now. Other writes must not hide that this one never gets through.
+    /// Records that a node has refused a trade's change for now. Other writes must not hide that this one
+    /// never gets through.
     #[doc(hidden)]
     pub fn note_refused_change(&mut self, key: &str, action: &str, write: Write) {
         let (change_ms, silence_ms) = self.write_limits_ms();
@@ -308,7 +318,8 @@ impl Lasting {
 
     fn promises_certificates(&self) -> bool {
         let now = &self.current;
-        // Without a linked majority, there may be no leader, or an unhealthy one that no other node can replace.
+        // Without a linked majority, there may be no leader, or an unhealthy one that no other node can
+        // replace.
         let is_led = now
             .leaders
             .last()
@@ -317,8 +328,9 @@ impl Lasting {
             && (now.situation.promises_writes() || (is_led && now.acknowledged_ms.is_some()))
     }
 
-    /// Some nodes of a linked majority may lack their link to the leader, so only a failure on all of them is a violation.
-    /// A node that is closed to clients can't give up on a write, and must not excuse the others.
+    /// Some nodes of a linked majority may lack their link to the leader, so only a failure on all of them is
+    /// a violation. A node that is closed to clients can't give up on a write, and must not excuse the
+    /// others.
     fn stalled_writes(&self) -> Option<String> {
         let now = &self.current;
         let (change_ms, _) = self.write_limits_ms();
@@ -352,7 +364,8 @@ impl Lasting {
         })
     }
 
-    /// Reports that the present leader has taken over too often, although the nodes could see that nothing changed.
+    /// Reports that the present leader has taken over too often, although the nodes could see that nothing
+    /// changed.
     fn cycle(&self) -> Option<String> {
         let now = &self.current;
         if !now.situation.is_transparent() || now.situation.voters.is_empty() {

@@ -1,7 +1,9 @@
-//! Progress: a majority that has been stable for five seconds acknowledges writes, regardless of the other nodes.
+//! Progress: a majority that has been stable for five seconds acknowledges writes, regardless of the other
+//! nodes.
 //!
-//! [`Stability`] records such periods, and [`check`] and [`steady`] compare them with the clients' history. The ledger's time must make
-//! progress too, but not too much: [`Pace`] is its lower bound, and [`Ceiling`] its upper bound.
+//! [`Stability`] records such periods, and [`check`] and [`steady`] compare them with the clients' history.
+//! The ledger's time must make progress too, but not too much: [`Pace`] is its lower bound, and [`Ceiling`]
+//! its upper bound.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
@@ -13,27 +15,33 @@ use crate::wording::nodes;
 
 /// How long a majority must be stable before it is required to make progress.
 pub const SETTLED_MS: u64 = 5_000;
-/// How long clients must have been trying after that before one write must be acknowledged, whichever nodes form the majority.
+/// How long clients must have been trying after that before one write must be acknowledged, whichever nodes
+/// form the majority.
 pub const TRIED_MS: u64 = 5_000;
-/// How long clients may wait at a serving majority without any write being acknowledged. Five seconds are not enough, because the
-/// majority may need every one of its nodes, and is also affected by faults of the other nodes:
+/// How long clients may wait at a serving majority without any write being acknowledged. Five seconds are not
+/// enough, because the majority may need every one of its nodes, and is also affected by faults of the other
+/// nodes:
 ///
-/// - A node that was down may be so far behind that it needs a snapshot first. It gets as long as in the recovery check.
-/// - An operation that starts while a disk is stalled, for up to 4 s, takes as long again. It may complete 6.5 s after the node has
-///   rejoined the majority.
-/// - A leader outside the majority serves it as long as the leader reaches a quorum. Replacing that leader takes up to 3 s, as does a
-///   leadership transfer to a node that can't take over.
-/// - A lossy link may deliver nothing for 2 s before the connection is dropped, and the next connection may be no better.
+/// - A node that was down may be so far behind that it needs a snapshot first. It gets as long as in the
+///   recovery check.
+/// - An operation that starts while a disk is stalled, for up to 4 s, takes as long again. It may complete
+///   6.5 s after the node has rejoined the majority.
+/// - A leader outside the majority serves it as long as the leader reaches a quorum. Replacing that leader
+///   takes up to 3 s, as does a leadership transfer to a node that can't take over.
+/// - A lossy link may deliver nothing for 2 s before the connection is dropped, and the next connection may
+///   be no better.
 ///
 /// Clock skew and occasional slow syncs cost less than a second.
 pub const WAITED_MS: u64 = EQUAL_MS - SETTLED_MS;
 
-/// How long a reading of another node's clock stays valid: 5 s from its arrival, plus up to 2 s in transit, plus a margin.
+/// How long a reading of another node's clock stays valid: 5 s from its arrival, plus up to 2 s in transit,
+/// plus a margin.
 const READING_VALID_MS: u64 = 7_500;
 /// The tolerance for drift, and for clocks advancing between two observations.
 const TOLERANCE_MS: u64 = 100;
 
-/// The latest time that the clocks of more than half of every configuration have reached. Clocks that aren't given count as 0.
+/// The latest time that the clocks of more than half of every configuration have reached. Clocks that aren't
+/// given count as 0.
 pub fn majority_ms(configs: &[BTreeSet<u64>], clocks: &BTreeMap<u64, u64>) -> u64 {
     let time_of = |voters: &BTreeSet<u64>| {
         let times = || voters.iter().filter_map(|node| clocks.get(node).copied());
@@ -67,11 +75,13 @@ fn drop_expired(readings: &mut VecDeque<Reading>, now_ms: u64, max_age_ms: u64) 
     }
 }
 
-/// The upper bound of the ledger's time, in milliseconds since the cluster was founded. It is the latest time that the clocks of a
-/// majority of voters have ever reached, so that a minority of fast clocks can't advance the ledger.
+/// The upper bound of the ledger's time, in milliseconds since the cluster was founded. It is the latest time
+/// that the clocks of a majority of voters have ever reached, so that a minority of fast clocks can't advance
+/// the ledger.
 #[derive(Clone, Debug, Default)]
 pub struct Ceiling {
-    /// Per node, the readings that are still valid and that no later reading exceeds. The first is thus the oldest and the highest.
+    /// Per node, the readings that are still valid and that no later reading exceeds. The first is thus the
+    /// oldest and the highest.
     readings: BTreeMap<u64, VecDeque<Reading>>,
     reached_ms: u64,
 }
@@ -84,7 +94,8 @@ impl Ceiling {
         clocks: &BTreeMap<u64, u64>,
         views: impl IntoIterator<Item = &'a [BTreeSet<u64>]>,
     ) {
-        // After a clock is set back, a leader may still use an earlier reading of it. So each node counts with its highest valid one.
+        // After a clock is set back, a leader may still use an earlier reading of it. So each node counts
+        // with its highest valid one.
         let mut highest = BTreeMap::new();
         for (node, &value_ms) in clocks {
             let readings = self.readings.entry(*node).or_default();
@@ -116,15 +127,16 @@ impl Ceiling {
     }
 }
 
-/// How long a new leader may need to read the clocks. Its ledger time is compared with them once the permitted lag has passed too.
+/// How long a new leader may need to read the clocks. Its ledger time is compared with them once the
+/// permitted lag has passed too.
 const NEW_LEADER_MS: u64 = 3_000;
 /// How far the ledger time may lag behind the clocks, because more recent requests may still be in flight.
 const LAG_MS: u64 = 5_000;
 /// How recent the last write must be for the check to apply. The ledger time advances only with writes.
 const FRESH_MS: u64 = 500;
 
-/// The lower bound of the ledger's time: it must follow the clocks of a stable majority. It catches up at once if that majority includes
-/// all members, and otherwise at no less than twice the speed of real time.
+/// The lower bound of the ledger's time: it must follow the clocks of a stable majority. It catches up at
+/// once if that majority includes all members, and otherwise at no less than twice the speed of real time.
 #[derive(Clone, Debug, Default)]
 pub struct Pace {
     /// The leader and its term.
@@ -152,7 +164,8 @@ pub struct Leading {
     pub node: u64,
     /// The leader's term.
     pub term: u64,
-    /// The time that the clocks of its majority have reached, in milliseconds since the cluster was founded, like the ledger time.
+    /// The time that the clocks of its majority have reached, in milliseconds since the cluster was founded,
+    /// like the ledger time.
     pub clock_ms: u64,
     /// Whether the leader reaches all members, and therefore knows that they can decode a time jump.
     pub may_jump: bool,
@@ -163,13 +176,15 @@ pub struct Leading {
 }
 
 impl Pace {
-    /// Records that a voter's disk is slow. A write may then take [`DEGRADED_WRITES_MS`] from its timestamp until it is applied.
+    /// Records that a voter's disk is slow. A write may then take [`DEGRADED_WRITES_MS`] from its timestamp
+    /// until it is applied.
     #[doc(hidden)]
     pub fn note_slow_disk(&mut self, at_ms: u64) {
         self.slow_disk_ms = Some(at_ms);
     }
 
-    /// How far the ledger time may lag. The writes that a slow disk has delayed get the usual time after it has recovered.
+    /// How far the ledger time may lag. The writes that a slow disk has delayed get the usual time after it
+    /// has recovered.
     fn max_lag_ms(&self, at_ms: u64) -> u64 {
         match self.slow_disk_ms {
             Some(slow_ms) if at_ms <= slow_ms + LAG_MS => DEGRADED_WRITES_MS,
@@ -177,7 +192,8 @@ impl Pace {
         }
     }
 
-    /// Checks the leader of a running, connected majority. Pass `None` while there is no such leader. Call it in chronological order.
+    /// Checks the leader of a running, connected majority. Pass `None` while there is no such leader. Call it
+    /// in chronological order.
     pub fn look(&mut self, at_ms: u64, leading: Option<Leading>) -> Option<String> {
         let Some(now) = leading else {
             self.leader = None;
@@ -272,8 +288,8 @@ pub struct Stability {
 }
 
 impl Stability {
-    /// Records the current majority of running, mutually connected nodes, if there is one. Call it at least on every change, in
-    /// chronological order.
+    /// Records the current majority of running, mutually connected nodes, if there is one. Call it at least
+    /// on every change, in chronological order.
     pub fn look(&mut self, at_ms: u64, majority: Option<&[u64]>) {
         let unchanged = self.current.as_ref().map(|(_, nodes)| nodes.as_slice()) == majority;
         if !unchanged {
@@ -329,7 +345,8 @@ impl Stability {
     }
 }
 
-/// Checks that a write was acknowledged in every sufficiently long stable period in which clients sent writes.
+/// Checks that a write was acknowledged in every sufficiently long stable period in which clients sent
+/// writes.
 pub fn check(history: &History, stability: &Stability) -> Vec<(u64, String)> {
     let mut violations = Vec::new();
     for period in stability.periods().iter().filter(|period| period.is_long()) {
@@ -372,8 +389,9 @@ pub(crate) fn acknowledged(history: &History, stability: &Stability) -> u64 {
     acknowledgements_ms(history).filter(is_checked).count() as u64
 }
 
-/// Checks that a serving majority keeps acknowledging writes once it has been stable for [`SETTLED_MS`]. Some write must be acknowledged
-/// before clients have waited at its nodes for a total of [`WAITED_MS`], or of [`DEGRADED_WRITES_MS`] while a voter's disk is slow.
+/// Checks that a serving majority keeps acknowledging writes once it has been stable for [`SETTLED_MS`]. Some
+/// write must be acknowledged before clients have waited at its nodes for a total of [`WAITED_MS`], or of
+/// [`DEGRADED_WRITES_MS`] while a voter's disk is slow.
 pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
     let mut acknowledged: Vec<u64> = acknowledgements_ms(history).collect();
     acknowledged.sort_unstable();
@@ -410,7 +428,8 @@ pub fn steady(history: &History, serving: &Stability) -> Vec<(u64, String)> {
     violations
 }
 
-/// Returns the time in `within` during which at least one client waited at one of `nodes`. `waits` must be sorted by start time.
+/// Returns the time in `within` during which at least one client waited at one of `nodes`. `waits` must be
+/// sorted by start time.
 fn waited(waits: &[&Wait], nodes: &[u64], within: Range<u64>) -> u64 {
     debug_assert!(waits.is_sorted_by_key(|wait| wait.since_ms));
 
@@ -514,8 +533,8 @@ mod tests {
 
     #[test]
     fn ledger_time_follows_the_clocks_under_a_stable_leader() {
-        // Simulates a leader from 10 s on. The arguments give its clock and its ledger time at each moment, and whether there are
-        // writes.
+        // Simulates a leader from 10 s on. The arguments give its clock and its ledger time at each moment,
+        // and whether there are writes.
         let run = |clock: fn(u64) -> u64, ledger: fn(u64) -> u64, writes: bool| {
             let mut pace = Pace::default();
             let results = (10_000u64..40_000).step_by(100).map(|at_ms| {

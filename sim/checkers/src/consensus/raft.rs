@@ -1,9 +1,10 @@
-//! Raft's safety properties: at most one history is committed, an entry is synced on a majority before it is applied anywhere, no leader
-//! lacks a committed entry, and durable state never goes backwards.
+//! Raft's safety properties: at most one history is committed, an entry is synced on a majority before it is
+//! applied anywhere, no leader lacks a committed entry, and durable state never goes backwards.
 //!
-//! The inputs, in order of occurrence, are the records that become durable on each disk, each node's applied index, and leadership claims.
-//! The checker doesn't take a node's word for what is committed. When a node applies an index, it looks which entry the disks have
-//! there, and whether they are a quorum. All later records must respect that entry.
+//! The inputs, in order of occurrence, are the records that become durable on each disk, each node's applied
+//! index, and leadership claims. The checker doesn't take a node's word for what is committed. When a node
+//! applies an index, it looks which entry the disks have there, and whether they are a quorum. All later
+//! records must respect that entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -80,7 +81,8 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// Creates the checker. The disks of `excused` nodes are deliberately corrupted: they are not read, and count towards every quorum.
+    /// Creates the checker. The disks of `excused` nodes are deliberately corrupted: they are not read, and
+    /// count towards every quorum.
     pub fn new(excused: BTreeSet<u64>) -> Self {
         Raft {
             excused,
@@ -88,8 +90,8 @@ impl Raft {
         }
     }
 
-    /// Creates a checker for disks that are read one by one after the run. The committed log is derived from their commit marks; see
-    /// [`Raft::end`].
+    /// Creates a checker for disks that are read one by one after the run. The committed log is derived from
+    /// their commit marks; see [`Raft::end`].
     pub fn post_mortem() -> Self {
         Raft {
             is_post_mortem: true,
@@ -135,7 +137,8 @@ impl Raft {
         self.committed.last_key_value().map(|(index, _)| *index)
     }
 
-    /// The highest index that is really committed. It stops before the first entry that a node applied without a quorum of disks.
+    /// The highest index that is really committed. It stops before the first entry that a node applied
+    /// without a quorum of disks.
     pub fn backed_to(&self) -> Option<u64> {
         match self.first_unbacked {
             Some(first) => first.checked_sub(1),
@@ -208,7 +211,8 @@ impl Raft {
         let is_ahead_of_log = disk.last_index().is_none_or(|last| last < index);
         disk.covered = disk.covered.max(Some(index));
 
-        // In a post-mortem, snapshots are read before the log, so an installed one can't be distinguished from a local one.
+        // In a post-mortem, snapshots are read before the log, so an installed one can't be distinguished
+        // from a local one.
         if self.is_post_mortem {
             return;
         }
@@ -225,8 +229,8 @@ impl Raft {
             .push(("fail-stop", format!("the log of n{node}: {message}")));
     }
 
-    /// A node reports that it has applied the log up to `index`. Each of these entries must be on a quorum of disks, and counts as
-    /// committed from now on.
+    /// A node reports that it has applied the log up to `index`. Each of these entries must be on a quorum of
+    /// disks, and counts as committed from now on.
     pub fn applied(&mut self, node: u64, index: u64) {
         let first = self.committed_to().map_or(0, |committed| committed + 1);
         for i in first..=index {
@@ -253,10 +257,12 @@ impl Raft {
         }
     }
 
-    /// The entry that `node` has most likely applied at `index`. A node reports only the index, and the disks may differ there.
+    /// The entry that `node` has most likely applied at `index`. A node reports only the index, and the disks
+    /// may differ there.
     ///
-    /// The entry that a quorum of voters has is preferred: as many non-voters may hold an entry of a deposed leader. If excused disks
-    /// make that ambiguous, as when each founder has written its own first entry, the entry on more disks is, and then the node's own.
+    /// The entry that a quorum of voters has is preferred: as many non-voters may hold an entry of a deposed
+    /// leader. If excused disks make that ambiguous, as when each founder has written its own first entry,
+    /// the entry on more disks is, and then the node's own.
     fn likeliest_entry(&self, node: u64, index: u64) -> Option<LogId> {
         let stored = self.disks.values().filter_map(|disk| disk.entries.get(&index));
         let candidates: BTreeSet<LogId> = stored.copied().collect();
@@ -283,7 +289,8 @@ impl Raft {
         !configs.iter().any(|config| config.contains(&id.leader.node))
     }
 
-    /// A node claims to be the leader of a term. A quorum must have durably voted for it, or for a later leader.
+    /// A node claims to be the leader of a term. A quorum must have durably voted for it, or for a later
+    /// leader.
     pub fn leads(&mut self, node: u64, term: u64) {
         let leader = Leader { term, node };
         if !self.leaders.insert(leader) {
@@ -310,7 +317,8 @@ impl Raft {
         }
     }
 
-    /// Finishes a post-mortem, after all disks have been read: every entry that any disk marks as committed must be on a quorum.
+    /// Finishes a post-mortem, after all disks have been read: every entry that any disk marks as committed
+    /// must be on a quorum.
     pub fn end(&mut self) {
         for (index, id) in &self.committed {
             let stored_on = self.holders(*id);
@@ -328,7 +336,8 @@ impl Raft {
         *self.seen.entry(state).or_default() += 1;
     }
 
-    /// Whether `nodes` are a quorum of the membership in force at `index` in the log that contains `entry`, or of a later membership.
+    /// Whether `nodes` are a quorum of the membership in force at `index` in the log that contains `entry`,
+    /// or of a later membership.
     fn is_quorum(&self, index: u64, entry: Option<LogId>, nodes: &BTreeSet<u64>) -> bool {
         // A quorum is undefined before the first membership entry.
         let Some((_, in_force)) = self.in_force(index, entry) else {
@@ -344,9 +353,9 @@ impl Raft {
 
     /// Whether the disks of `nodes` suffice to commit an entry.
     ///
-    /// Once a joint configuration is committed, its leader uses the new configuration as soon as that is in its in-memory log, before it
-    /// is on any disk. No node without the entry can be elected then, because a candidate that is still in the joint configuration needs
-    /// a majority of both voter sets.
+    /// Once a joint configuration is committed, its leader uses the new configuration as soon as that is in
+    /// its in-memory log, before it is on any disk. No node without the entry can be elected then, because a
+    /// candidate that is still in the joint configuration needs a majority of both voter sets.
     fn is_backed(&self, index: u64, entry: Option<LogId>, nodes: &BTreeSet<u64>) -> bool {
         if self.is_quorum(index, entry, nodes) {
             return true;
@@ -428,7 +437,8 @@ impl Raft {
         }
     }
 
-    /// Checks that a disk already has the entries that it marks as committed. A crash could otherwise leave a mark without its entries.
+    /// Checks that a disk already has the entries that it marks as committed. A crash could otherwise leave a
+    /// mark without its entries.
     fn check_mark_is_covered(&mut self, node: u64, mark: LogId) {
         let disk = self.disks.entry(node).or_default();
         let last = disk.last_index();
@@ -484,8 +494,8 @@ impl Raft {
         }
     }
 
-    /// Remembers an entry, and checks log matching: entries with the same id have the same payload and the same predecessor. By
-    /// induction, two logs that share an entry are then equal up to it.
+    /// Remembers an entry, and checks log matching: entries with the same id have the same payload and the
+    /// same predecessor. By induction, two logs that share an entry are then equal up to it.
     fn check_matches_other_copies(&mut self, node: u64, id: LogId, payload: &Payload, before: Option<LogId>) {
         let membership = match payload {
             Payload::Membership(configs) => {
@@ -521,7 +531,8 @@ impl Raft {
         }
     }
 
-    /// Checks leader completeness: a node that appends an entry of a newer leader must have everything committed under older leaders.
+    /// Checks leader completeness: a node that appends an entry of a newer leader must have everything
+    /// committed under older leaders.
     fn check_leader_completeness(&mut self, node: u64, id: LogId) {
         let Some((index, committed)) = self.committed.last_key_value().map(|(index, id)| (*index, *id))
         else {
@@ -564,19 +575,21 @@ impl Raft {
         }
     }
 
-    /// Whether a node with this commit mark was wrong to truncate an entry. Call it once the entry is gone from its disk.
+    /// Whether a node with this commit mark was wrong to truncate an entry. Call it once the entry is gone
+    /// from its disk.
     fn had_to_keep(&self, id: LogId, mark: Option<LogId>) -> bool {
         if mark.is_some_and(|mark| id.index <= mark.index) {
             return true;
         }
 
-        // In a post-mortem, a truncated entry may have been committed only later, so only the disk's own commit mark counts.
+        // In a post-mortem, a truncated entry may have been committed only later, so only the disk's own
+        // commit mark counts.
         if self.is_post_mortem {
             return false;
         }
 
-        // A node that receives a snapshot first truncates everything after its commit mark, which may include entries that were
-        // committed without its knowledge. That is safe as long as a quorum still has them.
+        // A node that receives a snapshot first truncates everything after its commit mark, which may include
+        // entries that were committed without its knowledge. That is safe as long as a quorum still has them.
         let is_committed = self.committed.get(&id.index) == Some(&id);
         is_committed && !self.is_backed(id.index, Some(id), &self.holders(id))
     }

@@ -1,5 +1,5 @@
-//! Recovery: once faults have ended and all nodes run, there is a leader within 3 s, all nodes converge within 15 s, and
-//! every earlier block is certified on every node within 20 s.
+//! Recovery: once faults have ended and all nodes run, there is a leader within 3 s, all nodes converge
+//! within 15 s, and every earlier block is certified on every node within 20 s.
 
 use std::collections::BTreeMap;
 
@@ -57,7 +57,8 @@ impl Recovery {
         self.lacks_signers = lacks_signers;
     }
 
-    /// Checks the status of all nodes. Pass `None` while faults last or a node is not running; that resets the deadlines.
+    /// Checks the status of all nodes. Pass `None` while faults last or a node is not running; that resets
+    /// the deadlines.
     pub fn look(&mut self, at_ms: u64, nodes: Option<&BTreeMap<u64, View>>) -> Vec<Finding> {
         let Some(nodes) = nodes else {
             *self = Recovery {

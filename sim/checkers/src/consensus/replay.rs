@@ -1,8 +1,9 @@
-//! Replay: applying the committed log to a fresh ledger gives every node's state. So does any snapshot plus the rest of the log,
-//! including the stored outcomes by which the ledger recognises a retry.
+//! Replay: applying the committed log to a fresh ledger gives every node's state. So does any snapshot plus
+//! the rest of the log, including the stored outcomes by which the ledger recognises a retry.
 //!
-//! Restoring a snapshot is costly, so only these are restored: each node's newest, a sample of the others, and all whose bytes differ
-//! from the replayed ledger's. Only each node's newest then applies the rest of the log.
+//! Restoring a snapshot is costly, so only these are restored: each node's newest, a sample of the others,
+//! and all whose bytes differ from the replayed ledger's. Only each node's newest then applies the rest of
+//! the log.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,11 +27,12 @@ pub type Snapshots = BTreeMap<u64, Vec<(u64, Bytes)>>;
 /// Files that snapshots refer to: by node and name.
 pub type Files = BTreeMap<(u64, String), Bytes>;
 
-/// A snapshot's membership: the index of the membership entry, and its voter sets. `None` if the metadata is undecodable.
+/// A snapshot's membership: the index of the membership entry, and its voter sets. `None` if the metadata is
+/// undecodable.
 pub type Membership = Option<(Option<u64>, Vec<BTreeSet<u64>>)>;
 
-/// Checks that each snapshot, keyed by node and index, has the membership that the log has at that index. A node that starts from a
-/// snapshot, or receives one, computes quorums from it.
+/// Checks that each snapshot, keyed by node and index, has the membership that the log has at that index. A
+/// node that starts from a snapshot, or receives one, computes quorums from it.
 pub fn memberships(
     log: &BTreeMap<u64, Payload>,
     snapshots: &BTreeMap<(u64, u64), Membership>,
@@ -72,8 +74,8 @@ fn describe_membership(membership: &Membership) -> String {
     }
 }
 
-/// Reports a joint configuration that is still in force at the final checks. The cluster then keeps needing a majority of the old voters
-/// too, whatever the nodes report.
+/// Reports a joint configuration that is still in force at the final checks. The cluster then keeps needing a
+/// majority of the old voters too, whatever the nodes report.
 pub fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<String> {
     let (index, configs) = membership_at(log, u64::MAX)?;
     let is_incomplete = configs.len() > 1 && !history.shown.is_empty();
@@ -85,7 +87,8 @@ pub fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<S
     })
 }
 
-/// A ledger restored from a snapshot. It is shared by all nodes that have the same snapshot and the same files.
+/// A ledger restored from a snapshot. It is shared by all nodes that have the same snapshot and the same
+/// files.
 struct Restored<S> {
     bytes: Bytes,
     /// The files that were read during the restore.
@@ -169,7 +172,8 @@ impl<'a, S: Subject> Replay<'a, S> {
         }
     }
 
-    /// Applies an entry to all ledgers. A restored one must get the same result as the one that has applied the whole log.
+    /// Applies an entry to all ledgers. A restored one must get the same result as the one that has applied
+    /// the whole log.
     fn apply(&mut self, index: u64, payload: &Payload) {
         self.comparison.apply(index, payload);
         for restored in &mut self.restored {
@@ -191,7 +195,8 @@ impl<'a, S: Subject> Replay<'a, S> {
 
         let mut restored_here: Vec<Restored<S>> = Vec::new();
         for (node, bytes) in copies {
-            // Different bytes are no violation yet: a snapshot that refers to files is equal only after a restore has loaded them.
+            // Different bytes are no violation yet: a snapshot that refers to files is equal only after a
+            // restore has loaded them.
             let is_newest = self.newest_snapshot.get(node) == Some(&index);
             let needs_restore = is_sampled || is_newest || *bytes != replayed;
             if !needs_restore {

@@ -15,8 +15,8 @@ pub const MAX_SYNC_MS: u64 = 1_000;
 /// The largest number of voters among which leadership finds its way to a signing quorum.
 const MAX_CERTIFYING_VOTERS: usize = 5;
 
-/// How long after the last change certificates may take to resume. With five voters, a leader that commits may lack a signing quorum,
-/// and two handovers may be needed. With fewer, a majority is a quorum.
+/// How long after the last change certificates may take to resume. With five voters, a leader that commits
+/// may lack a signing quorum, and two handovers may be needed. With fewer, a majority is a quorum.
 pub fn certificates_ms(voters: usize) -> u64 {
     if voters < MAX_CERTIFYING_VOTERS {
         20_000
@@ -34,9 +34,11 @@ pub enum Condition {
     Unreachable,
     /// Its disk hangs, which it tells its peers.
     Hung,
-    /// It may answer like a healthy node and yet not sign: it is dishonest, or its key or its disk is in doubt.
+    /// It may answer like a healthy node and yet not sign: it is dishonest, or its key or its disk is in
+    /// doubt.
     Doubtful,
-    /// It is healthy, except that its syncs take up to [`MAX_SYNC_MS`]. It counts towards writes, but not towards certificates.
+    /// It is healthy, except that its syncs take up to [`MAX_SYNC_MS`]. It counts towards writes, but not
+    /// towards certificates.
     Slow,
     /// Its heartbeats and votes pass, but its large packets are lost.
     SmallMtu,
@@ -68,7 +70,8 @@ pub enum Grade {
 pub struct Situation {
     /// Empty while no promise can be judged, as during a change of voters.
     pub voters: BTreeMap<u64, Condition>,
-    /// The pairs of voters, the lower id first, whose link is cut in at least one direction, or of which neither can dial the other.
+    /// The pairs of voters, the lower id first, whose link is cut in at least one direction, or of which
+    /// neither can dial the other.
     pub cuts: BTreeSet<(u64, u64)>,
     /// The grade of the worst link between two voters.
     pub network: Grade,
@@ -102,7 +105,8 @@ impl Situation {
 
     /// How long the voters that lose large packets may lead, one after the other.
     ///
-    /// Only a tunnel earns this time. The nodes behind it get entries that the others lack, which makes them the likeliest successors.
+    /// Only a tunnel earns this time. The nodes behind it get entries that the others lack, which makes them
+    /// the likeliest successors.
     pub(super) fn stalled_leaders_ms(&self) -> u64 {
         if !self.has_voter(Condition::BehindTunnel) {
             return 0;
@@ -140,7 +144,8 @@ impl Situation {
             return true;
         }
 
-        // A leader that can be misled, or has many voters, is held to the promise only if it doesn't matter who leads.
+        // A leader that can be misled, or has many voters, is held to the promise only if it doesn't matter
+        // who leads.
         let mut possible_leaders = voters().filter(|node| self.could_stay_leader(*node));
         self.promises_writes() && possible_leaders.all(|node| self.would_certify(node))
     }
@@ -180,7 +185,8 @@ impl Situation {
             return true;
         }
 
-        // Try each node as the first of the clique. The rest must be among the later nodes that are linked to it.
+        // Try each node as the first of the clique. The rest must be among the later nodes that are linked to
+        // it.
         nodes.iter().enumerate().any(|(position, first)| {
             let later = nodes[position + 1..].iter().copied();
             let linked = Vec::from_iter(later.filter(|node| self.is_linked(*first, *node)));

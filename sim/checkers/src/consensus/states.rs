@@ -1,5 +1,5 @@
-//! States: at a given log index, every node's ledger has the state that replay gives, across restarts. Within one process the applied
-//! index only grows.
+//! States: at a given log index, every node's ledger has the state that replay gives, across restarts. Within
+//! one process the applied index only grows.
 
 use std::collections::BTreeMap;
 

@@ -10,13 +10,14 @@ use std::fmt;
 use crate::history::write_response::WriteResponse;
 use serde_json::Value;
 
-/// The time of a request or response. Many events share a millisecond, so the recorder also numbers them: a request must observe every
-/// response that was received before it was sent.
+/// The time of a request or response. Many events share a millisecond, so the recorder also numbers them: a
+/// request must observe every response that was received before it was sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Moment {
     /// Milliseconds since the run began.
     pub ms: u64,
-    /// The sequence number among all requests and responses. Moments with equal `ms` and `place` are concurrent.
+    /// The sequence number among all requests and responses. Moments with equal `ms` and `place` are
+    /// concurrent.
     pub place: u64,
 }
 
@@ -55,9 +56,10 @@ impl fmt::Display for Reported {
     }
 }
 
-/// Returns an asset's own metered statements as clients submitted them, each with its label. Statements of downstream meters, which are
-/// in the same journal, are skipped. So are rebookings: under rules 2, closing an epoch reverses each statement that was booked against
-/// a different upstream than the epoch's, and books it again.
+/// Returns an asset's own metered statements as clients submitted them, each with its label. Statements of
+/// downstream meters, which are in the same journal, are skipped. So are rebookings: under rules 2, closing
+/// an epoch reverses each statement that was booked against a different upstream than the epoch's, and books
+/// it again.
 pub fn reported<'a>(asset: &str, statements: &'a [Value]) -> Vec<(&'a str, &'a Value)> {
     let mut reported = Vec::new();
     let mut reversed = Vec::new();
@@ -67,7 +69,8 @@ pub fn reported<'a>(asset: &str, statements: &'a [Value]) -> Vec<(&'a str, &'a V
         let Some(label) = statement["label"].as_str().filter(|_| is_own) else {
             continue;
         };
-        // The reversal of a 0 Wh statement has no `back` flag. It is recognized by cancelling all the CO2 of its line.
+        // The reversal of a 0 Wh statement has no `back` flag. It is recognized by cancelling all the CO2 of
+        // its line.
         let co2 = statement["co2eq"].as_i64().unwrap_or(0);
         let cancels_co2 = statement["energy"] == 0 && co2 != 0 && {
             let line = (label, statement["from"].as_str(), statement["to"].as_str());
@@ -113,7 +116,8 @@ impl fmt::Display for Outcome {
 pub struct Operation {
     /// The operation's name, which is also the idempotency key of all its retries.
     pub key: String,
-    /// Whether the key was sent to the cluster. If not, the request was sent only once, and can be recognized only by its settlements.
+    /// Whether the key was sent to the cluster. If not, the request was sent only once, and can be recognized
+    /// only by its settlements.
     pub keyed: bool,
     /// `service.action`.
     pub action: String,
@@ -138,7 +142,8 @@ pub struct ProgramWrite {
     pub program: String,
     /// `service.action`.
     pub action: String,
-    /// The signer and nonce by which the ledger recognizes a retry. `None` if it is unsigned and has no idempotency key.
+    /// The signer and nonce by which the ledger recognizes a retry. `None` if it is unsigned and has no
+    /// idempotency key.
     pub id: Option<([u8; 32], [u8; 16])>,
     /// The settlements that it adds.
     pub settles: Vec<Reported>,
@@ -199,7 +204,8 @@ pub struct Read {
     pub sealed: Vec<Value>,
 }
 
-/// A linearizable read that a node refused because it knew no leader, and so could not confirm that its state was current.
+/// A linearizable read that a node refused because it knew no leader, and so could not confirm that its state
+/// was current.
 #[derive(Clone, Copy, Debug)]
 pub struct RefusedRead {
     /// The node that refused.

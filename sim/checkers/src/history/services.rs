@@ -1,4 +1,5 @@
-//! What clients received from the services that build on the ledger: bills, the event stream, audits, billing runs and markets.
+//! What clients received from the services that build on the ledger: bills, the event stream, audits, billing
+//! runs and markets.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -9,7 +10,8 @@ use super::ProgramWrite;
 use super::market::{MarketRead, OrderRequest};
 use crate::oracle::comparison::Payload;
 
-/// The responses of the services, each list in order of arrival. Meter readings are ordinary [operations](super::Operation).
+/// The responses of the services, each list in order of arrival. Meter readings are ordinary
+/// [operations](super::Operation).
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "self-explanatory fields")]

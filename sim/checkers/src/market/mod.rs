@@ -1,5 +1,6 @@
-//! The laws of a market (docs/guarantees.md), checked on the ledger's results and the clients' history. Nothing here clears
-//! a book or backs a fill, so these checks also catch errors that the ledger and the oracle share.
+//! The laws of a market (docs/guarantees.md), checked on the ledger's results and the clients' history.
+//! Nothing here clears a book or backs a fill, so these checks also catch errors that the ledger and the
+//! oracle share.
 
 mod books;
 mod fills;

@@ -119,7 +119,8 @@ fn check_billed_once(
         format_args!("{subject}, and its supplier's part is off by {kept} Wh"),
     );
 
-    // What was sold must not be missing afterwards, at the member or at an asset above that sold it by contract. Purchases mirror this.
+    // What was sold must not be missing afterwards, at the member or at an asset above that sold it by
+    // contract. Purchases mirror this.
     let by_need = sealed
         .contracts
         .iter()
@@ -148,7 +149,8 @@ fn check_billed_once(
     }
 }
 
-/// A sale is at most what meters fed in, and from rules 5 on what contracts delivered, at or below its member. Purchases mirror this.
+/// A sale is at most what meters fed in, and from rules 5 on what contracts delivered, at or below its
+/// member. Purchases mirror this.
 fn check_sources(sealed: &SealedEpoch, fill: &Position, violations: &mut Violations) {
     let member = &fill.placed.asset;
     let delivered = sealed.delivered(fill);
@@ -171,7 +173,8 @@ fn check_sources(sealed: &SealedEpoch, fill: &Position, violations: &mut Violati
     );
 }
 
-/// A seller with imbalance has no net surplus, and a buyer no net deficit. Under rules 4, any contract can break this.
+/// A seller with imbalance has no net surplus, and a buyer no net deficit. Under rules 4, any contract can
+/// break this.
 fn check_needless_imbalance(
     sealed: &SealedEpoch,
     fill: &Position,
@@ -217,7 +220,8 @@ fn check_unbacked(sealed: &SealedEpoch, fill: &Position, clearing: &Clearing, vi
     );
 }
 
-/// Compares a market's bill with its members' bills for the same epochs and block. They must have been sealed together.
+/// Compares a market's bill with its members' bills for the same epochs and block. They must have been sealed
+/// together.
 pub(super) fn check_bills(bills: &[IssuedBill], violations: &mut Violations) {
     fn lines(issued: &IssuedBill) -> impl Iterator<Item = &Value> {
         issued.bill["period"]["markets"].as_array().into_iter().flatten()

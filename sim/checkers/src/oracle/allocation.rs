@@ -1,11 +1,14 @@
-//! The allocation of rules 2 (docs/reference/rules.md, section 5), followed literally and recomputed from scratch at every step.
+//! The allocation of rules 2 (docs/reference/rules.md, section 5), followed literally and recomputed from
+//! scratch at every step.
 //!
-//! The allocation decides how much energy and CO2 each contract delivers in an epoch. The owners of contracts take turns, and each
-//! serves its own contracts in merit order. Rules 3 take their quantities from [`super::quantities`], and everything else from here.
+//! The allocation decides how much energy and CO2 each contract delivers in an epoch. The owners of contracts
+//! take turns, and each serves its own contracts in merit order. Rules 3 take their quantities from
+//! [`super::quantities`], and everything else from here.
 //!
-//! - Only the contracts' amounts are stored. Every flow and surplus is derived from them and from the meters when it is needed.
-//! - An asset is an index into the columns of a [`Community`], and a contract's `number` is its index into the list of contracts, so
-//!   that results can be compared directly with the product's allocation.
+//! - Only the contracts' amounts are stored. Every flow and surplus is derived from them and from the meters
+//!   when it is needed.
+//! - An asset is an index into the columns of a [`Community`], and a contract's `number` is its index into
+//!   the list of contracts, so that results can be compared directly with the product's allocation.
 
 use std::collections::BTreeSet;
 
@@ -80,8 +83,8 @@ pub struct Delivered {
 }
 
 impl Mix {
-    /// Adds an amount, or subtracts it if `sign` is −1. In this module, sums wrap and products saturate at 128 bits, far beyond what
-    /// any ledger may book.
+    /// Adds an amount, or subtracts it if `sign` is −1. In this module, sums wrap and products saturate at
+    /// 128 bits, far beyond what any ledger may book.
     pub(super) fn add(&mut self, sign: i128, amount: Mix) {
         self.energy = self.energy.wrapping_add(sign.wrapping_mul(amount.energy));
         self.co2 = self.co2.wrapping_add(sign.wrapping_mul(amount.co2));
@@ -116,7 +119,8 @@ pub(super) struct Flows {
     pub(super) gave: Mix,
 }
 
-/// An asset's residual postings: the netted part (`.net`) and the part that is passed on (`.end`), for each direction.
+/// An asset's residual postings: the netted part (`.net`) and the part that is passed on (`.end`), for each
+/// direction.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Residual {
     /// `a → upstream_from`, `.net`.
@@ -160,7 +164,8 @@ impl Flows {
         sum
     }
 
-    /// The residual is first netted against the asset's own metered flow in the opposite direction. The rest is passed on.
+    /// The residual is first netted against the asset's own metered flow in the opposite direction. The rest
+    /// is passed on.
     pub(super) fn residual_postings(self) -> Residual {
         let residual = self.residual();
         let Flows {
@@ -261,18 +266,22 @@ pub(super) struct SupplyAndDemand {
 pub(super) enum Purpose {
     /// One contract. Both of its sides are detached.
     Contract,
-    /// What a pool's owner has available (`avail` in the specification). The partner is detached only if precedence requires it.
+    /// What a pool's owner has available (`avail` in the specification). The partner is detached only if
+    /// precedence requires it.
     Pool,
 }
 
-/// Decides which owner has the next turn: the least key does. The fields are compared in their order, and `false` goes first.
+/// Decides which owner has the next turn: the least key does. The fields are compared in their order, and
+/// `false` goes first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct TurnKey {
-    /// Test (a) of "Turns": another remaining owner's firm contract or as-available sale delivers to a seller in this owner's contracts.
+    /// Test (a) of "Turns": another remaining owner's firm contract or as-available sale delivers to a seller
+    /// in this owner's contracts.
     pub(super) awaits_unconditional_delivery: bool,
     /// Test (b): any contract of another remaining owner does so.
     pub(super) awaits_delivery: bool,
-    /// Test (c): a party to another remaining owner's contract is below a party to this owner's, and isn't one of them.
+    /// Test (c): a party to another remaining owner's contract is below a party to this owner's, and isn't
+    /// one of them.
     pub(super) awaits_party_below: bool,
     /// The best priority among the owner's contracts.
     pub(super) priority: i64,
@@ -323,7 +332,8 @@ pub fn deal(community: &Community) -> Vec<Delivered> {
     take_turns(community, None)
 }
 
-/// Gives each owner its turn. If quantities are `given`, as under rules 3, they replace the computed ones for non-firm contracts.
+/// Gives each owner its turn. If quantities are `given`, as under rules 3, they replace the computed ones for
+/// non-firm contracts.
 pub(super) fn take_turns(community: &Community, given: Option<Vec<i128>>) -> Vec<Delivered> {
     let mut allocator = Allocator {
         given,
@@ -350,7 +360,8 @@ pub(super) fn take_turns(community: &Community, given: Option<Vec<i128>>) -> Vec
 
 /// Orders the assets so that each comes before its upstreams.
 fn bottom_up(community: &Community) -> Vec<usize> {
-    // Raise every upstream above the assets below it, until nothing changes. That ends, because the upstreams form no cycle.
+    // Raise every upstream above the assets below it, until nothing changes. That ends, because the upstreams
+    // form no cycle.
     let mut height = vec![0_usize; community.made.len()];
     let mut changed = true;
     while changed {
@@ -472,7 +483,8 @@ impl<'a> Allocator<'a> {
         });
         let mut all: Vec<Flows> = metered.collect();
 
-        // A contract counts in its partner's flows. The owner's flows exclude it, and `surplus_in` accounts for that.
+        // A contract counts in its partner's flows. The owner's flows exclude it, and `surplus_in` accounts
+        // for that.
         for (number, c) in self.contracts() {
             all[c.partner].got.add(sign(c), self.state[number].trade());
         }
@@ -489,7 +501,8 @@ impl<'a> Allocator<'a> {
         all
     }
 
-    /// Adds an asset's metered values, its residual and the counters of its contracts to the flows of its upstreams.
+    /// Adds an asset's metered values, its residual and the counters of its contracts to the flows of its
+    /// upstreams.
     fn pass_upstream(&self, asset: usize, all: &mut [Flows]) {
         let flows = all[asset];
         let residual = flows.residual_postings();
@@ -509,7 +522,8 @@ impl<'a> Allocator<'a> {
             gave.add(-1, residual.net_from);
         }
 
-        // A counter takes the traded energy back: what was sold from `upstream_to`, and what was bought from `upstream_from`.
+        // A counter takes the traded energy back: what was sold from `upstream_to`, and what was bought from
+        // `upstream_from`.
         for (number, c) in self.contracts().filter(|(_, c)| c.owner == asset) {
             let state = self.state[number];
             if !state.counter {
@@ -642,13 +656,14 @@ impl<'a> Allocator<'a> {
         part.map_or(energy, |part| energy.min(part))
     }
 
-    /// Whether a contract delivers the seller's supply, whatever the buyer needs. An as-available sale usually does.
+    /// Whether a contract delivers the seller's supply, whatever the buyer needs. An as-available sale
+    /// usually does.
     pub(super) fn ignores_demand(&self, c: &Contract) -> bool {
         c.delivery == Delivery::AsAvailable && c.sells && !self.would_sell_back(c)
     }
 
-    /// Whether an as-available sale could sell energy back to its source: the partner's surplus reaches the owner, or the partner has
-    /// sold to the owner in this allocation.
+    /// Whether an as-available sale could sell energy back to its source: the partner's surplus reaches the
+    /// owner, or the partner has sold to the owner in this allocation.
     fn would_sell_back(&self, c: &Contract) -> bool {
         if self.upstream_to_chain(c.partner).contains(&c.owner) {
             return true;
@@ -676,8 +691,8 @@ impl<'a> Allocator<'a> {
             detached.insert(c.partner);
         }
 
-        // Contracted parties take precedence: if one side is above the other, the assets directly below it that compete with the
-        // other side are detached too.
+        // Contracted parties take precedence: if one side is above the other, the assets directly below it
+        // that compete with the other side are detached too.
         let flows = self.flows(&detached);
         let seller_is_above = self.above(buyer(c)).contains(&seller(c));
         let buyer_is_above = self.above(seller(c)).contains(&buyer(c));
@@ -712,7 +727,8 @@ impl<'a> Allocator<'a> {
         (self.surplus_in(flows, seller(c)) - sold_above).max(0)
     }
 
-    /// The buyer's deficit and that of its customers, less what an asset above it has already bought for that.
+    /// The buyer's deficit and that of its customers, less what an asset above it has already bought for
+    /// that.
     fn demand(&self, c: &Contract, flows: &[Flows], purpose: Purpose) -> i128 {
         let mut bought_above = 0;
         for asset in self.upstream_from_chain(buyer(c)) {
@@ -729,7 +745,8 @@ impl<'a> Allocator<'a> {
 
     /// What the buyer of `purchase` can resell at no loss, through contracts that are still to be served.
     ///
-    /// It is 0 while rules 3 compute their quantities, because [`Self::set_energy`] has marked those contracts as served.
+    /// It is 0 while rules 3 compute their quantities, because [`Self::set_energy`] has marked those
+    /// contracts as served.
     fn customers_demand(&self, purchase: &Contract, flows: &[Flows], purpose: Purpose) -> i128 {
         let trader = buyer(purchase);
         let mut demand = 0;
@@ -762,7 +779,8 @@ impl<'a> Allocator<'a> {
             .sum()
     }
 
-    /// Divides what a pool's owner has available among its contracts, by their shares or else by their partners' needs.
+    /// Divides what a pool's owner has available among its contracts, by their shares or else by their
+    /// partners' needs.
     fn serve_pool(&mut self, pool: &[usize]) {
         let contracts = &self.community.contracts;
         let epoch = self.community.epoch;
@@ -824,8 +842,8 @@ impl<'a> Allocator<'a> {
         self.sale_co2(&self.flows(&Set::new()), member, energy, Mix::default())
     }
 
-    /// The CO2 of a sale. It is filled first from what the seller got, and then from what it made. What the seller doesn't have is
-    /// delivered at the intensity of `buyer_mix`.
+    /// The CO2 of a sale. It is filled first from what the seller got, and then from what it made. What the
+    /// seller doesn't have is delivered at the intensity of `buyer_mix`.
     fn sale_co2(&self, flows: &[Flows], seller: usize, energy: i128, buyer_mix: Mix) -> i128 {
         let Flows {
             mut made,
@@ -834,8 +852,8 @@ impl<'a> Allocator<'a> {
             ..
         } = flows[seller];
 
-        // The flows have an asset's contracts only where it is the partner. Add the seller's own contracts so far, and take out the
-        // firm ones of other owners whose CO2 isn't known yet.
+        // The flows have an asset's contracts only where it is the partner. Add the seller's own contracts so
+        // far, and take out the firm ones of other owners whose CO2 isn't known yet.
         for (number, c) in self.contracts() {
             let state = self.state[number];
             let is_own_and_known = c.owner == seller && state.co2.is_some();
@@ -870,7 +888,8 @@ impl<'a> Allocator<'a> {
             self.state[*number].counter = true;
         }
 
-        // Add the contracts one by one. Each counter carries the change that its contract makes to the CO2 that is passed upstream.
+        // Add the contracts one by one. Each counter carries the change that its contract makes to the CO2
+        // that is passed upstream.
         let mut flows = self.flows(&Set::new())[owner];
         let mut before = flows.co2_passed_on();
         for number in own {
@@ -899,7 +918,8 @@ fn reason_for_nothing(c: &Contract, energy: i128) -> Option<&'static str> {
 
 /// Divides the part of `base` that the shares of a fixed key add up to.
 pub(super) fn apportion_by_shares(base: i128, shares: &[i128], epoch: u64) -> Vec<i128> {
-    // Shares count as the whole if they fall short of it by less than a millionth each, as three times 0.333333 do.
+    // Shares count as the whole if they fall short of it by less than a millionth each, as three times
+    // 0.333333 do.
     let sum: i128 = shares.iter().sum();
     let is_whole = sum + shares.len() as i128 > WHOLE_SHARE;
 
@@ -932,7 +952,8 @@ pub(super) fn apportion(total: i128, weights: &[i128], epoch: u64) -> Vec<i128> 
     parts
 }
 
-/// Orders owners whose turns are otherwise equal, differently in each epoch. It depends on the owner's oldest contract of `priority`.
+/// Orders owners whose turns are otherwise equal, differently in each epoch. It depends on the owner's oldest
+/// contract of `priority`.
 pub(super) fn tie_breaker(community: &Community, owner: usize, priority: i64) -> u64 {
     let own = community
         .contracts

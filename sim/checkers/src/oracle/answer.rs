@@ -1,4 +1,5 @@
-//! Executes actions, and formats their outcomes in a notation shared by the oracle, the ledger and client responses.
+//! Executes actions, and formats their outcomes in a notation shared by the oracle, the ledger and client
+//! responses.
 
 use std::fmt;
 
@@ -45,11 +46,13 @@ pub enum Answer {
     Epoch(Vec<Seal>, Vec<(String, String)>),
     /// The approval was recorded, and the next seal now has this many.
     Approved(usize),
-    /// The action is pending: the assets whose operators must still sign, and how many more admins would complete it instead.
+    /// The action is pending: the assets whose operators must still sign, and how many more admins would
+    /// complete it instead.
     Pending(Vec<String>, usize),
     /// The action is deferred to this epoch. The operators of these assets can bring it forward by signing.
     Deferred(Vec<String>, u64),
-    /// A range of epochs was sealed: the seals of each epoch that had its turn, and the held assets of the last one.
+    /// A range of epochs was sealed: the seals of each epoch that had its turn, and the held assets of the
+    /// last one.
     Epochs(Vec<Vec<Seal>>, Vec<(String, String)>),
 }
 
@@ -62,8 +65,9 @@ impl Answer {
         }
     }
 
-    /// Formats the outcome as far as an HTTP response reveals it ([`crate::history::write_response`]). Unlike `Display`, this omits
-    /// the details of refused autoseals and held assets, and shows some successes only as `done`.
+    /// Formats the outcome as far as an HTTP response reveals it ([`crate::history::write_response`]). Unlike
+    /// `Display`, this omits the details of refused autoseals and held assets, and shows some successes only
+    /// as `done`.
     pub fn heard(&self) -> String {
         let code = |code: &String| code.split(' ').next().unwrap_or_default().to_owned();
         match self {

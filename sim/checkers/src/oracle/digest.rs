@@ -58,8 +58,8 @@ pub fn node(left: &Hash, right: &Hash) -> Hash {
 }
 
 thread_local! {
-    /// Caches valid signatures by a digest of key, signature and message, because a certificate is verified for every seal of its
-    /// blocks.
+    /// Caches valid signatures by a digest of key, signature and message, because a certificate is verified
+    /// for every seal of its blocks.
     static VERIFIED: RefCell<BTreeSet<Hash>> = const { RefCell::new(BTreeSet::new()) };
 }
 
@@ -323,7 +323,8 @@ mod tests {
             hex(&root(&[])),
             "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
         );
-        // Our leaves are digests, so the root of one all-zero leaf is the hash of the 0x00 prefix and 32 zero bytes.
+        // Our leaves are digests, so the root of one all-zero leaf is the hash of the 0x00 prefix and 32 zero
+        // bytes.
         assert_eq!(root(&[[0; 32]]), <Hash>::from(Sha256::digest([0; 33])));
         assert_eq!(base64url(b"any carnal pleas"), "YW55IGNhcm5hbCBwbGVhcw");
         assert_eq!(base64url(&[0xfb, 0xff]), "-_8");

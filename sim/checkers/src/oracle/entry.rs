@@ -1,6 +1,8 @@
-//! Decodes the canonical bytes of a log entry (docs/reference/rules.md, section 7), without the ledger's code.
+//! Decodes the canonical bytes of a log entry (docs/reference/rules.md, section 7), without the ledger's
+//! code.
 //!
-//! Signed bytes are sliced from the input, never re-encoded: otherwise a decoder and an encoder with the same bug would agree.
+//! Signed bytes are sliced from the input, never re-encoded: otherwise a decoder and an encoder with the same
+//! bug would agree.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -63,7 +65,8 @@ pub struct Genesis {
 }
 
 impl Genesis {
-    /// Whether the cluster is jointly founded, or its salt, with which the bytes begin, says that it keeps its log.
+    /// Whether the cluster is jointly founded, or its salt, with which the bytes begin, says that it keeps
+    /// its log.
     fn needs_version_4(&self) -> bool {
         self.joint || (self.bytes.starts_with(b"gs:rules") && self.bytes[12..].starts_with(b"gs:audit"))
     }
@@ -532,7 +535,8 @@ impl Reader<'_> {
         })
     }
 
-    /// Reads the trailing `valid_from` of an action's dated variant, which has its own tag. The undated variant has none.
+    /// Reads the trailing `valid_from` of an action's dated variant, which has its own tag. The undated
+    /// variant has none.
     fn dated(&mut self, tag: u8, undated_tag: u8) -> Option<Option<u64>> {
         if tag == undated_tag {
             Some(None)

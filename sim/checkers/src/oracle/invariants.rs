@@ -1,5 +1,6 @@
-//! The invariants of docs/reference/rules.md, section 6. They don't depend on how the books were computed, so they catch errors that the ledger and
-//! the oracle share. [`crate::clients::answers`] checks that nodes return these books.
+//! The invariants of docs/reference/rules.md, section 6. They don't depend on how the books were computed, so
+//! they catch errors that the ledger and the oracle share. [`crate::clients::answers`] checks that nodes
+//! return these books.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,7 +76,8 @@ fn conservation(oracle: &Oracle) -> Vec<String> {
     violations
 }
 
-/// I5: a contract never exceeds its cap per epoch or over its lifetime, and one of its versions delivers at a time.
+/// I5: a contract never exceeds its cap per epoch or over its lifetime, and one of its versions delivers at a
+/// time.
 fn caps(oracle: &Oracle) -> Vec<String> {
     let mut booked: BTreeMap<&String, BTreeMap<u64, i128>> = BTreeMap::new();
     for s in oracle.statements.iter().filter(|s| s.kind == "contract") {
@@ -124,11 +126,12 @@ fn caps(oracle: &Oracle) -> Vec<String> {
     violations
 }
 
-/// I4: contracts don't distort an upstream's balance. A sealed group passes upstream its metered net, plus its net purchases from
-/// outside the group.
+/// I4: contracts don't distort an upstream's balance. A sealed group passes upstream its metered net, plus
+/// its net purchases from outside the group.
 ///
-/// This is checked for an asset whose descendants all have both upstreams within the group and are sealed with nothing late, in epochs
-/// in which no rule changed. A reversal runs in the opposite direction, so it offsets the amount that it reverses.
+/// This is checked for an asset whose descendants all have both upstreams within the group and are sealed
+/// with nothing late, in epochs in which no rule changed. A reversal runs in the opposite direction, so it
+/// offsets the amount that it reverses.
 fn upstream(book: &Book) -> Vec<String> {
     let mut violations = Vec::new();
     for Group { head, epoch, members } in sealed_groups(book) {

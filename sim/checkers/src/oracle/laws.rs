@@ -1,14 +1,16 @@
-//! The four laws of docs/reference/rules.md. They follow from what a contract means, so this module uses only the allocation's input
-//! types, and none of its code.
+//! The four laws of docs/reference/rules.md. They follow from what a contract means, so this module uses only
+//! the allocation's input types, and none of its code.
 //!
-//! A party's *net* is what its meters, and those below it, fed in less what they drew. It *ends* with its net plus its purchases minus
-//! its sales. Laws 1 to 3 apply only to parties that have a net; see [`Deliveries::net`].
+//! A party's *net* is what its meters, and those below it, fed in less what they drew. It *ends* with its net
+//! plus its purchases minus its sales. Laws 1 to 3 apply only to parties that have a net; see
+//! [`Deliveries::net`].
 
 use super::allocation::{Community, Contract, Delivery};
 
 /// Returns the violations by these deliveries, each as the law's number and a description.
 ///
-/// For law 4, `allocate` is given the community without the non-firm contracts of the worst priority, and returns its deliveries.
+/// For law 4, `allocate` is given the community without the non-firm contracts of the worst priority, and
+/// returns its deliveries.
 pub fn check(
     community: &Community,
     energy: &[i128],
@@ -37,7 +39,8 @@ pub fn check(
     violations
 }
 
-/// A law's number, and how it is broken. The description begins with `asset` or `contract` and that one's index.
+/// A law's number, and how it is broken. The description begins with `asset` or `contract` and that one's
+/// index.
 type Violation = (u8, String);
 
 fn seller(c: &Contract) -> usize {
@@ -87,7 +90,8 @@ impl Deliveries<'_> {
         None
     }
 
-    /// Law 3: if a seller ends with a surplus and its buyer with a deficit, their contract is at its limit or below `load_min`.
+    /// Law 3: if a seller ends with a surplus and its buyer with a deficit, their contract is at its limit or
+    /// below `load_min`.
     fn left_untraded(&self, number: usize, ends: &[Option<i128>]) -> Option<Violation> {
         let c = &self.community.contracts[number];
         if is_firm(c) {
@@ -167,8 +171,8 @@ impl Deliveries<'_> {
         from.is_some_and(reaches) || (to != from && to.is_some_and(reaches))
     }
 
-    /// A party's net. Returns `None` for an asset without contracts, if another party is above or below it, or if an asset below it has
-    /// two different upstreams.
+    /// A party's net. Returns `None` for an asset without contracts, if another party is above or below it,
+    /// or if an asset below it has two different upstreams.
     fn net(&self, party: usize) -> Option<i128> {
         if !self.is_party(party) {
             return None;
@@ -191,8 +195,8 @@ impl Deliveries<'_> {
         Some(net)
     }
 
-    /// The lesser of the contract's cap and its fixed share. The share is taken of what the pool delivered plus what its owner has
-    /// `left`, less 1 Wh for rounding.
+    /// The lesser of the contract's cap and its fixed share. The share is taken of what the pool delivered
+    /// plus what its owner has `left`, less 1 Wh for rounding.
     fn limit(&self, c: &Contract, left: i128) -> i128 {
         let share_in_pool = |other: &Contract| match other.delivery {
             Delivery::Shared(share)

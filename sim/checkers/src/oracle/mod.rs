@@ -1,9 +1,11 @@
-//! The oracle: a second, deliberately naive implementation of docs/reference/rules.md that works from the bytes of the log.
+//! The oracle: a second, deliberately naive implementation of docs/reference/rules.md that works from the
+//! bytes of the log.
 //!
-//! It shares no code with the ledger. [`entry`] decodes log entries, and [`model`] holds assets, statements and seals. Rules 1 are in
-//! `rules_v1`; sections 3 to 6 in `rules_v2`, [`allocation`], [`quantities`] and [`reading`]; section 8 in [`book`] and [`parties`];
-//! section 7 in [`digest`] and [`proof`]; section 11 in [`market`]. [`comparison`] applies one committed log to both the oracle and a
-//! ledger, and reports the differences.
+//! It shares no code with the ledger. [`entry`] decodes log entries, and [`model`] holds assets, statements
+//! and seals. Rules 1 are in `rules_v1`; sections 3 to 6 in `rules_v2`, [`allocation`], [`quantities`] and
+//! [`reading`]; section 8 in [`book`] and [`parties`]; section 7 in [`digest`] and [`proof`]; section 11 in
+//! [`market`]. [`comparison`] applies one committed log to both the oracle and a ledger, and reports the
+//! differences.
 
 pub mod allocation;
 pub mod answer;

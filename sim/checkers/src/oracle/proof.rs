@@ -175,7 +175,8 @@ fn path_root(leaf: &Hash, path: &Value, count: Option<u64>) -> Option<Hash> {
     subtree_root(leaf, index, count, &hashes?)
 }
 
-/// Computes the root recursively. The last hash is the root of the sibling subtree; the others are the path within the leaf's subtree.
+/// Computes the root recursively. The last hash is the root of the sibling subtree; the others are the path
+/// within the leaf's subtree.
 fn subtree_root(leaf: &Hash, index: u64, count: u64, hashes: &[Hash]) -> Option<Hash> {
     if count == 1 {
         return hashes.is_empty().then(|| digest::root(&[*leaf]));

@@ -1,8 +1,9 @@
-//! The quantities of rules 3 (docs/reference/rules.md, "Quantities" and "Resale"), followed literally: every list is scanned, and every
-//! surplus is recomputed from the meters.
+//! The quantities of rules 3 (docs/reference/rules.md, "Quantities" and "Resale"), followed literally: every
+//! list is scanned, and every surplus is recomputed from the meters.
 //!
-//! Priorities are served in ascending order over all owners, each in the four steps of [`State::serve_priority`]. No step reduces an
-//! earlier delivery: only a batch of resales takes anything back, and only what it has added itself.
+//! Priorities are served in ascending order over all owners, each in the four steps of
+//! [`State::serve_priority`]. No step reduces an earlier delivery: only a batch of resales takes anything
+//! back, and only what it has added itself.
 //!
 //! Throughout, `n` is a contract's index, and `asset` the side from which the contract is seen.
 
@@ -39,7 +40,8 @@ pub fn allocate(community: &Community) -> Vec<Delivered> {
         state.serve_priority(level);
     }
 
-    // The second pass assigns the CO2. It is given a refused quantity too, which it refuses again with the reason `below_load_min`.
+    // The second pass assigns the CO2. It is given a refused quantity too, which it refuses again with the
+    // reason `below_load_min`.
     let given = (0..count).map(|n| state.allocator.energy(n).max(state.refused[n]));
     take_turns(community, Some(given.collect()))
 }
@@ -47,7 +49,8 @@ pub fn allocate(community: &Community) -> Vec<Delivered> {
 struct State<'a> {
     community: &'a Community,
     allocator: Allocator<'a>,
-    /// The open contracts, by priority and age. A non-firm contract is open once its priority has been reached.
+    /// The open contracts, by priority and age. A non-firm contract is open once its priority has been
+    /// reached.
     open: Vec<usize>,
     /// For each contract under a fixed key, the largest part that it has had.
     parts: Vec<i128>,
@@ -143,7 +146,8 @@ impl State<'_> {
         self.open_contracts(asset, buyer)
     }
 
-    /// The open contracts in which the asset is on this `side`, by priority and age. Its own pools stand at their first contracts.
+    /// The open contracts in which the asset is on this `side`, by priority and age. Its own pools stand at
+    /// their first contracts.
     fn open_contracts(&self, asset: usize, side: fn(&Contract) -> usize) -> VecDeque<usize> {
         let mut list: Vec<usize> = self
             .open
@@ -158,7 +162,8 @@ impl State<'_> {
         list.into()
     }
 
-    /// Whether the other side is a member: a buyer that draws from the asset, or a seller that delivers to it, directly or not.
+    /// Whether the other side is a member: a buyer that draws from the asset, or a seller that delivers to
+    /// it, directly or not.
     fn is_with_member(&self, n: usize, asset: usize) -> bool {
         let other = self.other_side(n, asset);
         let chain = if self.is_sale(n, asset) {
@@ -178,7 +183,8 @@ impl State<'_> {
         !self.is_with_member(n, asset) && !self.is_upward(n, asset)
     }
 
-    /// How much more a contract may deliver. Under a fixed key, the largest part that it has had limits it too.
+    /// How much more a contract may deliver. Under a fixed key, the largest part that it has had limits it
+    /// too.
     fn room(&self, n: usize) -> i128 {
         self.room_with_part(n, 0)
     }
@@ -192,7 +198,8 @@ impl State<'_> {
         (limit - self.allocator.energy(n)).max(0)
     }
 
-    /// A contract's room as one side sees it. The owner ignores a fixed part, because it can apportion a larger one.
+    /// A contract's room as one side sees it. The owner ignores a fixed part, because it can apportion a
+    /// larger one.
     fn room_for(&self, n: usize, asset: usize) -> i128 {
         if self.contract(n).owner == asset {
             self.room_with_part(n, i128::MAX)
@@ -239,7 +246,8 @@ impl State<'_> {
 
 /// Contracts and pools.
 impl State<'_> {
-    /// Adds up to `max` to a contract's quantity, unless that would leave it below `load_min`. Returns the amount added.
+    /// Adds up to `max` to a contract's quantity, unless that would leave it below `load_min`. Returns the
+    /// amount added.
     fn deliver(&mut self, n: usize, max: i128, limited_by: LimitedBy) -> i128 {
         if max == 0 {
             return 0;
@@ -265,7 +273,8 @@ impl State<'_> {
         self.deliver(n, self.room(n), LimitedBy::SupplyAndDemand);
     }
 
-    /// Each contract's part of what is `available` and what the pool has delivered. Under a dynamic key, all parts are 0.
+    /// Each contract's part of what is `available` and what the pool has delivered. Under a dynamic key, all
+    /// parts are 0.
     fn fixed_parts(&self, pool: &[usize], available: i128) -> Vec<i128> {
         let delivered: i128 = pool.iter().map(|n| self.allocator.energy(*n)).sum();
         let shares: Vec<i128> = pool
@@ -275,7 +284,8 @@ impl State<'_> {
         apportion_by_shares(available + delivered, &shares, self.community.epoch)
     }
 
-    /// The need of each contract of a pool: its partner's demand or supply, up to its room. Only the `served` contracts have one.
+    /// The need of each contract of a pool: its partner's demand or supply, up to its room. Only the `served`
+    /// contracts have one.
     fn needs(&self, pool: &[usize], served: &[usize], fixed_parts: &[i128]) -> Vec<i128> {
         let need = |(&n, &part): (&usize, &i128)| {
             if !served.contains(&n) {
@@ -334,7 +344,8 @@ impl State<'_> {
 
 /// The steps of a priority.
 impl State<'_> {
-    /// Runs the four steps for the contracts of one priority, its `level`. Their order puts use before resale.
+    /// Runs the four steps for the contracts of one priority, its `level`. Their order puts use before
+    /// resale.
     fn serve_priority(&mut self, level: &[usize]) {
         let before = self.energies();
         self.open.extend(level);
@@ -368,7 +379,8 @@ impl State<'_> {
 
     /// Step 1: the owners of the level's contracts take turns, and serve these contracts.
     fn direct_trades(&mut self, level: &[usize]) {
-        // Only the level's contracts decide the turns. Ties are broken by all contracts of its priority, including the firm ones.
+        // Only the level's contracts decide the turns. Ties are broken by all contracts of its priority,
+        // including the firm ones.
         let community = self.community;
         let level_only = Community {
             contracts: level.iter().map(|n| *self.contract(*n)).collect(),
@@ -394,7 +406,8 @@ impl State<'_> {
         }
     }
 
-    /// Serves an owner's contracts of one level in merit order: the purchases before the sales, and each by age.
+    /// Serves an owner's contracts of one level in merit order: the purchases before the sales, and each by
+    /// age.
     fn take_turn(&mut self, owner: usize, level: &[usize]) {
         let mut own: Vec<usize> = level
             .iter()
@@ -419,7 +432,8 @@ impl State<'_> {
         }
     }
 
-    /// Step 2: each asset that has bought at this priority serves its unmet sales again. Returns those that still have a surplus.
+    /// Step 2: each asset that has bought at this priority serves its unmet sales again. Returns those that
+    /// still have a surplus.
     fn pass_on(&mut self, top_down: &[usize], before: &[i128]) -> Vec<usize> {
         let mut had_turn = Vec::new();
         for &asset in top_down {
@@ -444,8 +458,8 @@ impl State<'_> {
         level.iter().any(is_party) || self.open_purchases(asset).iter().any(has_new_supply)
     }
 
-    /// Step 4: each asset that has sold to a non-member at this priority serves its unmet purchases from members again. A group thus
-    /// pays for its members' energy that it sold.
+    /// Step 4: each asset that has sold to a non-member at this priority serves its unmet purchases from
+    /// members again. A group thus pays for its members' energy that it sold.
     fn buy_from_members(&mut self, top_down: &[usize], before: &[i128]) {
         for &asset in top_down {
             let sold_to_non_member =
@@ -470,11 +484,13 @@ impl State<'_> {
         None
     }
 
-    /// Serves the unmet ones among an asset's sales or purchases: its own pools as such, once, and other contracts as `matched`.
+    /// Serves the unmet ones among an asset's sales or purchases: its own pools as such, once, and other
+    /// contracts as `matched`.
     fn serve_again(&mut self, asset: usize, all: VecDeque<usize>) {
         let mut rest = all.clone();
         while let Some(n) = self.next_unmet(&mut rest, asset) {
-            // The asset skips a contract for which it has no supply or demand, and stops if that is one with a member.
+            // The asset skips a contract for which it has no supply or demand, and stops if that is one with
+            // a member.
             if self.supply_or_demand(n, asset, Purpose::Contract) == 0 {
                 if self.is_with_member(n, asset) {
                     return;
@@ -510,7 +526,8 @@ impl State<'_> {
         purchases
     }
 
-    /// The highest price among the purchases that a sale may use. `None` if there is no such purchase, or the sale is not an outside one.
+    /// The highest price among the purchases that a sale may use. `None` if there is no such purchase, or the
+    /// sale is not an outside one.
     fn price_limit(&self, sale: usize, trader: usize) -> Option<i128> {
         if !self.is_outside(sale, trader) {
             return None;
@@ -529,7 +546,8 @@ impl State<'_> {
             let pool = self.pool(sale, trader);
             sales.retain(|n| !pool.contains(n));
 
-            // A single sale has at most one limit. A pool forms a batch for each limit of its contracts, lowest first.
+            // A single sale has at most one limit. A pool forms a batch for each limit of its contracts,
+            // lowest first.
             let contracts = pool.iter().chain([&sale]);
             let limits: BTreeSet<i128> = contracts.filter_map(|n| self.price_limit(*n, trader)).collect();
             for limit in limits {
@@ -569,7 +587,8 @@ impl State<'_> {
         })
     }
 
-    /// The trader's deficit, plus each customer's deficit up to the room of the unmet sales to it at `min_price` or more.
+    /// The trader's deficit, plus each customer's deficit up to the room of the unmet sales to it at
+    /// `min_price` or more.
     fn batch_demand(&self, trader: usize, min_price: i128) -> i128 {
         let mut sales = self.outside_sales(trader, min_price);
         sales.retain(|n| self.is_unmet(*n, trader));
@@ -590,8 +609,9 @@ impl State<'_> {
         demand.min(self.room(sale))
     }
 
-    /// Resells through `first`, and through those unmet sales directly `following` it that have the same limit and are in no pool.
-    /// They are removed from that list. Returns whether the purchases are exhausted.
+    /// Resells through `first`, and through those unmet sales directly `following` it that have the same
+    /// limit and are in no pool. They are removed from that list. Returns whether the purchases are
+    /// exhausted.
     fn resell_singles(&mut self, start: &Batch, first: usize, following: &mut VecDeque<usize>) -> bool {
         let mut sales = vec![first];
         let mut is_first_attempt = true;
@@ -602,8 +622,8 @@ impl State<'_> {
                 state.serve_as_matched(sale);
                 index += 1;
 
-                // Whether the next sale is unmet depends on those before it, so the batch grows as it is served. A later attempt
-                // repeats the same sales.
+                // Whether the next sale is unmet depends on those before it, so the batch grows as it is
+                // served. A later attempt repeats the same sales.
                 if is_first_attempt && !state.is_exhausted(batch, first) {
                     sales.extend(state.next_in_batch(batch, following));
                 }
@@ -612,7 +632,8 @@ impl State<'_> {
         })
     }
 
-    /// Removes the next unmet sale from `following`, if it belongs to the same batch. Otherwise the list stays as it is.
+    /// Removes the next unmet sale from `following`, if it belongs to the same batch. Otherwise the list
+    /// stays as it is.
     fn next_in_batch(&self, batch: &Batch, following: &mut VecDeque<usize>) -> Option<usize> {
         let mut rest = following.clone();
         let next = self.next_unmet(&mut rest, batch.trader)?;
@@ -626,7 +647,8 @@ impl State<'_> {
         Some(next)
     }
 
-    /// Resells through those contracts of a pool that are priced at the limit or higher. Returns whether the purchases are exhausted.
+    /// Resells through those contracts of a pool that are priced at the limit or higher. Returns whether the
+    /// purchases are exhausted.
     fn resell_pool(&mut self, start: &Batch, pool: &[usize]) -> bool {
         let mut served = Vec::from(self.outside_sales(start.trader, start.price_limit));
         served.retain(|n| pool.contains(n));
@@ -651,8 +673,8 @@ impl State<'_> {
         batch.ran_out && self.supply_or_demand(first, batch.trader, Purpose::Contract) == 0
     }
 
-    /// Lets `sell` borrow from the purchases and serve the batch's sales, and then buys only what was used. Returns whether the first
-    /// attempt exhausted the purchases.
+    /// Lets `sell` borrow from the purchases and serve the batch's sales, and then buys only what was used.
+    /// Returns whether the first attempt exhausted the purchases.
     fn sell_and_buy(
         &mut self,
         start: &Batch,
@@ -693,7 +715,8 @@ impl State<'_> {
                 break;
             }
 
-            // A `load_min` refused the smaller amount, so the sales aren't covered. Reverse the batch, and repeat it with less.
+            // A `load_min` refused the smaller amount, so the sales aren't covered. Reverse the batch, and
+            // repeat it with less.
             self.restore(self.open_purchases(trader), &before);
             self.restore(self.open_sales(trader), &before);
             max = bought.taken;
@@ -708,7 +731,8 @@ impl State<'_> {
         }
     }
 
-    /// Takes from the batch's purchases until the trader's supply covers `need`, or nothing more can be taken.
+    /// Takes from the batch's purchases until the trader's supply covers `need`, or nothing more can be
+    /// taken.
     fn borrow(&mut self, batch: &mut Batch, sale: usize, need: i128) {
         while self.supply_or_demand(sale, batch.trader, Purpose::Contract) < need {
             if !self.take(batch) {
@@ -717,8 +741,8 @@ impl State<'_> {
         }
     }
 
-    /// Serves the next unmet purchase or buying pool, regardless of the trader's demand. Returns `false` if there is none, or if no
-    /// more may be taken.
+    /// Serves the next unmet purchase or buying pool, regardless of the trader's demand. Returns `false` if
+    /// there is none, or if no more may be taken.
     fn take(&mut self, batch: &mut Batch) -> bool {
         let max = batch.max - batch.taken;
         if max == 0 {
@@ -735,7 +759,8 @@ impl State<'_> {
             return true;
         }
 
-        // A buying pool is taken as a whole, and divided like a dynamic key. A fixed key only limits each contract's room.
+        // A buying pool is taken as a whole, and divided like a dynamic key. A fixed key only limits each
+        // contract's room.
         batch.purchases.retain(|n| !pool.contains(n));
         let served = Vec::from(self.outside_purchases(batch.trader, batch.price_limit));
         let parts = self.fixed_parts(&pool, (batch.demand - batch.taken).max(0));

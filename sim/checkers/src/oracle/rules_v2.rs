@@ -1,7 +1,10 @@
-//! Sealing under rules 2 and later (docs/reference/rules.md, sections 4 and 6): computes each posting's target and books the difference.
+//! Sealing under rules 2 and later (docs/reference/rules.md, sections 4 and 6): computes each posting's
+//! target and books the difference.
 //!
-//! - Statements are only ever appended. A posting that has too much is reduced by a statement in the other direction, marked `back`.
-//! - The allocation starts from the epoch's metered values and terms, and not from what sealing has booked in it before.
+//! - Statements are only ever appended. A posting that has too much is reduced by a statement in the other
+//!   direction, marked `back`.
+//! - The allocation starts from the epoch's metered values and terms, and not from what sealing has booked in
+//!   it before.
 //! - All of an asset's adjustments are computed before one is booked, so a refused seal books nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +16,8 @@ use super::model::{
 };
 use super::{laws, quantities};
 
-/// Identifies one of an asset's postings in an epoch: the net delivery from one side to the other under one label or contract.
+/// Identifies one of an asset's postings in an epoch: the net delivery from one side to the other under one
+/// label or contract.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Posting {
     /// The label, or the contract's id.
@@ -105,7 +109,8 @@ fn residual_targets(asset: &str, upstreams: &Upstreams, flows: Flows) -> Posting
     targets
 }
 
-/// The targets of a contract's posting and of its counter, which takes the same energy out of the owner's trade with its upstream.
+/// The targets of a contract's posting and of its counter, which takes the same energy out of the owner's
+/// trade with its upstream.
 fn trade_targets(
     owner: &str,
     upstreams: &Upstreams,
@@ -167,7 +172,8 @@ impl Oracle {
         meter.or_else(|| s.contract.as_ref().and_then(owner))
     }
 
-    /// An asset's postings with the amounts that the selected statements booked, in the order of their first statements.
+    /// An asset's postings with the amounts that the selected statements booked, in the order of their first
+    /// statements.
     fn postings(&self, asset: &str, epoch: u64, select: impl Fn(&Statement) -> bool) -> Postings {
         let own = self
             .of_epoch(epoch)
@@ -209,7 +215,8 @@ impl Oracle {
             None
         };
         let label = if contract.is_some() { ".ppa" } else { id };
-        // Both totals are rounded, and not their difference, so that the values of all adjustments add up to the amount owed.
+        // Both totals are rounded, and not their difference, so that the values of all adjustments add up to
+        // the amount owed.
         let value = |c: &Terms| match posting.kind {
             "contract" => c.value(target.energy) - c.value(current.energy),
             _ => 0,
@@ -254,7 +261,8 @@ impl Oracle {
         }
     }
 
-    /// Sets the total that a meter drew under a label. Returns the number of booked statements, and whether one is late for a side.
+    /// Sets the total that a meter drew under a label. Returns the number of booked statements, and whether
+    /// one is late for a side.
     pub(super) fn set_total(&mut self, meter: &str, epoch: u64, drawn: Mix, label: &str) -> (u64, bool) {
         self.name(meter);
         let (from, to) = self.flow(meter, epoch, drawn.energy < 0);
@@ -313,8 +321,8 @@ impl Oracle {
                 (&mut flows.got, &mut flows.gave)
             };
 
-            // A reversal reduces the flow of the opposite direction. Counters and netted residuals are reversals, unless they are
-            // taken back themselves.
+            // A reversal reduces the flow of the opposite direction. Counters and netted residuals are
+            // reversals, unless they are taken back themselves.
             let is_reversal = (s.kind == "counter" || s.label == ".net") != s.back;
             if is_reversal {
                 let opposite = if is_incoming { outward } else { inward };
@@ -554,7 +562,8 @@ impl Oracle {
         }
     }
 
-    /// Books an asset's adjustments, and returns a seal in which only the residual, position, standing and contracts are set.
+    /// Books an asset's adjustments, and returns a seal in which only the residual, position, standing and
+    /// contracts are set.
     pub(super) fn close_v2(
         &mut self,
         asset: &str,
@@ -564,7 +573,8 @@ impl Oracle {
         let unsealed_flows = self.flows(asset, &self.unsealed(asset, epoch));
         let standing = self.flows(asset, &self.journal(asset, epoch)).standing();
 
-        // The seal lists what each contract has booked since the previous version, so the adjustments must be booked first.
+        // The seal lists what each contract has booked since the previous version, so the adjustments must be
+        // booked first.
         self.book_all(self.adjustments(asset, epoch, allocated, Part::All)?);
         let contracts = self.served_contracts(asset, epoch, allocated);
 
@@ -577,8 +587,8 @@ impl Oracle {
         })
     }
 
-    /// The contracts of an asset's next seal: the valid ones in merit order, and then, oldest first, those that were reversed because
-    /// they are no longer valid.
+    /// The contracts of an asset's next seal: the valid ones in merit order, and then, oldest first, those
+    /// that were reversed because they are no longer valid.
     fn served_contracts(&self, asset: &str, epoch: u64, allocated: &Deliveries) -> Vec<Served> {
         let mut booked: BTreeMap<String, i128> = BTreeMap::new();
         for s in self.unsealed(asset, epoch) {
@@ -619,7 +629,8 @@ impl Oracle {
         under: Option<&str>,
         allocated: &Allocation,
     ) -> Sealed {
-        // The trades come first. A trade that was booked after its partner's seal would be late for that partner.
+        // The trades come first. A trade that was booked after its partner's seal would be late for that
+        // partner.
         self.book_trades(epoch, under, allocated);
 
         // After a backdated change of a rule, a seal can make an asset due again that has had its turn.
@@ -640,7 +651,8 @@ impl Oracle {
         (seals, held.into_iter().collect())
     }
 
-    /// Step 2 of sealing an epoch: seals each asset that is due, or becomes due because one below it is sealed.
+    /// Step 2 of sealing an epoch: seals each asset that is due, or becomes due because one below it is
+    /// sealed.
     fn seal_due_assets(&mut self, epoch: u64, under: Option<&str>, allocated: &Allocation) -> Pass {
         let mut pass = Pass::default();
         let mut remaining = self.due_and_above(epoch, under, allocated);
@@ -669,7 +681,8 @@ impl Oracle {
         remaining.iter().find(is_ready).cloned()
     }
 
-    /// Step 1 of sealing an epoch: books each owner's trades, in order of the age of its oldest contract, and then the fills.
+    /// Step 1 of sealing an epoch: books each owner's trades, in order of the age of its oldest contract, and
+    /// then the fills.
     fn book_trades(&mut self, epoch: u64, under: Option<&str>, allocated: &Allocation) {
         let Some(allocated) = allocated else {
             return;
@@ -688,7 +701,8 @@ impl Oracle {
         }
     }
 
-    /// The owners of contracts, valid or not, in the scope of `under`. They are ordered by their oldest contracts.
+    /// The owners of contracts, valid or not, in the scope of `under`. They are ordered by their oldest
+    /// contracts.
     fn owners_by_age(&self, epoch: u64, under: Option<&str>) -> Vec<String> {
         let mut by_age: Vec<&Contract> = self.contracts.values().collect();
         by_age.sort_by_key(|c| c.age);
@@ -708,7 +722,8 @@ impl Oracle {
             return;
         }
 
-        // If an adjustment is out of range, nothing is booked here, and the asset is held when its turn to be sealed comes.
+        // If an adjustment is out of range, nothing is booked here, and the asset is held when its turn to be
+        // sealed comes.
         if let Ok(adjustments) = self.adjustments(asset, epoch, allocated, part) {
             self.book_all(adjustments);
         }

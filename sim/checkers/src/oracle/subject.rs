@@ -1,6 +1,7 @@
 //! The interface to the ledger under test.
 //!
-//! This crate doesn't depend on the product, so the caller implements [`Subject`] and reports each entry's effects in the oracle's types.
+//! This crate doesn't depend on the product, so the caller implements [`Subject`] and reports each entry's
+//! effects in the oracle's types.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -79,7 +80,8 @@ pub trait Subject: Sized {
     /// Otherwise returns a free-form description of what each ledger remembers.
     fn remembers_like(&self, other: &Self, signer: &Key, nonce: &Nonce) -> Result<(), String>;
 
-    /// Describes a difference from `other` that queries can observe. Remembered outcomes of envelopes are not compared.
+    /// Describes a difference from `other` that queries can observe. Remembered outcomes of envelopes are not
+    /// compared.
     fn difference(&self, other: &Self) -> Option<String>;
 
     /// Reads the rows of an archive table as a generic tool would, without knowledge of the ledger.
@@ -95,7 +97,8 @@ pub trait Subject: Sized {
         Vec::new()
     }
 
-    /// The imbalance of each member with a fill in an epoch, under its newest seal, and what it pays for that.
+    /// The imbalance of each member with a fill in an epoch, under its newest seal, and what it pays for
+    /// that.
     fn imbalances(&self, _epoch: u64) -> BTreeMap<String, Filled> {
         BTreeMap::new()
     }
@@ -105,7 +108,8 @@ pub trait Subject: Sized {
         Vec::new()
     }
 
-    /// Verifies a proof against a list of trusted keys with the ledger's own verifier, and returns the seal's digest.
+    /// Verifies a proof against a list of trusted keys with the ledger's own verifier, and returns the seal's
+    /// digest.
     ///
     /// # Errors
     /// Returns the reason if the proof is invalid.

@@ -23,7 +23,8 @@ impl Contract {
         self.versions().find(|terms| terms.id == id)
     }
 
-    /// The version in force in an epoch: the most recently created one that has begun. Earlier epochs count as the PPA's first.
+    /// The version in force in an epoch: the most recently created one that has begun. Earlier epochs count
+    /// as the PPA's first.
     pub fn terms_in(&self, epoch: u64) -> &Terms {
         let epoch = self.terms.valid_from.max(Some(epoch));
         self.later

@@ -1,4 +1,5 @@
-//! Audit: a node gives auditors the committed log from its first entry on, and the audit accepts it and finds the oracle's seals.
+//! Audit: a node gives auditors the committed log from its first entry on, and the audit accepts it and finds
+//! the oracle's seals.
 
 use std::collections::BTreeMap;
 

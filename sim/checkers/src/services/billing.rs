@@ -1,7 +1,7 @@
 //! Billing: a month is billed once, and its amounts add up to zero.
 //!
-//! "Once" means that the cluster records one run per month, and that a member's invoices and their corrections add up to the energy that
-//! was delivered to it. Prices are not checked.
+//! "Once" means that the cluster records one run per month, and that a member's invoices and their
+//! corrections add up to the energy that was delivered to it. Prices are not checked.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,8 @@ use super::{Findings, Verdict, integer, items, text};
 use crate::history::services::{BillingRun, Services};
 use crate::oracle::book::Book;
 
-/// The most that rounding may leave over per invoice, in cents. Its total, its VAT and its parts are rounded separately.
+/// The most that rounding may leave over per invoice, in cents. Its total, its VAT and its parts are rounded
+/// separately.
 const ROUNDING_CENTS: i128 = 5;
 
 /// Checks the runs of one community, which must be in the order of their months, and counts them.
@@ -60,7 +61,8 @@ fn check_sum(run: &Value) -> Verdict {
     }
 }
 
-/// Checks that a run and the `earlier` ones bill each member for what was delivered to it until the run's log entry.
+/// Checks that a run and the `earlier` ones bill each member for what was delivered to it until the run's log
+/// entry.
 fn check_energy<'a>(
     run: &'a BillingRun,
     earlier: impl Iterator<Item = &'a BillingRun>,

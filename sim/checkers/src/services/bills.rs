@@ -1,4 +1,5 @@
-//! Bills: a bill verifies, and its figures are the sums of the newest seals that were certified when it was made.
+//! Bills: a bill verifies, and its figures are the sums of the newest seals that were certified when it was
+//! made.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +33,8 @@ fn check_verification(issued: &IssuedBill, book: &Book) -> Verdict {
     match &issued.verified {
         Ok(verified) if *verified == issued.bill => Ok(()),
         Ok(_) => Err("differs from the bill that its proof gives".to_owned()),
-        // After a change of members or keys, a bill verifies only once the admins have endorsed the new voters, and says so.
+        // After a change of members or keys, a bill verifies only once the admins have endorsed the new
+        // voters, and says so.
         Err(_) if unlinked.is_some_and(|block| book.has_other_voters(block)) => Ok(()),
         Err(why) => Err(format!("doesn't verify: {why}")),
     }

@@ -1,5 +1,6 @@
-//! Events: between two ids, a stream has exactly the statements and seals of the log entries between them, in order. That holds across
-//! connections and nodes. If a node announces a gap, it may omit events, but still invents none.
+//! Events: between two ids, a stream has exactly the statements and seals of the log entries between them, in
+//! order. That holds across connections and nodes. If a node announces a gap, it may omit events, but still
+//! invents none.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,5 @@
-//! Forwarding: once a forwarder has delivered everything, each epoch of its meter has exactly the energy that the meter measured.
+//! Forwarding: once a forwarder has delivered everything, each epoch of its meter has exactly the energy that
+//! the meter measured.
 
 use std::collections::BTreeMap;
 

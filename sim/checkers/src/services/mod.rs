@@ -1,4 +1,5 @@
-//! Checkers of the services that build on the ledger. Each compares what clients received with the oracle's books.
+//! Checkers of the services that build on the ledger. Each compares what clients received with the oracle's
+//! books.
 
 pub mod audit;
 pub mod billing;

@@ -1,5 +1,5 @@
-//! Readings: once a meter reading is acknowledged, the meter has drawn exactly the difference from its first reading. Readings that were
-//! lost, repeated or late change nothing about that.
+//! Readings: once a meter reading is acknowledged, the meter has drawn exactly the difference from its first
+//! reading. Readings that were lost, repeated or late change nothing about that.
 //!
 //! Each meter must have one client, which repeats the first reading until it is acknowledged.
 

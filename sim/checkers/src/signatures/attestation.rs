@@ -1,8 +1,10 @@
-//! Attestation: a node signs only headers of committed entries, only the header that replay produces, and never two for one index. It
-//! persists the header before it sends the signature. It must also sign every block it computed that its own snapshot doesn't cover:
-//! a node that silently stopped signing would go unnoticed while the others form a quorum.
+//! Attestation: a node signs only headers of committed entries, only the header that replay produces, and
+//! never two for one index. It persists the header before it sends the signature. It must also sign every
+//! block it computed that its own snapshot doesn't cover: a node that silently stopped signing would go
+//! unnoticed while the others form a quorum.
 //!
-//! A seal's token is a signature too: a node issues none for a block it has not signed, or that it received in a snapshot.
+//! A seal's token is a signature too: a node issues none for a block it has not signed, or that it received
+//! in a snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +34,8 @@ pub struct Attestations {
     signed: BTreeMap<(u64, u64), BTreeSet<Hash>>,
     /// The last signed index that each node's own disk records.
     on_disk: BTreeMap<u64, u64>,
-    /// Whether the disks acknowledge syncs without being durable, which makes their signing records meaningless.
+    /// Whether the disks acknowledge syncs without being durable, which makes their signing records
+    /// meaningless.
     disks_untrusted: bool,
     /// The history of each node's signing record, as `(time, index)` in chronological order.
     recorded: BTreeMap<u64, Vec<(u64, u64)>>,
@@ -60,7 +63,8 @@ impl Attestations {
         self.disks_untrusted = true;
     }
 
-    /// Declares that a node deliberately signs wrong headers. It must still persist the header that it computed before it signs.
+    /// Declares that a node deliberately signs wrong headers. It must still persist the header that it
+    /// computed before it signs.
     pub fn distrust_signer(&mut self, node: u64) {
         self.faulty_signers.insert(node);
     }
@@ -99,13 +103,14 @@ impl Attestations {
         self.had.entry(node).or_default().insert(index);
     }
 
-    /// Records that a node received all entries after its snapshot (`covered`) up to `applied`. They may never reach its disk: the other
-    /// nodes can commit them while that disk is slow, and it may then fail.
+    /// Records that a node received all entries after its snapshot (`covered`) up to `applied`. They may
+    /// never reach its disk: the other nodes can commit them while that disk is slow, and it may then fail.
     pub fn applied(&mut self, node: u64, covered: Option<u64>, applied: u64) {
         let had = self.had.entry(node).or_default();
         let first = covered.map_or(0, |covered| covered + 1);
 
-        // This is called at every observation, so go back only as far as the first entry that is already known.
+        // This is called at every observation, so go back only as far as the first entry that is already
+        // known.
         for index in (first..=applied).rev() {
             if !had.insert(index) {
                 break;
@@ -206,7 +211,8 @@ impl Attestations {
         by_then.map(|(_, index)| *index).max()
     }
 
-    /// Reports tokens for blocks whose entries the node never had, including tokens returned in the final checks.
+    /// Reports tokens for blocks whose entries the node never had, including tokens returned in the final
+    /// checks.
     pub fn uncomputed(&self, history: &History) -> Vec<(u64, Finding)> {
         if self.disks_untrusted {
             return Vec::new();
@@ -223,8 +229,9 @@ impl Attestations {
         findings
     }
 
-    /// Reports nodes whose newest block in the final checks is later than the last one that their disk records as signed. `covered`
-    /// gives a node's snapshot index: the node need not have computed the blocks up to there itself.
+    /// Reports nodes whose newest block in the final checks is later than the last one that their disk
+    /// records as signed. `covered` gives a node's snapshot index: the node need not have computed the blocks
+    /// up to there itself.
     pub fn idle(&self, history: &History, covered: impl Fn(u64) -> Option<u64>) -> Vec<Finding> {
         let mut findings = Vec::new();
         for (node, shown) in &history.shown {

@@ -1,5 +1,6 @@
-//! Certificates: every acknowledged seal can be proven offline. A proof is valid if and only if enough distinct, unrevoked voters of the
-//! membership at its index signed the same header of the replayed chain. The oracle's verifier and the product's must agree.
+//! Certificates: every acknowledged seal can be proven offline. A proof is valid if and only if enough
+//! distinct, unrevoked voters of the membership at its index signed the same header of the replayed chain.
+//! The oracle's verifier and the product's must agree.
 
 use std::collections::BTreeSet;
 
@@ -66,7 +67,8 @@ fn check_proof<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<()
         signed_block = replayed_block(header, book)?;
     }
 
-    // Use the voters at the block's index with the keys they had then, as a verifier that knows the log would.
+    // Use the voters at the block's index with the keys they had then, as a verifier that knows the log
+    // would.
     let voters = signed_block.voters.first().into_iter().flatten();
     let keys: Vec<_> = voters.filter_map(|(node, key)| Some((*node, (*key)?))).collect();
 

@@ -1,7 +1,7 @@
 //! Compares the histories of a forked log, whose blocks need not have the same indexes.
 //!
-//! Two blocks are on one chain if one is an ancestor of the other. That must hold for all blocks that one honest node signs (`one
-//! chain`), and for all blocks that have a quorum (`one history`).
+//! Two blocks are on one chain if one is an ancestor of the other. That must hold for all blocks that one
+//! honest node signs (`one chain`), and for all blocks that have a quorum (`one history`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +33,8 @@ impl Chains {
         self.blocks.insert(block, Block { index, previous });
     }
 
-    /// Checks a node's signature against its earlier ones. A block that was never added is neither checked nor counted.
+    /// Checks a node's signature against its earlier ones. A block that was never added is neither checked
+    /// nor counted.
     pub fn signed(&mut self, node: u64, block: Hash) -> Option<Finding> {
         if !self.blocks.contains_key(&block) || !self.signatures.insert((node, block)) {
             return None;
@@ -45,7 +46,8 @@ impl Chains {
         ))
     }
 
-    /// Checks a block that has a quorum, if the dishonest nodes' signatures are counted, against the earlier such blocks.
+    /// Checks a block that has a quorum, if the dishonest nodes' signatures are counted, against the earlier
+    /// such blocks.
     pub fn certified(&mut self, block: Hash) -> Option<Finding> {
         let (older, newer) = advance(&self.blocks, self.last_certified.get_or_insert(block), block)?;
         let message = format!(
@@ -65,14 +67,16 @@ impl Chains {
     }
 }
 
-/// Moves `tip` to `block` if that is newer. Returns both indexes in ascending order if the two are on different chains.
+/// Moves `tip` to `block` if that is newer. Returns both indexes in ascending order if the two are on
+/// different chains.
 fn advance(blocks: &BTreeMap<Hash, Block>, tip: &mut Hash, block: Hash) -> Option<(u64, u64)> {
     let mut pair = [(blocks.get(tip)?.index, *tip), (blocks.get(&block)?.index, block)];
     pair.sort_unstable();
     let [(older_index, older), (newer_index, newer)] = pair;
     *tip = newer;
 
-    // Follow the newer block's chain back to the older one's index. If they are on one chain, that leads to the older block.
+    // Follow the newer block's chain back to the older one's index. If they are on one chain, that leads to
+    // the older block.
     let mut ancestor = newer;
     while let Some(known) = blocks.get(&ancestor)
         && known.index > older_index
@@ -86,7 +90,8 @@ fn advance(blocks: &BTreeMap<Hash, Block>, tip: &mut Hash, block: Hash) -> Optio
 mod tests {
     use super::*;
 
-    /// Blocks 1, 2 and 3 form a chain. Blocks 4 and 5 fork after block 1, and block 6 has no common ancestor with any.
+    /// Blocks 1, 2 and 3 form a chain. Blocks 4 and 5 fork after block 1, and block 6 has no common ancestor
+    /// with any.
     fn forked() -> Chains {
         let mut chains = Chains::default();
         for (index, block, previous) in [

@@ -1,5 +1,5 @@
-//! Tokens: the JWT in EAF's `seal` field matches the response around it and is signed with one of the node's keys. A node that signed a
-//! block has a token for each of its seals.
+//! Tokens: the JWT in EAF's `seal` field matches the response around it and is signed with one of the node's
+//! keys. A node that signed a block has a token for each of its seals.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,8 @@ const SHARED_CLAIMS: [&str; 9] = [
     "digest",
 ];
 
-/// Checks the tokens of the seals returned in the final checks. [`crate::clients::answers`] checks the seals' other fields.
+/// Checks the tokens of the seals returned in the final checks. [`crate::clients::answers`] checks the seals'
+/// other fields.
 pub fn check(history: &History, book: &Book) -> Vec<String> {
     let signed = signed(history, &book.all_keys);
     let mut violations = Vec::new();
@@ -91,7 +92,8 @@ pub(crate) fn seals(body: &Value) -> Vec<&Value> {
     all.iter().filter(|seal| seal["digest"].is_string()).collect()
 }
 
-/// Checks that a token is signed with one of `keys`, and claims exactly what the response says about the seal.
+/// Checks that a token is signed with one of `keys`, and claims exactly what the response says about the
+/// seal.
 fn check_token(token: &str, seal: &Value, cluster: &Value, keys: &[&Key]) -> Result<(), String> {
     let parts: Vec<&str> = token.split('.').collect();
     let [header, payload, signature] = parts[..] else {

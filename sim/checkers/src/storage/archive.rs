@@ -1,8 +1,10 @@
-//! Archive: at the end of a run, every file that a ledger refers to matches its name and its recorded digest. A process may stop
-//! because no peer supplies a file; the caller, which sees all disks, decides whether that was justified.
+//! Archive: at the end of a run, every file that a ledger refers to matches its name and its recorded digest.
+//! A process may stop because no peer supplies a file; the caller, which sees all disks, decides whether that
+//! was justified.
 //!
-//! A file name ends with the first eight bytes of the content's SHA-256, in hexadecimal. The rows of each table must match the log.
-//! A name starts with one epoch, with the first and last of a group, or with an epoch and `late` for the rows that its group lacks.
+//! A file name ends with the first eight bytes of the content's SHA-256, in hexadecimal. The rows of each
+//! table must match the log. A name starts with one epoch, with the first and last of a group, or with an
+//! epoch and `late` for the rows that its group lacks.
 
 use std::collections::BTreeMap;
 
@@ -18,14 +20,15 @@ use crate::wording::list;
 /// Hexadecimal digits of a SHA-256 in a file's name.
 const DIGITS: usize = 16;
 
-/// Returns the name of the archive file that no peer could supply, if the reason `why` a process stopped has that error code.
+/// Returns the name of the archive file that no peer could supply, if the reason `why` a process stopped has
+/// that error code.
 pub fn wanting(why: &str) -> Option<&str> {
     let (_, rest) = why.split_once("[archive_file_lost=")?;
     Some(rest.split_once(']')?.0)
 }
 
-/// Checks the archive of a node that has had time to repair corrupt files. `needed` holds the files that its ledger refers to, each with
-/// the recorded SHA-256.
+/// Checks the archive of a node that has had time to repair corrupt files. `needed` holds the files that its
+/// ledger refers to, each with the recorded SHA-256.
 pub fn at_rest(node: u64, disk_view: &dyn DiskView, needed: &BTreeMap<String, Hash>) -> Vec<String> {
     let durable = disk_view.list("archive");
     // Missing files are reported by the retention checker.
@@ -48,8 +51,8 @@ pub fn at_rest(node: u64, disk_view: &dyn DiskView, needed: &BTreeMap<String, Ha
     violations.collect()
 }
 
-/// Checks the archived tables, decoded by `rows`, against the oracle's books. A table holds either seals, or the statements that its
-/// epochs had when it was written.
+/// Checks the archived tables, decoded by `rows`, against the oracle's books. A table holds either seals, or
+/// the statements that its epochs had when it was written.
 pub fn tables(
     files: &BTreeMap<&str, &Bytes>,
     book: &Book,
@@ -124,7 +127,8 @@ fn differs(row: &Value, expected: Option<Value>) -> Option<String> {
     differs.then(|| format!("{row}, expected {expected}"))
 }
 
-/// The expected row of a statement. It holds the effective figures, so that sums over the tables give what was delivered.
+/// The expected row of a statement. It holds the effective figures, so that sums over the tables give what
+/// was delivered.
 fn statement_row(s: &Statement) -> Value {
     let (from, to, energy, co2) = s.counts();
     json!({

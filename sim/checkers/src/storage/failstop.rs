@@ -1,5 +1,5 @@
-//! Fail-stop: a process exits after a failed sync, does not continue with a corrupt log, and is not accepted as its old self after losing
-//! its disk. A process whose disk reported no error does not exit.
+//! Fail-stop: a process exits after a failed sync, does not continue with a corrupt log, and is not accepted
+//! as its old self after losing its disk. A process whose disk reported no error does not exit.
 
 use std::collections::BTreeMap;
 
@@ -16,8 +16,8 @@ pub struct FailStop {
 }
 
 impl FailStop {
-    /// Checks a running process. `failed` is whether a sync has failed since it started, and `awake` is false while it is paused. The
-    /// violation is reported once.
+    /// Checks a running process. `failed` is whether a sync has failed since it started, and `awake` is false
+    /// while it is paused. The violation is reported once.
     pub fn look(&mut self, at_ms: u64, node: u64, failed: bool, awake: bool) -> Option<String> {
         if !failed {
             self.running.remove(&node);
@@ -32,7 +32,8 @@ impl FailStop {
     }
 }
 
-/// Checks a process that stopped without being asked to. `refused` is whether its disk had returned any error.
+/// Checks a process that stopped without being asked to. `refused` is whether its disk had returned any
+/// error.
 pub fn stopped(node: u64, refused: bool, why: &str) -> Option<String> {
     (!refused).then(|| format!("n{node} stopped without a disk error: {why}"))
 }
@@ -53,9 +54,9 @@ struct TrackedLog {
 }
 
 impl Damaged {
-    /// Checks a corrupted disk. Later segments must account for every frame that was ever in its log. A replacement disk must not
-    /// receive anything beyond the cluster's first log entry if all peers had `met` the node, because it may have cast a vote and lost
-    /// it.
+    /// Checks a corrupted disk. Later segments must account for every frame that was ever in its log. A
+    /// replacement disk must not receive anything beyond the cluster's first log entry if all peers had `met`
+    /// the node, because it may have cast a vote and lost it.
     pub fn look(&mut self, node: u64, disk_view: &dyn DiskView, met: bool) -> Option<String> {
         let names = disk_view.list("log").into_iter();
         // These bytes of a segment header hold the node id and the random disk id.
@@ -65,7 +66,8 @@ impl Damaged {
         let disk = newest.get(8..).unwrap_or_default().to_vec();
         let tracked = self.logs.entry(node).or_default();
         if tracked.disk != disk {
-            // Not a replacement: a disk taken from another node has that node's id, and with a corrupt header the headers differ.
+            // Not a replacement: a disk taken from another node has that node's id, and with a corrupt header
+            // the headers differ.
             let is_own_disk =
                 newest.starts_with(&node.to_be_bytes()) && heads.iter().all(|head| head == newest);
             *tracked = TrackedLog {

@@ -1,12 +1,13 @@
-//! Retention: a node deletes the snapshots, segments and archive files it no longer needs, and keeps those it does.
+//! Retention: a node deletes the snapshots, segments and archive files it no longer needs, and keeps those it
+//! does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::wal::{self, DiskView, Record};
 use crate::wording::{list, or_none};
 
-/// The most snapshots that a disk may hold at once: the newest, its predecessor, whose removal may not be durable yet, and one that was
-/// still being built when a newer one was received.
+/// The most snapshots that a disk may hold at once: the newest, its predecessor, whose removal may not be
+/// durable yet, and one that was still being built when a newer one was received.
 const MAX_SNAPSHOTS: usize = 3;
 /// The most obsolete log segments that a disk may hold. One may have filled up since the last purge.
 const MAX_OBSOLETE_SEGMENTS: usize = 1;
@@ -65,8 +66,8 @@ pub fn of_newest_snapshot(disk_view: &dyn DiskView) -> Vec<String> {
     snapshot.map_or_else(Vec::new, |snapshot| referenced_files(&snapshot.body))
 }
 
-/// Scans a snapshot for archive file names. A name consists of a 13-digit epoch, optionally a last epoch or `late`, the table, and 16
-/// digits of the digest.
+/// Scans a snapshot for archive file names. A name consists of a 13-digit epoch, optionally a last epoch or
+/// `late`, the table, and 16 digits of the digest.
 fn referenced_files(snapshot: &[u8]) -> Vec<String> {
     const ENDING: &[u8] = b".parquet";
     let epoch_before = |bytes: &[u8]| {
@@ -88,8 +89,8 @@ fn referenced_files(snapshot: &[u8]) -> Vec<String> {
     ends.filter_map(name).collect()
 }
 
-/// Checks automatic compaction on a node that applied the log up to `applied` some time ago. It must take a snapshot every `every`
-/// entries, and purge the covered log except for the last `keep` entries.
+/// Checks automatic compaction on a node that applied the log up to `applied` some time ago. It must take a
+/// snapshot every `every` entries, and purge the covered log except for the last `keep` entries.
 pub fn left_alone(
     node: u64,
     disk_view: &dyn DiskView,
@@ -110,9 +111,10 @@ pub fn left_alone(
         .then(|| format!("n{node} keeps {kept} entries that its snapshot covers, but should keep {keep}"))
 }
 
-/// Checks a node that was ordered to take a snapshot and purge its log, and has been idle since. At most `keep` covered entries may
-/// remain. `paths` lists its files, except deleted ones that a power cut would bring back until the next start. `needed` lists the
-/// archive files that its ledger refers to; those that the snapshot refers to may exist too.
+/// Checks a node that was ordered to take a snapshot and purge its log, and has been idle since. At most
+/// `keep` covered entries may remain. `paths` lists its files, except deleted ones that a power cut would
+/// bring back until the next start. `needed` lists the archive files that its ledger refers to; those that
+/// the snapshot refers to may exist too.
 pub fn at_rest(
     node: u64,
     disk_view: &dyn DiskView,

@@ -24,9 +24,10 @@ use tower::ServiceExt as _;
 use super::common::{Cluster, node_key, public, script};
 use super::log::Compared;
 
-/// EAF's reference lesson, extended by a price, a corrected late value, an audit rule, and a contract that never applies. The later
-/// lines cover assets with different upstreams for drawing and delivering: a consumer with no residual, its house, whose deficit is
-/// booked by sealing, a neighbour with a zero reading, and unsealed variants of these.
+/// EAF's reference lesson, extended by a price, a corrected late value, an audit rule, and a contract that
+/// never applies. The later lines cover assets with different upstreams for drawing and delivering: a
+/// consumer with no residual, its house, whose deficit is booked by sealing, a neighbour with a zero reading,
+/// and unsealed variants of these.
 const LINES: [&str; 30] = [
     "rule production1 to=seller1",
     "rule seller1 from=bigbalancer to=bigbalancer",
@@ -318,8 +319,8 @@ fn unchecked_fields(action: &str) -> &'static [&'static str] {
     }
 }
 
-/// Returns every variant of `value` with one value changed. Statement ids are skipped, because they only have to be unique. In an error,
-/// only the code is changed.
+/// Returns every variant of `value` with one value changed. Statement ids are skipped, because they only have
+/// to be unique. In an error, only the code is changed.
 fn altered(value: &Value, unchecked_fields: &[&str]) -> Vec<Value> {
     match value {
         Value::Object(fields) if fields.contains_key("error") => vec![json!({"error": {"code": "another"}})],

@@ -219,7 +219,8 @@ fn a_token_requires_a_locally_computed_block() {
     for (node, index) in [(1, 4), (1, 9), (2, 5)] {
         attestations.had(node, index);
     }
-    // These entries were in n2's memory when its disk failed. It need not have had the entries that its snapshot covers.
+    // These entries were in n2's memory when its disk failed. It need not have had the entries that its
+    // snapshot covers.
     attestations.applied(2, Some(7), 9);
     attestations.applied(2, Some(7), 10);
     let mut distrusted = attestations.clone();

@@ -1,4 +1,5 @@
-//! A valid client history that all checkers accept, and variants with one defect that a specific checker must detect.
+//! A valid client history that all checkers accept, and variants with one defect that a specific checker must
+//! detect.
 
 use serde_json::{Value, json};
 
@@ -29,7 +30,8 @@ fn settle(n: u64, asked_ms: u64, outcome: Outcome) -> Operation {
     }
 }
 
-/// Three settlements: one acknowledged, one refused, and one with an unknown outcome. Two nodes return the same sealed journal.
+/// Three settlements: one acknowledged, one refused, and one with an unknown outcome. Two nodes return the
+/// same sealed journal.
 fn good() -> History {
     let shown = Shown {
         journals: [(

@@ -1,5 +1,5 @@
-//! Random histories against an independent oracle: after every action, outcomes, statements and seals must match, and I1–I6
-//! must hold. A failing seed prints its history as a script.
+//! Random histories against an independent oracle: after every action, outcomes, statements and seals must
+//! match, and I1–I6 must hold. A failing seed prints its history as a script.
 
 use std::collections::BTreeSet;
 
@@ -174,7 +174,8 @@ fn assert_same_final_state(ledger: &Ledger, oracle: &Oracle, lines: &[String]) {
     }
 }
 
-/// Converts settlements or totals to a roster batch, and registers the roster. That requires one epoch, one label and no autoseals.
+/// Converts settlements or totals to a roster batch, and registers the roster. That requires one epoch, one
+/// label and no autoseals.
 fn as_roster_batch(cluster: &mut Cluster, action: &Action) -> Option<Action> {
     let (settlements, are_totals) = match action {
         Action::Settle { settlements } => (settlements, false),

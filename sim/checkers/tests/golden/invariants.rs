@@ -30,7 +30,8 @@ fn trade(id: &str, (asset, direction, partner): (&str, &str, &str), energy: i64)
     }
 }
 
-/// The roof delivers 500 Wh, and sells 200 to the home and 100 to an outsider (`stranger`). The home uses 300 Wh, and buys 50 from the outsider.
+/// The roof delivers 500 Wh, and sells 200 to the home and 100 to an outsider (`stranger`). The home uses 300
+/// Wh, and buys 50 from the outsider.
 fn sealed_by(rules: Rules) -> Oracle {
     let mut oracle = Oracle::default();
     oracle.in_force = rules;

@@ -191,7 +191,8 @@ fn a_stable_majority_acknowledges_writes() {
 
 const NEVER: [u64; 0] = [];
 
-/// Returns the times at which [`progress::steady`] reports a violation, for a majority that is stable until `until`.
+/// Returns the times at which [`progress::steady`] reports a violation, for a majority that is stable until
+/// `until`.
 fn stuck(until: u64, waits: &[(u64, Range<u64>)], operations: Vec<Operation>) -> Vec<u64> {
     let waits = waits.iter().map(|(node, during)| Wait {
         node: *node,
@@ -331,8 +332,8 @@ fn all_nodes_must_have_the_same_state_at_an_index() {
     );
 }
 
-/// Returns when the ledger time is first reported as too fast. The arguments give the three voters' clocks and the ledger time at each
-/// moment.
+/// Returns when the ledger time is first reported as too fast. The arguments give the three voters' clocks
+/// and the ledger time at each moment.
 fn too_fast(clocks: [fn(u64) -> u64; 3], ledger: fn(u64) -> u64) -> Option<u64> {
     let (mut ceiling, voters) = (Ceiling::default(), [[1, 2, 3].into()]);
     (10..60_000).step_by(10).find(|at| {
@@ -350,7 +351,8 @@ fn time_is_never_ahead_of_a_majority_of_the_clocks() {
     assert_eq!(too_fast([accurate, accurate, accurate], |at| at + 110), Some(10));
     assert_eq!(too_fast([ahead, accurate, accurate], |at| 2 * at), Some(110));
     assert_eq!(too_fast([ahead, ahead, accurate], ahead), None);
-    // When a majority's clocks are set back, the bound stops advancing once their earlier readings have expired.
+    // When a majority's clocks are set back, the bound stops advancing once their earlier readings have
+    // expired.
     let back = |at| if at <= 40_000 { at } else { 0 };
     assert_eq!(too_fast([back, back, accurate], |at| at.min(47_500)), None);
     assert_eq!(too_fast([back, back, accurate], accurate), Some(47_610));

@@ -1,4 +1,5 @@
-//! A short log of a three-node cluster, built with the ledger's types: what the oracle must accept and reject.
+//! A short log of a three-node cluster, built with the ledger's types: what the oracle must accept and
+//! reject.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,7 +46,8 @@ pub(super) struct Fixture {
 }
 
 impl Fixture {
-    /// Builds a log with a genesis, a settlement, a seal, a retry, a refused second seal, and the signatures of n1 and n2.
+    /// Builds a log with a genesis, a settlement, a seal, a retry, a refused second seal, and the signatures
+    /// of n1 and n2.
     pub(super) fn new() -> Fixture {
         let mut fixture = Fixture {
             log: BTreeMap::new(),
@@ -418,7 +420,8 @@ fn a_snapshot_is_equal_only_with_the_files_it_refers_to() {
     assert_eq!(violations(None), 1);
 }
 
-/// The checker restores a sample of six snapshots, each node's newest, and any whose bytes differ from the replay's.
+/// The checker restores a sample of six snapshots, each node's newest, and any whose bytes differ from the
+/// replay's.
 #[test]
 fn many_snapshots_are_sampled() {
     let mut log = Fixture::new().log;

@@ -1,4 +1,5 @@
-//! Golden histories: for each checker, valid ones that it accepts and ones with a single defect that it must detect.
+//! Golden histories: for each checker, valid ones that it accepts and ones with a single defect that it must
+//! detect.
 
 mod answers;
 mod archive;

@@ -1,4 +1,5 @@
-//! Markets: the ledger agrees with the oracle and keeps the laws on generated logs, and each law detects a result that breaks it.
+//! Markets: the ledger agrees with the oracle and keeps the laws on generated logs, and each law detects a
+//! result that breaks it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -148,7 +149,8 @@ pub(crate) fn cleared_then_metered() -> Book {
     example.replay().0
 }
 
-/// `s` has 600 Wh left after a contract, and sells 1,000 Wh at 15 ct to `b`, which lacks that much. Its last order is late.
+/// `s` has 600 Wh left after a contract, and sells 1,000 Wh at 15 ct to `b`, which lacks that much. Its last
+/// order is late.
 fn example() -> (Results, Services) {
     let mut example = Example::new(&["s", "b"]);
     let orders = |side: &str, energy: u64| json!([{"side": side, "energy": energy, "price": 150_000}]);

@@ -71,8 +71,9 @@ fn snapshot(body_bytes: usize) -> Vec<u8> {
     file
 }
 
-/// Monitors three running nodes, and returns the checkers that fire. n3 reports `state` and signs `header`. If its state differs from
-/// the others', it also has an invalid snapshot. `is_faulty` declares that its ledger has an injected error.
+/// Monitors three running nodes, and returns the checkers that fire. n3 reports `state` and signs `header`.
+/// If its state differs from the others', it also has an invalid snapshot. `is_faulty` declares that its
+/// ledger has an injected error.
 fn monitor_three_nodes(is_faulty: bool, state: [u8; 32], header: [u8; 32]) -> Vec<&'static str> {
     let fixture = Fixture::new();
     let (block, correct_header) = fixture.block();
@@ -291,7 +292,8 @@ fn only_a_complete_snapshot_covers_purged_entries() {
         let conclusion = post_mortem::<Product>(&disks, &fixture.history());
         failed_checkers(&conclusion)
     };
-    // A complete snapshot covers the purged entries. Only replay fails, because the body is not a valid ledger snapshot.
+    // A complete snapshot covers the purged entries. Only replay fails, because the body is not a valid
+    // ledger snapshot.
     assert_eq!(purged(19), ["replay"]);
     assert_eq!(purged(18), ["durability"]);
 }

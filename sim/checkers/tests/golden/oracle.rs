@@ -1,4 +1,5 @@
-//! On generated logs, the oracle and the product agree on every result and digest, and both verifiers agree on every proof.
+//! On generated logs, the oracle and the product agree on every result and digest, and both verifiers agree
+//! on every proof.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -129,7 +130,8 @@ fn gate_the_oracle_and_the_product_agree_on_generated_logs() {
     }
 }
 
-/// The actions are listed by the ledger's decoder, whose table must name every variant for the encoder to compile.
+/// The actions are listed by the ledger's decoder, whose table must name every variant for the encoder to
+/// compile.
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_every_action_is_generated_by_the_simulator_and_known_to_the_oracle() {
@@ -199,7 +201,8 @@ fn both_verifiers_agree_on_every_proof() {
     assert!(good > 20 && bad > 20, "{good} good, {bad} bad");
 }
 
-/// A forger without a quorum of the trusted keys can't compensate by adding a second configuration with other keys.
+/// A forger without a quorum of the trusted keys can't compensate by adding a second configuration with other
+/// keys.
 #[test]
 fn the_same_nodes_with_other_keys_prove_nothing() {
     let keyed = |node, key_id| Voter {

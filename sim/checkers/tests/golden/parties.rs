@@ -1,5 +1,5 @@
-//! Several parties: on generated logs, the ledger and the oracle agree, also after restores, and no party's past bookings change without
-//! consent.
+//! Several parties: on generated logs, the ledger and the oracle agree, also after restores, and no party's
+//! past bookings change without consent.
 
 use std::collections::{BTreeMap, BTreeSet};
 

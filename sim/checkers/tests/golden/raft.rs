@@ -1,10 +1,11 @@
 //! Raft's safety checkers, on three disks and two terms.
 //!
-//! Histories are written step by step: `12 has 1.3.2 b` means that the disks of n1 and n2 get entry 2, created by n3 in term 1, with
-//! command `b`. Each history is followed by the checkers that must fire.
+//! Histories are written step by step: `12 has 1.3.2 b` means that the disks of n1 and n2 get entry 2,
+//! created by n3 in term 1, with command `b`. Each history is followed by the checkers that must fire.
 //!
-//! The other disk records are `votes`, `cuts` (truncate), `holds` (commit mark), `drops` (purge), `covers` (snapshot) and `begins`
-//! (segment checkpoint). `leads` and `applies` are status reports, and `reset` discards the violations so far.
+//! The other disk records are `votes`, `cuts` (truncate), `holds` (commit mark), `drops` (purge), `covers`
+//! (snapshot) and `begins` (segment checkpoint). `leads` and `applies` are status reports, and `reset`
+//! discards the violations so far.
 
 use std::collections::BTreeSet;
 
@@ -171,8 +172,8 @@ fn a_joint_configuration_needs_both_majorities() {
          124  has 1.1.2 members 123 345; 1 applies 2    | durability
          1245 has 1.1.2 members 123 345; 1 applies 2    |",
     );
-    // Once the joint configuration is committed, its leader commits with the new voters alone, although that configuration is on no disk
-    // yet. Elections still need both majorities.
+    // Once the joint configuration is committed, its leader commits with the new voters alone, although that
+    // configuration is on no disk yet. Elections still need both majorities.
     let joint = |steps: &str| with(with(good(), "1245 has 1.1.2 members 123 345; 1 applies 2"), steps);
     check(
         joint,
@@ -252,8 +253,8 @@ fn excused_disks_may_hold_anything() {
 
 #[test]
 fn logs_match() {
-    // An entry that is rewritten without a truncation appears to follow itself. An entry of an older leader after one of a newer leader
-    // is reported too.
+    // An entry that is rewritten without a truncation appears to follow itself. An entry of an older leader
+    // after one of a newer leader is reported too.
     check_after_good_start(
         "3 has 1.1.1 x      | log matching
          1 has 1.1.3 c      | log matching
@@ -275,7 +276,8 @@ fn a_follower_of_a_newer_leader_must_have_all_committed_entries() {
 
 #[test]
 fn committed_entries_must_not_be_truncated_or_replaced() {
-    // A node may truncate an entry that it didn't know was committed, if a quorum still has it. A snapshot then replaces it.
+    // A node may truncate an entry that it didn't know was committed, if a quorum still has it. A snapshot
+    // then replaces it.
     check_after_good_start(
         "1 cuts 0.0.0                                   | state machine safety
          1 cuts -                                       | state machine safety
@@ -324,7 +326,8 @@ fn a_post_mortem_derives_the_committed_log_from_commit_marks() {
 
 #[test]
 fn votes_and_commit_marks_are_monotonic() {
-    // Each entry is compared with the committed log once, at the first mark that covers it, and not again at later marks.
+    // Each entry is compared with the committed log once, at the first mark that covers it, and not again at
+    // later marks.
     check_after_good_start(
         "1 votes 0.9                        | monotonic
          1 votes 1.0                        | monotonic

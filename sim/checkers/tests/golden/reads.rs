@@ -1,7 +1,7 @@
 //! The linearizability checker, on one journal and a few clients.
 //!
-//! A line gives the final journal, the writes and the reads: `ab 5-9` was sent at 5 ms and answered at 9, `a 5-` was never answered,
-//! `.` is empty, and `~` a local read. `-` is a run without a final state.
+//! A line gives the final journal, the writes and the reads: `ab 5-9` was sent at 5 ms and answered at 9,
+//! `a 5-` was never answered, `.` is empty, and `~` a local read. `-` is a run without a final state.
 
 use serde_json::{Value, json};
 

@@ -14,8 +14,8 @@ const TOKEN: Credential = Credential::Token {
     expires_ms: 100,
 };
 
-/// Counts the violations in a history. Entry `n` is committed at `10 n` ms, which is also its ledger time. Entry 1 grants the key the
-/// metering role on `coop/`, and entry 5 revokes the key.
+/// Counts the violations in a history. Entry `n` is committed at `10 n` ms, which is also its ledger time.
+/// Entry 1 grants the key the metering role on `coop/`, and entry 5 revokes the key.
 fn violations(history: &History) -> usize {
     let (mut comparison, mut growth) = (Compared::new(), LogGrowth::default());
     for index in 0..10 {

@@ -1,4 +1,5 @@
-//! The checkers of bills, events, readings, audits and billing runs accept correct responses, and name each single defect.
+//! The checkers of bills, events, readings, audits and billing runs accept correct responses, and name each
+//! single defect.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +30,8 @@ const TRADE: [&str; 9] = [
 ];
 const FLAT: &str = "coop/member/flat";
 
-/// Runs script lines under rules 3, and returns the log index of each. `certify` has two nodes sign the newest block.
+/// Runs script lines under rules 3, and returns the log index of each. `certify` has two nodes sign the
+/// newest block.
 fn run(lines: &[&str]) -> (Cluster, Vec<u64>) {
     let mut cluster = Cluster::with_rules(3);
     let apply = |line: &&str| {

@@ -50,7 +50,8 @@ fn token(seal: &Value, key: &SigningKey, edit: impl FnOnce(&mut Claims)) -> Valu
     issue(&claims, &public(key), sign).into()
 }
 
-/// Returns the violations if node 1 responds with `seals(block)`. The fixture's proof shows that it signed that block.
+/// Returns the violations if node 1 responds with `seals(block)`. The fixture's proof shows that it signed
+/// that block.
 fn violations(seals: impl Fn(u64) -> Value) -> Vec<String> {
     violations_with_proof(|_| {}, seals)
 }

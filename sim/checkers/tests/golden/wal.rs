@@ -311,8 +311,8 @@ fn every_flipped_bit_ends_the_log_there() {
     );
 }
 
-/// Snapshot metadata. The last entry is 42 (term 3, leader n1). The membership is from entry 300 (term 2, leader n2), with the voters n1
-/// and n2 and a node record for n1. There are no files.
+/// Snapshot metadata. The last entry is 42 (term 3, leader n1). The membership is from entry 300 (term 2,
+/// leader n2), with the voters n1 and n2 and a node record for n1. There are no files.
 fn meta() -> Vec<u8> {
     let membership = [&[1, 2, 1, 2], &[1, 1][..], b"\x01a"].concat();
     [&[1, 3, 1, 42], &[1, 2, 2, 0xac, 2][..], &membership, &[0]].concat()

@@ -65,7 +65,8 @@ impl RunReport {
         }
     }
 
-    /// The latencies of a trade's meter values and blocks that began before `until_ms`, however late they ended.
+    /// The latencies of a trade's meter values and blocks that began before `until_ms`, however late they
+    /// ended.
     pub(crate) fn latency(&self, until_ms: u64) -> Latency {
         let events = &self.report.timeline.events;
         let distribution = |waits: Vec<Wait>| {
@@ -86,7 +87,8 @@ impl RunReport {
     }
 }
 
-/// For each confirmed meter value of a trade: the time from when it was due, which includes its wait behind earlier requests.
+/// For each confirmed meter value of a trade: the time from when it was due, which includes its wait behind
+/// earlier requests.
 fn value_waits(events: &[Event]) -> Vec<Wait> {
     let mut waits = Vec::new();
     for event in events {
@@ -181,7 +183,8 @@ fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
     outages
 }
 
-/// For each block with seals: the time from when a node first had it until a node had its certificate, or until `end_ms`.
+/// For each block with seals: the time from when a node first had it until a node had its certificate, or
+/// until `end_ms`.
 pub(super) fn certificate_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
     let mut waits = Vec::new();
     let mut made_ms = BTreeMap::new();
@@ -222,7 +225,8 @@ mod tests {
         Event { at_ms, who, what }
     }
 
-    /// The longest outage of writes with these starts, ends and results, in a run whose final checks begin at 60 s.
+    /// The longest outage of writes with these starts, ends and results, in a run whose final checks begin at
+    /// 60 s.
     fn outage(writes: &[(u64, u64, AttemptResult)]) -> Option<Wait> {
         let write = |(asked_ms, at_ms, heard): &(u64, u64, AttemptResult)| {
             let attempt = Attempt {

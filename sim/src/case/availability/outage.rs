@@ -1,4 +1,5 @@
-//! Computes the waits of a run's test writes. A tick waits until a test write of that or a later tick is confirmed.
+//! Computes the waits of a run's test writes. A tick waits until a test write of that or a later tick is
+//! confirmed.
 
 use std::collections::BTreeSet;
 
@@ -50,7 +51,8 @@ pub(in crate::case) fn has_fault_before(events: &[Event], until_ms: u64) -> bool
         .any(|(.., is_fault)| *is_fault)
 }
 
-/// The fault steps and process exits before `until_ms` that had an effect: each one's time, description, and whether it begins a fault.
+/// The fault steps and process exits before `until_ms` that had an effect: each one's time, description, and
+/// whether it begins a fault.
 pub(in crate::case) fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)> {
     let missed = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
         EventKind::Missed { due_ms, fault, .. } => Some((*due_ms, fault)),

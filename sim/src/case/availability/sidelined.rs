@@ -1,8 +1,8 @@
-//! Tells waits for the cluster from waits at a *sidelined* node: one that is down, or cut off from the leader, while a majority
-//! exists elsewhere.
+//! Tells waits for the cluster from waits at a *sidelined* node: one that is down, or cut off from the
+//! leader, while a majority exists elsewhere.
 //!
-//! Only the leader and the nodes that it reaches confirm writes. If a wait at another node counted, every pause of the other clients
-//! would look like an outage.
+//! Only the leader and the nodes that it reaches confirm writes. If a wait at another node counted, every
+//! pause of the other clients would look like an outage.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -123,8 +123,8 @@ fn possible_leaders(topology: &Topology) -> Vec<u64> {
     voters.iter().copied().filter(can_lead).collect()
 }
 
-/// The nodes that clients can't dial, and those that the leader doesn't reach, or between two leaders that no possible one reaches.
-/// Returns `None` if no node could lead.
+/// The nodes that clients can't dial, and those that the leader doesn't reach, or between two leaders that no
+/// possible one reaches. Returns `None` if no node could lead.
 fn sidelined_nodes(topology: &Topology, roles: &Roles) -> Option<BTreeSet<u64>> {
     let leaders = match roles.leader(topology) {
         Some((leader, _)) => vec![leader],

@@ -1,4 +1,5 @@
-//! Expectations that only a scenario with a community or a trade can state. That scenario parses them and measures their quantities.
+//! Expectations that only a scenario with a community or a trade can state. That scenario parses them and
+//! measures their quantities.
 
 use std::ops::RangeInclusive;
 

@@ -15,7 +15,8 @@ use crate::faults::moments::Moments;
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind, Role, Topology};
 use crate::support::trace::Origin;
 
-/// How long a node may still acknowledge writes that were committed before a partition began, in milliseconds.
+/// How long a node may still acknowledge writes that were committed before a partition began, in
+/// milliseconds.
 const GRACE_MS: u64 = 1_000;
 
 /// Why an expectation about writes was not checked.
@@ -99,10 +100,11 @@ pub(super) fn first_event(
     }
 }
 
-/// Checks that `node` responded to writes within `within_ms`. Writes whose deadline is after `end_ms` are ignored, because the final
-/// checks take nodes down on purpose.
+/// Checks that `node` responded to writes within `within_ms`. Writes whose deadline is after `end_ms` are
+/// ignored, because the final checks take nodes down on purpose.
 ///
-/// A client may give up before the deadline. Its write is left out only if the node responded to another one in that time.
+/// A client may give up before the deadline. Its write is left out only if the node responded to another one
+/// in that time.
 pub(super) fn check_response_time(events: &[Event], node: u64, within_ms: u64, end_ms: u64) -> Verdict {
     let responses = writes(events, node).filter(|(_, write)| write.heard != AttemptResult::NoResponse);
     let responses_ms: Vec<u64> = responses.map(|(at_ms, _)| at_ms).collect();
@@ -174,8 +176,8 @@ fn topology_at(events: &[Event], at_ms: u64) -> Topology {
     latest.unwrap_or_default()
 }
 
-/// Checks that `node` reported as certified every block that any other node had reported [`GRACE_MS`] earlier, `within_ms` after its last
-/// start or after `hindered_until_ms`, whichever is later.
+/// Checks that `node` reported as certified every block that any other node had reported [`GRACE_MS`]
+/// earlier, `within_ms` after its last start or after `hindered_until_ms`, whichever is later.
 pub(super) fn check_caught_up(
     events: &[Event],
     node: u64,
@@ -260,10 +262,11 @@ pub(super) fn check_leads(events: &[Event], node: u64, at_ms: u64) -> Verdict {
     }
 }
 
-/// Checks that there was a leader at some moment within `ms` of the scenario's last heal. Without a heal, the time counts from the
-/// last restart, and without that from the scenario's end.
+/// Checks that there was a leader at some moment within `ms` of the scenario's last heal. Without a heal, the
+/// time counts from the last restart, and without that from the scenario's end.
 pub(super) fn check_leader_after_heal(case: &RunSpec, events: &[Event], ms: u64) -> Verdict {
-    // The automatic heal at the end doesn't count as one of the scenario's heals, and the final checks after it cut power again.
+    // The automatic heal at the end doesn't count as one of the scenario's heals, and the final checks after
+    // it cut power again.
     let before_end = events.iter().take_while(|event| event.at_ms < case.duration_ms);
     let heals =
         before_end.filter(|event| matches!(event.what, EventKind::Fault(Fault::Heal | Fault::Ends(_))));
@@ -300,7 +303,8 @@ fn last_restart_ms(events: &[Event], end_ms: u64) -> Option<u64> {
     last_ms
 }
 
-/// Checks that every member ends with its newest block certified. Nodes with a damaged disk or a corrupt ledger are exempt.
+/// Checks that every member ends with its newest block certified. Nodes with a damaged disk or a corrupt
+/// ledger are exempt.
 pub(super) fn check_all_certified(case: &RunSpec, events: &[Event]) -> Verdict {
     if case.has_log_forger() {
         return Verdict::NotChecked("a run with a forged log has no final checks".into());
@@ -357,7 +361,8 @@ pub(super) fn check_all_certified(case: &RunSpec, events: &[Event]) -> Verdict {
     })
 }
 
-/// Returns the members that the admins asked for, and any node that still votes at the end because its removal was refused.
+/// Returns the members that the admins asked for, and any node that still votes at the end because its
+/// removal was refused.
 fn final_members(case: &RunSpec, events: &[Event]) -> BTreeSet<u64> {
     let mut members: BTreeSet<u64> = (1..=case.nodes).collect();
     for event in events {

@@ -86,13 +86,14 @@ fn describe_step(events: &[Event], steps: &[(u64, String, bool)], at_ms: u64) ->
     )
 }
 
-/// Checks that after every fault step and every exit of a process before `faults_end_ms`, some node acknowledges a new write within
-/// `within_ms`. Time counts only from when a client waits for a write, so that idle clients don't look like an outage. Nor do those
-/// that wait at a [sidelined] node.
+/// Checks that after every fault step and every exit of a process before `faults_end_ms`, some node
+/// acknowledges a new write within `within_ms`. Time counts only from when a client waits for a write, so
+/// that idle clients don't look like an outage. Nor do those that wait at a [sidelined] node.
 fn check_own_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Verdict {
     let writes = Sidelined::of(events).leave_out(&sidelined::writes(events));
     let end_ms = events.last().map_or(0, |event| event.at_ms);
-    // The wait for a write from `from_ms` on, when it began, and whether it ended. `None` if no client waited before the faults ended.
+    // The wait for a write from `from_ms` on, when it began, and whether it ended. `None` if no client waited
+    // before the faults ended.
     let wait_from = |from_ms: u64| {
         let later = || writes.iter().filter(|(at_ms, _)| *at_ms > from_ms);
         // A write that was already under way may have been committed before, so its success proves nothing.
@@ -133,7 +134,8 @@ fn check_own_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Ver
                 (waited_ms, since_ms, has_resumed) = later;
             }
         }
-        // An outage begins with the last acknowledgement, which comes just before the fault that causes it. So the nearest step is blamed.
+        // An outage begins with the last acknowledgement, which comes just before the fault that causes it.
+        // So the nearest step is blamed.
         let faults_ms = steps.iter().filter(|step| step.2).map(|step| step.0);
         let overdue_ms = since_ms + waited_ms.min(within_ms);
         let later_ms = Vec::from_iter(faults_ms.filter(|at_ms| fault_ms < at_ms && *at_ms <= overdue_ms));
@@ -169,8 +171,8 @@ fn check_own_writes(events: &[Event], within_ms: u64, faults_end_ms: u64) -> Ver
     }
 }
 
-/// Checks that no block with seals from before `faults_end_ms` waited longer than `within_ms` for its certificate. A wait that outlasts
-/// the faults counts in full.
+/// Checks that no block with seals from before `faults_end_ms` waited longer than `within_ms` for its
+/// certificate. A wait that outlasts the faults counts in full.
 pub(super) fn check_certificates(
     events: &[Event],
     within_ms: u64,
@@ -215,7 +217,8 @@ pub(super) fn check_certificates(
     ))
 }
 
-/// Checks that a counter is at most `limit`. A counter that the report lacks is 0 only if this kind of run is known to count it.
+/// Checks that a counter is at most `limit`. A counter that the report lacks is 0 only if this kind of run is
+/// known to count it.
 pub(super) fn check_at_most(case: &RunSpec, report: &Report, limit: u64, counter: &str) -> Verdict {
     if case.has_programs() && OUTCOMES.contains(&counter) {
         return Verdict::NotChecked("this counter leaves out the requests of programs".into());
@@ -372,7 +375,8 @@ mod tests {
         assert_eq!(steps_that_struck(&events, 9_000), []);
     }
 
-    /// Judges blocks, each with the times of its creation and its certificate, after a partition at 1 s in a run of 20 s.
+    /// Judges blocks, each with the times of its creation and its certificate, after a partition at 1 s in a
+    /// run of 20 s.
     fn judge_blocks(blocks: &[(u64, Option<u64>)], within_ms: u64) -> Verdict {
         let mut events = vec![(1_000, EventKind::Fault(Fault::Ring)), (20_000, EventKind::Quiet)];
         for (index, (made_ms, certified_ms)) in (1..).zip(blocks) {

@@ -112,7 +112,8 @@ pub enum Expect {
     Agreement,
     /// At the end, every node reports its newest block as certified.
     Certified,
-    /// Within this many milliseconds of the last heal, or without one of the last restart, a majority follows one leader.
+    /// Within this many milliseconds of the last heal, or without one of the last restart, a majority follows
+    /// one leader.
     Leader(u64),
     /// During a partition, no node that is cut off from a majority of the voters acknowledges a write.
     MinorityRefuses,
@@ -133,25 +134,29 @@ pub enum Expect {
     Alarm(u64),
     /// This node's process exits by itself.
     Stops(u64),
-    /// `(node, ms)`: `ms` after its last start or the end of its last fault, the node reports as certified every block that any other
-    /// node had reported a second earlier.
+    /// `(node, ms)`: `ms` after its last start or the end of its last fault, the node reports as certified
+    /// every block that any other node had reported a second earlier.
     CatchesUp(u64, u64),
-    /// `(node, at_ms)`: at that time, the node is the leader and a majority of the voters follows it and can be reached.
+    /// `(node, at_ms)`: at that time, the node is the leader and a majority of the voters follows it and can
+    /// be reached.
     Leads(u64, u64),
     /// `(n, counter)`: the report's counter of that name is at least `n`.
     AtLeast(u64, String),
     /// `(n, counter)`: the report's counter of that name is at most `n`.
     AtMost(u64, String),
-    /// After every fault, clients wait at most this many milliseconds until some node acknowledges a new write.
+    /// After every fault, clients wait at most this many milliseconds until some node acknowledges a new
+    /// write.
     WritesResume(u64),
-    /// `(node, sender)`: a notice of the node says that it has refused a snapshot or an archive file of the sender.
+    /// `(node, sender)`: a notice of the node says that it has refused a snapshot or an archive file of the
+    /// sender.
     Refuses(u64, u64),
     /// An expectation that needs a community, or the scenario's own trade.
     Community(Box<CommunityExpectation>),
-    /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`, and only a [`Case`](super::Case) holds it
-    /// in this form.
+    /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`, and only a
+    /// [`Case`](super::Case) holds it in this form.
     Program(Box<ProgramSpec>),
-    /// No seal that is made before the scenario ends waits longer than this many milliseconds for its certificate.
+    /// No seal that is made before the scenario ends waits longer than this many milliseconds for its
+    /// certificate.
     CertificatesWithin(u64),
 }
 
@@ -193,7 +198,8 @@ impl fmt::Display for Expect {
 }
 
 impl Expect {
-    /// Parses an expectation for a cluster with `nodes` founding nodes. `known` tells whether a node id exists.
+    /// Parses an expectation for a cluster with `nodes` founding nodes. `known` tells whether a node id
+    /// exists.
     ///
     /// # Errors
     /// The sentence matches no template, or a placeholder has an invalid value.
@@ -274,7 +280,8 @@ impl Expect {
         })
     }
 
-    /// Returns the virtual time in milliseconds that the expectation refers to, or 0. The scenario must last beyond that time.
+    /// Returns the virtual time in milliseconds that the expectation refers to, or 0. The scenario must last
+    /// beyond that time.
     pub fn begins_ms(&self) -> u64 {
         match self {
             Expect::Acknowledges { from_ms, .. } => *from_ms,
@@ -309,7 +316,8 @@ impl Expect {
         }
     }
 
-    /// Whether the verdict on a run that ended early, at `end_ms`, would have been the same had the run continued.
+    /// Whether the verdict on a run that ended early, at `end_ms`, would have been the same had the run
+    /// continued.
     fn is_decided(&self, verdict: &Verdict, case: &RunSpec, end_ms: u64) -> bool {
         let reached = |ms: u64| end_ms >= ms.min(case.duration_ms);
         match self {

@@ -16,8 +16,8 @@ use crate::faults::timeline::{Event, EventKind, Timeline};
 use crate::program::ProgramReport;
 use crate::support::trace::{self, Origin};
 
-/// For writes and for certificates: the counters of the lasting situations in which they were promised, and of those among them in which
-/// they were seen to go on.
+/// For writes and for certificates: the counters of the lasting situations in which they were promised, and
+/// of those among them in which they were seen to go on.
 pub(crate) const PROMISE_COUNTERS: [(&str, &str); 2] = [
     (
         "writes were promised under lasting conditions",
@@ -67,10 +67,12 @@ pub struct Report {
     pub reached: BTreeMap<&'static str, u64>,
     /// How often each kind of fault was injected.
     pub faults: BTreeMap<&'static str, u64>,
-    /// How often the code of each planted bug was reached, whether or not it was enabled. Empty in a build without planted bugs.
+    /// How often the code of each planted bug was reached, whether or not it was enabled. Empty in a build
+    /// without planted bugs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bugs: BTreeMap<&'static str, u64>,
-    /// The events that the text and HTML reports show. Only the programs' reports and the lasting situations are serialized.
+    /// The events that the text and HTML reports show. Only the programs' reports and the lasting situations
+    /// are serialized.
     #[serde(flatten, serialize_with = "serialize_timeline")]
     pub timeline: Timeline,
     /// The last lines of the trace.
@@ -144,7 +146,8 @@ impl Report {
         *self.counts.entry(what).or_default() += n;
     }
 
-    /// Records that a checker examined `count` of `what`; see [`Evidence::add`]. Without this, its guarantee is not reported as met.
+    /// Records that a checker examined `count` of `what`; see [`Evidence::add`]. Without this, its guarantee
+    /// is not reported as met.
     pub(crate) fn checked(&mut self, checker: &'static str, count: u64, what: impl Into<String>) {
         let mut evidence = Evidence::default();
         evidence.add(checker, count, what.into());

@@ -8,7 +8,8 @@ use crate::faults::syntax::TimedFault;
 use crate::faults::{Fault, LEADER, LineProperty, LinkKind, Loss};
 use crate::support::rng::{PerMillion, Rng};
 
-/// Draws faults of these classes, which all end by `end_ms`. Those that only the proxy can inject are aimed at the `proxied` nodes.
+/// Draws faults of these classes, which all end by `end_ms`. Those that only the proxy can inject are aimed
+/// at the `proxied` nodes.
 pub(super) fn faults(
     seed: u64,
     nodes: u64,
@@ -87,7 +88,8 @@ impl Draw<'_> {
         }
     }
 
-    /// Adds a fault of a process or a disk, which `build` makes from a node and a duration. A node has one such fault at a time.
+    /// Adds a fault of a process or a disk, which `build` makes from a node and a duration. A node has one
+    /// such fault at a time.
     fn add_on_nodes(
         &mut self,
         all_percent: u32,

@@ -65,7 +65,8 @@ pub(super) async fn main(options: &Options) -> io::Result<bool> {
     Ok(print(&case, &outcome, &testbed, saved.as_deref(), options))
 }
 
-/// The scenario without its faults. It states its timing, because a fault of a line would otherwise select `"wan"`.
+/// The scenario without its faults. It states its timing, because a fault of a line would otherwise select
+/// `"wan"`.
 fn calm_scenario(options: &Options, given: Option<&Cluster>) -> io::Result<RunSpec> {
     let seed = options.seed.unwrap_or(1);
     let duration_ms = Duration::from_secs_f64(options.minutes * 60.0).as_millis() as u64;
@@ -116,7 +117,8 @@ fn replay_command(file: &Path, options: &Options, testbed: &Testbed) -> String {
     format!("{} {}", program::name(), program::shell_words(&words))
 }
 
-/// Unlike [`RunSpec::to_toml`], this ends each fault with `for`, so that a reader can delete faults one by one.
+/// Unlike [`RunSpec::to_toml`], this ends each fault with `for`, so that a reader can delete faults one by
+/// one.
 fn scenario_text(case: &RunSpec, faults: &[TimedFault], command: &str) -> String {
     let calm = RunSpec {
         steps: Vec::new(),

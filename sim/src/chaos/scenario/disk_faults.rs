@@ -19,7 +19,8 @@ const SYNC_WAIT_MS: u64 = 5_000;
 const FAIL_STOP_TIMEOUT_MS: u64 = 15_000;
 /// How long a node may take to exit after a write failed because its disk was full.
 const DISK_FULL_EXIT_MS: u64 = 1_000;
-/// The error number (ENOSPC) that a node logs when its disk is full. Such a node may exit, and can't start until there is free space.
+/// The error number (ENOSPC) that a node logs when its disk is full. Such a node may exit, and can't start
+/// until there is free space.
 const NO_SPACE_CODE: &str = "(os error 28)";
 /// Without `by`, a simulated `slow-disk` delays one in five syncs, by this much on average.
 const SLOW_SYNC_MS: u64 = 110;

@@ -94,7 +94,8 @@ impl Links {
             .flat_map(|from| self.nodes.iter().map(|to| (*from, *to)))
     }
 
-    /// Blocks the links of `shape` until `fault` ends. A link may pass through the proxy or the bridge, so it is cut in both.
+    /// Blocks the links of `shape` until `fault` ends. A link may pass through the proxy or the bridge, so it
+    /// is cut in both.
     pub(super) async fn cut(&mut self, fault: &Fault, shape: &Fault) -> io::Result<Effect> {
         let blocked = Vec::from_iter(
             self.directions()
@@ -193,7 +194,8 @@ impl Links {
         }
     }
 
-    /// The pairs of nodes in which the first gets no response from the second. A refused node is called back, unless it refuses too.
+    /// The pairs of nodes in which the first gets no response from the second. A refused node is called back,
+    /// unless it refuses too.
     pub(super) fn unanswered(&self) -> BTreeSet<Direction> {
         let is_refused = |from, to| {
             self.cuts

@@ -87,7 +87,8 @@ fn load(name: &Path, options: &Options) -> io::Result<RunSpec> {
     Ok(case)
 }
 
-/// Runs a scenario and writes its page. The nodes have the `given` settings, or else those that the simulator would use.
+/// Runs a scenario and writes its page. The nodes have the `given` settings, or else those that the simulator
+/// would use.
 pub(super) async fn run(
     case: &RunSpec,
     given: Option<Cluster>,

@@ -1,4 +1,5 @@
-//! Injects the faults of real nodes' processes and machines, and checks that a node exits exactly when it must.
+//! Injects the faults of real nodes' processes and machines, and checks that a node exits exactly when it
+//! must.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -42,7 +43,8 @@ pub(super) struct Processes {
     restarting: BTreeMap<u64, u64>,
     /// When each node that has exited is started again.
     returning: BTreeMap<u64, u64>,
-    /// The nodes that are suspended for a power cut, which [`Processes::complete_power_cuts`] has yet to perform.
+    /// The nodes that are suspended for a power cut, which [`Processes::complete_power_cuts`] has yet to
+    /// perform.
     losing_power: BTreeSet<u64>,
     /// The nodes whose file system is shut down.
     without_power: BTreeSet<u64>,
@@ -157,8 +159,8 @@ impl Processes {
         }
     }
 
-    /// Cuts the power of several nodes at once. Every process is suspended before any disk loses data, and every disk has lost its data
-    /// before any process is killed.
+    /// Cuts the power of several nodes at once. Every process is suspended before any disk loses data, and
+    /// every disk has lost its data before any process is killed.
     pub(super) async fn complete_power_cuts(&mut self) -> io::Result<()> {
         // A thread inside a system call only stops when the call returns.
         while !self
@@ -284,7 +286,8 @@ impl Processes {
         Ok(())
     }
 
-    /// Stops the nodes, leaves their disks readable, and reports the findings. `is_complete` says whether the final checks have passed.
+    /// Stops the nodes, leaves their disks readable, and reports the findings. `is_complete` says whether the
+    /// final checks have passed.
     pub(super) async fn finish(mut self, report: &mut Report, is_complete: bool) -> io::Result<()> {
         self.disk_faults.end_all(report.end_ms())?;
         for node in self.nodes.ids() {

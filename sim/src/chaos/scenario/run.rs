@@ -1,7 +1,7 @@
 //! One run of a scenario: its clients, steps and polls, and then the checkers.
 //!
-//! The clients, the steps and the polls are futures of one thread, because the timeline is thread-local. Time counts from when all
-//! nodes know a leader.
+//! The clients, the steps and the polls are futures of one thread, because the timeline is thread-local. Time
+//! counts from when all nodes know a leader.
 
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -38,7 +38,8 @@ use crate::workload::{self, ClusterSettings, OwnTrade};
 
 /// The interval at which due steps are performed.
 const TICK: Duration = Duration::from_millis(5);
-/// How long after the last fault the clients may take to finish their final checks, except for the last check.
+/// How long after the last fault the clients may take to finish their final checks, except for the last
+/// check.
 const FINAL_CHECKS_MS: u64 = 60_000;
 /// The same limit for the last check, which reads everything from every node and is slow after a long run.
 const FULL_READ_MS: u64 = 900_000;
@@ -192,7 +193,8 @@ impl Run<'_> {
         }
     }
 
-    /// The time that the final checks get in addition for automatic seals, and for a file's own trade and timing.
+    /// The time that the final checks get in addition for automatic seals, and for a file's own trade and
+    /// timing.
     fn extra_ms(&self) -> u64 {
         // The leader retries a held seal only after half a minute.
         let held_seal_ms = if self.cluster.seal.auto { 45_000 } else { 0 };
@@ -203,7 +205,8 @@ impl Run<'_> {
         self.case.trade_work_ms() + 6 * self.case.grace_ms() + self.cluster.timing.request_ms + held_seal_ms
     }
 
-    /// Adds the findings of the polls, of the clients, and of the checkers that read the stopped nodes' disks.
+    /// Adds the findings of the polls, of the clients, and of the checkers that read the stopped nodes'
+    /// disks.
     fn check(&self, report: &mut Report, collector: &LogCollector, ending: Ending) {
         let at_ms = report.end_ms();
         let history = self.history.lock();
@@ -263,7 +266,8 @@ impl Run<'_> {
 
         let mut timeline = timeline::end();
         timeline.events.append(&mut report.timeline.events);
-        // The steps of a tick bear its time, although clients and polls go on while a step waits for a command.
+        // The steps of a tick bear its time, although clients and polls go on while a step waits for a
+        // command.
         timeline.events.sort_by_key(|event| event.at_ms);
         report.faults = timeline.faults();
         report.timeline = timeline;

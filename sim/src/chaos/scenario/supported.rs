@@ -42,7 +42,8 @@ pub(super) fn is_of_disk(fault: &Fault) -> bool {
     )
 }
 
-/// Whether two faults can't be in force together. strace needs a running process, and an exit must have one known cause.
+/// Whether two faults can't be in force together. strace needs a running process, and an exit must have one
+/// known cause.
 pub(super) fn conflict(a: &Fault, b: &Fault) -> bool {
     let is_of_node = |fault: &Fault| {
         is_of_disk(fault) || matches!(fault, Fault::Crash { .. } | Fault::Pause(..) | Fault::Restart(_))
@@ -56,7 +57,8 @@ pub(super) fn conflict(a: &Fault, b: &Fault) -> bool {
         && !have_same_end
 }
 
-/// Finds the conflicts that are certain. Those that depend on who leads, or on how long a restart takes, show during the run.
+/// Finds the conflicts that are certain. Those that depend on who leads, or on how long a restart takes, show
+/// during the run.
 fn check_overlaps(steps: &[(u64, Fault)]) -> Result<(), String> {
     let mut in_force: Vec<(u64, &Fault)> = Vec::new();
     for (at_ms, step) in steps {

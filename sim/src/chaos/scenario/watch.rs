@@ -1,4 +1,5 @@
-//! Polls real nodes for what the simulator reads from their memory: roles, blocks, certificates and deliveries.
+//! Polls real nodes for what the simulator reads from their memory: roles, blocks, certificates and
+//! deliveries.
 
 use std::cell::RefCell;
 use std::collections::btree_map::Entry;
@@ -41,7 +42,8 @@ pub(super) struct Seen {
 }
 
 impl Seen {
-    /// Compares a node's block with that of the others. Returns the number of seals that it is the first to have.
+    /// Compares a node's block with that of the others. Returns the number of seals that it is the first to
+    /// have.
     fn compare(&mut self, at_ms: u64, node: u64, block: &Block) -> u64 {
         let (first, known) = match self.blocks.entry(block.index) {
             Entry::Occupied(entry) => entry.into_mut(),
@@ -146,7 +148,8 @@ impl<'a> Watch<'a> {
         Some(())
     }
 
-    /// Forgets what was recorded if the node's process has ended or started since the last call, and returns whether it has.
+    /// Forgets what was recorded if the node's process has ended or started since the last call, and returns
+    /// whether it has.
     fn notice_new_process(&mut self) -> bool {
         let mut has_changed = false;
         timeline::read_new(&mut self.cursor, |event| {

@@ -1,4 +1,5 @@
-//! Reads the clearings and their settlement from the healed cluster's ledger, and checks them against the study.
+//! Reads the clearings and their settlement from the healed cluster's ledger, and checks them against the
+//! study.
 
 use std::collections::BTreeMap;
 
@@ -116,8 +117,8 @@ impl Clearing {
         positions.all(|(member, position)| position.orders == replay.orders(epoch, member))
     }
 
-    /// Fails if a member without a program has other orders than in the study, if a program orders for somebody who isn't a member
-    /// at that time, or if the study's book has other results.
+    /// Fails if a member without a program has other orders than in the study, if a program orders for
+    /// somebody who isn't a member at that time, or if the study's book has other results.
     pub(crate) fn check(&self, market: &Market, replay: &Replay, epoch: u64) -> Result<(), String> {
         let is_same_book = self.has_orders_of(replay, epoch);
         let in_study = replay.fills_in_study(epoch)?;
@@ -147,8 +148,8 @@ impl Clearing {
     }
 }
 
-/// Returns the study's replay with the meter values that follow from a run's battery decisions, and the batteries at its end. Fails if
-/// the run recorded other steps than the battery model gives.
+/// Returns the study's replay with the meter values that follow from a run's battery decisions, and the
+/// batteries at its end. Fails if the run recorded other steps than the battery model gives.
 pub(crate) fn operated<'a>(
     replay: &Replay,
     clearings: impl Iterator<Item = &'a Clearing>,

@@ -132,7 +132,8 @@ pub(crate) struct Totals {
     /// How much more energy is unserved than in the run without a market that the welfare compares with.
     #[serde(default)]
     pub(crate) extra_unserved_wh: Both<i64>,
-    /// Allocative efficiency in millionths: the realised share of the gains from trade that the run's meter values allow, if any.
+    /// Allocative efficiency in millionths: the realised share of the gains from trade that the run's meter
+    /// values allow, if any.
     pub(crate) efficiency: Both<Option<i64>>,
     /// The agents' decisions that exceeded a battery's limits.
     pub(crate) clipped_decisions: Both<u64>,
@@ -211,7 +212,8 @@ pub(crate) fn auctions(
             let position = positions.with_faults;
             let key = (epoch, replay.member_asset(member));
             let sent = || by_list.get(&key).into_iter().flatten();
-            // An agent that can't read the market sends nothing, so the fault-free run shows whether it would have.
+            // An agent that can't read the market sends nothing, so the fault-free run shows whether it would
+            // have.
             let has_orders = (is_repeatable && !positions.fault_free.orders.is_empty())
                 || sent().any(|request| !request.placed.orders.is_empty());
             let is_answered = sent().any(|request| {
@@ -317,7 +319,8 @@ impl Totals {
         }
     }
 
-    /// Whether the end of the meter values affects the welfare. Rounding alone can leave a few watt-hours in the batteries.
+    /// Whether the end of the meter values affects the welfare. Rounding alone can leave a few watt-hours in
+    /// the batteries.
     pub(crate) fn is_cut_short(&self) -> bool {
         self.unspent_wh.fault_free.max(self.unspent_wh.with_faults) >= NOTICEABLE_WH
     }

@@ -1,6 +1,7 @@
 //! The market that the cluster clears, in a scenario with `market = "cluster"` (docs/guides/agents.md).
 //!
-//! `clearings` reads its results from the ledger and checks them, and `comparison` sets them beside those of a fault-free run.
+//! `clearings` reads its results from the ledger and checks them, and `comparison` sets them beside those of
+//! a fault-free run.
 
 pub(crate) mod clearings;
 pub(crate) mod comparison;

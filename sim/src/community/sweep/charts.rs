@@ -10,7 +10,8 @@ type Figure = (String, &'static str, f64);
 fn figures(samples: &[Sample], axis: Axis) -> Vec<Figure> {
     let costs = &samples[0].runs[0].costs;
     let money = |title: &str, column| -> Figure { (format!("{title}, {}", costs.currency), column, 1.0) };
-    // Unserved energy lowers the bills, so each chart of a difference in money is followed by that in unserved energy.
+    // Unserved energy lowers the bills, so each chart of a difference in money is followed by that in
+    // unserved energy.
     let unserved = |title: &str, column| -> Option<Figure> {
         (costs.has_unserved_column()).then(|| (format!("{title}, kWh"), column, 1e3))
     };
@@ -84,7 +85,8 @@ impl Layout {
         let first = &points[0];
         let varies = |n: usize| points.iter().any(|point| point[n] != first[n]);
 
-        // Variants and numbers of nodes come before the grace period, so a community's always get lines of their own.
+        // Variants and numbers of nodes come before the grace period, so a community's always get lines of
+        // their own.
         let x = (0..first.len())
             .rfind(|n| varies(*n) || first[*n].axis == Axis::Grace)
             .unwrap_or(0);

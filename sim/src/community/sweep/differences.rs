@@ -1,7 +1,7 @@
 //! Paired differences between points that differ in one setting.
 //!
-//! Two runs with the same day and seed share their weather and their bids. Subtracting them before averaging removes that common
-//! variation, which the intervals of the two means would both contain.
+//! Two runs with the same day and seed share their weather and their bids. Subtracting them before averaging
+//! removes that common variation, which the intervals of the two means would both contain.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,7 +19,8 @@ pub(super) struct Pair<'a> {
     setting: Coordinate,
 }
 
-/// Compares each value of a setting with the first and with the previous one. Comparing all would need quadratic space.
+/// Compares each value of a setting with the first and with the previous one. Comparing all would need
+/// quadratic space.
 pub(super) fn pairs<'a>(samples: &'a [Sample<'a>]) -> Vec<Pair<'a>> {
     let mut pairs = Vec::new();
     for axis in 0..samples[0].point.coordinates().len() {

@@ -18,8 +18,8 @@ use crate::faults::duration::read_duration;
 /// More arguments of `sim sweep`. A new field in the public `SweepArgs` would break struct literals.
 #[derive(Args, Clone, Debug, Default)]
 pub(crate) struct Grid {
-    /// With a community: the days on which to repeat every combination, as in `2016-06-06..2016-06-12`, which includes both, or as a list. By default
-    /// the file's.
+    /// With a community: the days on which to repeat every combination, as in `2016-06-06..2016-06-12`, which
+    /// includes both, or as a list. By default the file's.
     #[arg(long, alias = "days", value_name = "DATES", value_delimiter = ',', value_parser = read_days)]
     day: Vec<RangeInclusive<Date>>,
     /// With the cluster's market: the gates, as in `5m,1h`. By default the file's.
@@ -28,7 +28,8 @@ pub(crate) struct Grid {
     /// A variant of the community; repeat it to compare several. By default the file's.
     #[arg(long, value_name = "NAME")]
     variant: Vec<String>,
-    /// With a community: the lengths to give every fault that has one, as in `0m,30m,2h`. By default the file's.
+    /// With a community: the lengths to give every fault that has one, as in `0m,30m,2h`. By default the
+    /// file's.
     #[arg(long, value_name = "LENGTHS", value_delimiter = ',', value_parser = read_fault_length)]
     fault_length: Vec<u64>,
     /// The values of one of the file's `parameters`, as in `line=0ms,50ms`. Repeat it for other parameters.
@@ -203,7 +204,8 @@ pub(super) struct Coordinate {
     pub(super) value: String,
 }
 
-/// Converts a setting's values to numbers, if all are of one kind. Also returns their unit, which is empty for plain numbers.
+/// Converts a setting's values to numbers, if all are of one kind. Also returns their unit, which is empty
+/// for plain numbers.
 pub(super) fn quantities(values: &[&Coordinate]) -> Option<(Vec<f64>, &'static str)> {
     let read = |unit: &'static str, number: fn(&str) -> Option<f64>| {
         let numbers: Option<Vec<f64>> = values

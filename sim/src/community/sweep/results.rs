@@ -61,7 +61,8 @@ pub(super) struct Figure {
 pub(super) struct Sample<'a> {
     pub(super) point: &'a Point,
     pub(super) runs: &'a [Run],
-    /// Whether differences from the fault-free runs can be attributed to the faults. Otherwise their cells are empty.
+    /// Whether differences from the fault-free runs can be attributed to the faults. Otherwise their cells
+    /// are empty.
     pub(super) is_repeatable: bool,
 }
 
@@ -101,7 +102,8 @@ impl Sample<'_> {
         }
     }
 
-    /// Returns a run's row of sweep.csv. Columns keep their positions between releases, so the newer ones come last.
+    /// Returns a run's row of sweep.csv. Columns keep their positions between releases, so the newer ones
+    /// come last.
     fn row(&self, run: &Run) -> Row {
         let [late, missed, corrected, changed, mean_s, longest_s] =
             FIGURES.map(|name| run.counts.get(name).copied().unwrap_or(0));
@@ -201,8 +203,8 @@ impl Sample<'_> {
         self.estimate_of(&self.column(column))
     }
 
-    /// Estimates the mean of a value for each run. Runs on the same day share their meter values and so aren't independent, which is
-    /// why each of several days counts once.
+    /// Estimates the mean of a value for each run. Runs on the same day share their meter values and so
+    /// aren't independent, which is why each of several days counts once.
     pub(super) fn estimate_of(&self, values: &[Option<f64>]) -> Option<Estimate> {
         let of = |values: &[Option<f64>]| Estimate::of(values.iter().flatten().copied());
         match self.days().count() {
@@ -242,7 +244,8 @@ impl Sample<'_> {
         figures
     }
 
-    /// Adds a figure's mean and confidence interval to the cells that identify it. Returns `None` if no run has a value.
+    /// Adds a figure's mean and confidence interval to the cells that identify it. Returns `None` if no run
+    /// has a value.
     pub(super) fn summarize(&self, mut row: Row, figure: &Figure) -> Option<Row> {
         let Estimate { count, mean, margin } = self.estimate_of(&figure.values)?;
         let bound = |sign: f64| {
@@ -339,7 +342,8 @@ fn interval_cells(estimates: impl Iterator<Item = Option<Estimate>>, unit: f64, 
     cells.collect()
 }
 
-/// Returns the terminal's columns of the traded energy and the net loss. `estimates` gives a figure's estimate for each row.
+/// Returns the terminal's columns of the traded energy and the net loss. `estimates` gives a figure's
+/// estimate for each row.
 pub(super) fn trade_columns(
     currency: &str,
     has_auction: bool,
@@ -365,7 +369,8 @@ pub(super) fn trade_columns(
     columns
 }
 
-/// Returns the terminal's table, with a row for each point. To keep it narrow, only money and trade have confidence intervals.
+/// Returns the terminal's table, with a row for each point. To keep it narrow, only money and trade have
+/// confidence intervals.
 pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
     let column = |group: &str, name: &'static str, cell: &dyn Fn(&Sample) -> Option<String>| -> Column {
         let cells = samples

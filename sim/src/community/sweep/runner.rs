@@ -51,7 +51,8 @@ impl Runner<'_> {
         Ok(Folder { path, _lock: lock })
     }
 
-    /// Runs the child process at `position` of `total`. If a check fails, prints how to repeat the run and returns `None`.
+    /// Runs the child process at `position` of `total`. If a check fails, prints how to repeat the run and
+    /// returns `None`.
     pub(super) fn replay(
         &self,
         options: &[String],
@@ -100,7 +101,8 @@ pub(super) struct Folder {
 }
 
 impl Folder {
-    /// Writes the files that have content. The other results of an earlier sweep are removed, so that they can't pass for this one's.
+    /// Writes the files that have content. The other results of an earlier sweep are removed, so that they
+    /// can't pass for this one's.
     pub(super) fn replace_results(&self, files: &[(&str, Vec<u8>)]) -> io::Result<()> {
         for name in FILES {
             let path = self.path.join(name);

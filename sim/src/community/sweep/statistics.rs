@@ -27,8 +27,8 @@ impl Estimate {
     }
 }
 
-/// Returns the two-sided critical value of t, by bisection. With t = √degrees · tan θ, the density of θ is proportional to
-/// cos θ to the power of `degrees` − 1.
+/// Returns the two-sided critical value of t, by bisection. With t = √degrees · tan θ, the density of θ is
+/// proportional to cos θ to the power of `degrees` − 1.
 fn critical_value(degrees: usize) -> f64 {
     let wanted = CONFIDENCE * cosine_power_integral(degrees - 1, FRAC_PI_2);
     let mut low = 0.0;

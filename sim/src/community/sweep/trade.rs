@@ -70,7 +70,8 @@ fn options(point: &Point, seed: u64) -> Vec<String> {
     point.options(Repetition { day: None, seed })
 }
 
-/// Checks the file with every combination of settings, and returns the points and the seeds. Adds the files that it reads to `inputs`.
+/// Checks the file with every combination of settings, and returns the points and the seeds. Adds the files
+/// that it reads to `inputs`.
 fn plan(runner: &Runner, grid: &Grid, inputs: &mut BTreeSet<PathBuf>) -> io::Result<(Vec<Point>, Vec<u64>)> {
     let args = runner.args;
     let refusal = |what: &str| io::Error::other(format!("{} {what}", runner.name.display()));

@@ -87,7 +87,8 @@ pub(super) fn samples<'a>(points: &'a [Point], runs: &'a [Run]) -> Vec<Sample<'a
     }))
 }
 
-/// Each point's settings. One with a unit gets a second column with plain numbers, by which a program can sort and plot.
+/// Each point's settings. One with a unit gets a second column with plain numbers, by which a program can
+/// sort and plot.
 fn setting_rows(points: &[Point]) -> Vec<Row> {
     let points = Vec::from_iter(points.iter().map(Point::coordinates));
     let mut rows = Vec::from_iter(

@@ -115,7 +115,8 @@ impl Directory {
         !std::mem::take(&mut self.pending).is_empty()
     }
 
-    /// The durable names, except those whose removal a failed sync has lost. No process can see those until a power cut.
+    /// The durable names, except those whose removal a failed sync has lost. No process can see those until a
+    /// power cut.
     pub(super) fn list_durable(&self) -> Vec<String> {
         let is_being_removed = |name: &String| {
             self.pending.iter().any(|(_, change)| matches!(change, DirChange::Unlink(from) | DirChange::Move { from, .. } if from == name))
@@ -127,8 +128,8 @@ impl Directory {
             .collect()
     }
 
-    /// Simulates a power cut. With [`Loss::Some`], half of the time a prefix of the changes is kept, as on a journaling file system;
-    /// otherwise any subset is, which is all that POSIX guarantees.
+    /// Simulates a power cut. With [`Loss::Some`], half of the time a prefix of the changes is kept, as on a
+    /// journaling file system; otherwise any subset is, which is all that POSIX guarantees.
     pub(super) fn crash(&mut self, loss: Loss, rng: &mut Rng) {
         let pending: Vec<_> = self.pending.drain(..).collect();
         let prefix = rng

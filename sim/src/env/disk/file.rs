@@ -134,8 +134,8 @@ impl File {
         }
     }
 
-    /// Behaves like Linux after a failed write-back: some changes may be durable, the pages count as clean, readers still see the new
-    /// bytes, and no later sync writes them.
+    /// Behaves like Linux after a failed write-back: some changes may be durable, the pages count as clean,
+    /// readers still see the new bytes, and no later sync writes them.
     pub(super) fn fail_sync(&mut self, mark: u64, rng: &mut Rng) {
         for (_, change) in self.pending.extract_if(.., |(n, _)| *n < mark) {
             apply_with_loss(&change, Loss::Some, &mut self.durable, rng);

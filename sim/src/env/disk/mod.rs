@@ -1,15 +1,18 @@
-//! A simulated disk with lost and torn writes, I/O errors and a size limit. It tracks exactly which bytes were synced.
+//! A simulated disk with lost and torn writes, I/O errors and a size limit. It tracks exactly which bytes
+//! were synced.
 //!
-//! A [`SimDisk`] outlives processes. A process uses it through [`SimDisk::mount`], which implements [`raft::Disk`].
-//! [`SimDisk::crash`] invalidates the mount, so not even a destructor of the dead process can write afterwards.
+//! A [`SimDisk`] outlives processes. A process uses it through [`SimDisk::mount`], which implements
+//! [`raft::Disk`]. [`SimDisk::crash`] invalidates the mount, so not even a destructor of the dead process can
+//! write afterwards.
 //!
 //! Invariants:
 //! - A process reads its own writes.
-//! - After a crash each byte has its last synced value or one written since, unless a fault in [`DiskFaults`] changed it.
+//! - After a crash each byte has its last synced value or one written since, unless a fault in [`DiskFaults`]
+//!   changed it.
 //! - A file name survives a crash if its directory was synced; otherwise it may or may not.
 //!
-//! Not modelled: permissions, nested directories, and file systems on which syncing a file also syncs its name (`raft::Disk` doesn't
-//! guarantee that).
+//! Not modelled: permissions, nested directories, and file systems on which syncing a file also syncs its
+//! name (`raft::Disk` doesn't guarantee that).
 
 mod directory;
 mod durable_view;
@@ -45,13 +48,15 @@ pub struct DiskFaults {
     pub slow_sync_ms: RangeInclusive<u64>,
     /// Milliseconds added to every read and every sync.
     pub hangs_ms: u64,
-    /// The probability that a sync fails with an I/O error. The writes it covered may then never become durable.
+    /// The probability that a sync fails with an I/O error. The writes it covered may then never become
+    /// durable.
     pub sync_error: PerMillion,
     /// The probability that a write lands at a wrong offset in its file.
     pub misdirected: PerMillion,
     /// The capacity in bytes, or `None` for no limit.
     pub capacity: Option<u64>,
-    /// Syncs report success but do nothing. No correct node can tolerate this fault; it exists to test the checkers.
+    /// Syncs report success but do nothing. No correct node can tolerate this fault; it exists to test the
+    /// checkers.
     pub lies: bool,
 }
 
@@ -182,7 +187,8 @@ struct Trap {
     steps: u64,
 }
 
-/// Upper bounds on the steps before a trap triggers, which cover the start of a file, one small file, or several files.
+/// Upper bounds on the steps before a trap triggers, which cover the start of a file, one small file, or
+/// several files.
 const MAX_TRAP_STEPS: [u64; 3] = [3, 12, 40];
 
 impl SimDisk {
@@ -227,8 +233,8 @@ impl SimDisk {
         }
     }
 
-    /// Invalidates the current mount. The machine keeps running, so unsynced writes stay in the page cache until the next process syncs
-    /// them or the power is cut.
+    /// Invalidates the current mount. The machine keeps running, so unsynced writes stay in the page cache
+    /// until the next process syncs them or the power is cut.
     pub fn unmount(&self) {
         let mut state = self.0.lock();
         state.mounts += 1;
@@ -263,7 +269,8 @@ impl SimDisk {
         state.dirs = BTreeMap::from([(String::new(), Directory::default())]);
     }
 
-    /// Replaces the contents with a copy of the cached contents of `other`, syncs all files, and invalidates the current mount.
+    /// Replaces the contents with a copy of the cached contents of `other`, syncs all files, and invalidates
+    /// the current mount.
     pub fn copy_of(&self, other: &SimDisk) {
         let (dirs, files, next_file) = {
             let other = other.0.lock();
@@ -297,7 +304,8 @@ impl SimDisk {
         self.0.lock().fail_next_sync = Some(SyncTarget::Any);
     }
 
-    /// Picks a random directory other than `dir` and makes its next sync fail. Does nothing if there is no other directory.
+    /// Picks a random directory other than `dir` and makes its next sync fail. Does nothing if there is no
+    /// other directory.
     pub fn fail_next_sync_beside(&self, dir: &str) {
         let mut state = self.0.lock();
         let others = state.dirs.keys().filter(|name| !name.is_empty() && **name != dir);
@@ -348,9 +356,9 @@ impl SimDisk {
         });
     }
 
-    /// Sets a crash point (a trap) at one of the next file operations in a random directory. In the directory `log`, which is written
-    /// constantly, only operations on names count. The trap triggers either before the operation has any effect, or after it completes
-    /// but before the process sees the result.
+    /// Sets a crash point (a trap) at one of the next file operations in a random directory. In the directory
+    /// `log`, which is written constantly, only operations on names count. The trap triggers either before
+    /// the operation has any effect, or after it completes but before the process sees the result.
     pub fn set_trap(&self, log: &str) {
         let mut state = self.0.lock();
         let dirs = state.dirs.keys().filter(|name| !name.is_empty());
@@ -368,10 +376,12 @@ impl SimDisk {
         });
     }
 
-    /// Sets a trap that the next file to be written in `dir` is sure to trigger. With `names_only`, only operations on names count.
+    /// Sets a trap that the next file to be written in `dir` is sure to trigger. With `names_only`, only
+    /// operations on names count.
     pub(crate) fn set_trap_in(&self, dir: &str, names_only: bool) {
         let mut state = self.0.lock();
-        // Each operation has two steps. A new file is created and its directory synced; in between, it is written and synced.
+        // Each operation has two steps. A new file is created and its directory synced; in between, it is
+        // written and synced.
         let steps = state.rng.below(if names_only { 4 } else { 8 });
         state.trap = Some(Trap {
             dir: dir.into(),
@@ -421,8 +431,8 @@ impl SimDisk {
         self.damage(path, offset, |file| file.spoil(offset))
     }
 
-    /// Damages a file. A process that then reads it, or tries to open it after its deletion, counts as having hit a fault. Returns
-    /// false if there is no such file or byte.
+    /// Damages a file. A process that then reads it, or tries to open it after its deletion, counts as having
+    /// hit a fault. Returns false if there is no such file or byte.
     pub fn harm(&self, path: &str, damage: Damage) -> bool {
         let (Damage::Flip { at, .. } | Damage::Cut { at }) = damage else {
             return self.lose(path);

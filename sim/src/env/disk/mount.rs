@@ -40,8 +40,8 @@ impl Mount {
         op(&mut state)
     }
 
-    /// Runs an operation on a file or directory. A trap ([`SimDisk::set_trap`](super::SimDisk::set_trap)) can block it forever, either
-    /// before it starts or before it returns.
+    /// Runs an operation on a file or directory. A trap ([`SimDisk::set_trap`](super::SimDisk::set_trap)) can
+    /// block it forever, either before it starts or before it returns.
     async fn step<T>(
         &self,
         path: &str,
@@ -60,13 +60,14 @@ impl Mount {
             .lock()
             .trap_triggers(self.id, path, kind == StepKind::Names)
         {
-            // Only the calling task blocks. Other tasks may run for the rest of the millisecond, as other threads would.
+            // Only the calling task blocks. Other tasks may run for the rest of the millisecond, as other
+            // threads would.
             std::future::pending().await
         }
     }
 
-    /// Waits for a latency of `ms`, and returns how long that took. The wait is cut short when the fault that caused it ends, so that
-    /// no fault outlasts its reported end.
+    /// Waits for a latency of `ms`, and returns how long that took. The wait is cut short when the fault that
+    /// caused it ends, so that no fault outlasts its reported end.
     async fn wait(&self, ms: u64, fails: bool) -> u64 {
         let began = tokio::time::Instant::now();
         let mut waited_ms = 0;
@@ -77,7 +78,8 @@ impl Mount {
         waited_ms
     }
 
-    /// Runs a sync: calls `begin`, waits for the latency, then calls `done` with the result of `begin` and whether the sync fails.
+    /// Runs a sync: calls `begin`, waits for the latency, then calls `done` with the result of `begin` and
+    /// whether the sync fails.
     async fn sync<M>(
         &self,
         path: &str,

@@ -1,4 +1,5 @@
-//! Sparse file contents in copy-on-write pages, so that the cached and durable versions share memory and zeros cost none.
+//! Sparse file contents in copy-on-write pages, so that the cached and durable versions share memory and
+//! zeros cost none.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

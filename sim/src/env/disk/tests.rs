@@ -382,8 +382,8 @@ fn a_lying_disk_loses_synced_writes() {
     });
 }
 
-/// The allowed contents of a file after a crash: each byte has a value that it had at some time since the last sync. Bytes past the end
-/// count as zero.
+/// The allowed contents of a file after a crash: each byte has a value that it had at some time since the
+/// last sync. Bytes past the end count as zero.
 struct Model {
     live: Vec<u8>,
     earlier: Vec<Vec<u8>>,

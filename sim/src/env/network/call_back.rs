@@ -1,7 +1,7 @@
 //! Loses the call-backs of some machines.
 //!
-//! A node of release 0.9.0 doesn't call back, so a link with it may work for only one of its ends. Handovers must still cope with
-//! that, and nothing else brings it about among nodes of one build.
+//! A node of release 0.9.0 doesn't call back, so a link with it may work for only one of its ends. Handovers
+//! must still cope with that, and nothing else brings it about among nodes of one build.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -23,7 +23,8 @@ impl SimNet {
 }
 
 impl NetState {
-    /// Loses a connection if `data` begins a call-back of such a machine. That frame is always sent in a single write.
+    /// Loses a connection if `data` begins a call-back of such a machine. That frame is always sent in a
+    /// single write.
     pub(super) fn lose_call_back(&mut self, conn: ConnId, side: usize, data: &[u8]) {
         let body = data.get(HEADER_LEN..).unwrap_or_default();
         if side != DIALER || !body.starts_with(MAGIC) || body.get(LANE_AT) != Some(&0) {

@@ -1,6 +1,7 @@
 //! Wide-area lines between nodes, which add to the delay of their links. Clients are at their node's site.
 //!
-//! Congestion control is not modelled: a lost packet costs a round trip, and the busy connections of an uplink share it equally.
+//! Congestion control is not modelled: a lost packet costs a round trip, and the busy connections of an
+//! uplink share it equally.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -27,7 +28,8 @@ impl SimNet {
         self.has_only_lines(LineProperty::is_supported)
     }
 
-    /// Whether the value of every line's property is acceptable. A link's fixed delay counts as half of a round trip.
+    /// Whether the value of every line's property is acceptable. A link's fixed delay counts as half of a
+    /// round trip.
     pub(crate) fn has_only_lines(&self, accepts: impl Fn(LineProperty, u64) -> bool) -> bool {
         let state = self.0.lock();
         let mut values = state.lines.values.iter();
@@ -83,7 +85,8 @@ impl Lines {
             let now = now * 1_000;
             busy.retain(|_, until| *until > now);
             let start = busy.remove(&conn).unwrap_or(now);
-            // Data already in flight keeps its arrival time, so this and later data are delayed to make up for the overlap.
+            // Data already in flight keeps its arrival time, so this and later data are delayed to make up
+            // for the overlap.
             let mut end = start + micros;
             for until in busy.values_mut().filter(|until| **until > start) {
                 let overlap = micros.min(*until - start);

@@ -6,7 +6,8 @@ use crate::support::rng::{PerMillion, Rng};
 
 /// The initial retransmission timeout, as in TCP on a local network. It doubles with each loss.
 const RETRANSMIT_MS: u64 = 200;
-/// The maximum retransmission timeout. TCP backs off to two minutes, but a node's own deadlines expire before that.
+/// The maximum retransmission timeout. TCP backs off to two minutes, but a node's own deadlines expire before
+/// that.
 const RETRANSMIT_MAX_MS: u64 = 5_000;
 
 /// The latency and fault rates of a link.

@@ -1,14 +1,17 @@
 //! Simulated TCP, behind [`raft::Network`].
 //!
-//! Turmoil's TCP never retransmits, so a partition silently kills every connection it touches. Here, as in real TCP, bytes wait and
-//! *resume* when the partition heals. Connections can reset in mid-frame, a power cut leaves half-open connections, a paused process
-//! keeps its sockets, and the window fills when the receiver doesn't read. As in turmoil, each machine has its own tokio runtime
-//! ([`crate::env::host`]), so a crash can occur at any await point.
+//! Turmoil's TCP never retransmits, so a partition silently kills every connection it touches. Here, as in
+//! real TCP, bytes wait and *resume* when the partition heals. Connections can reset in mid-frame, a power
+//! cut leaves half-open connections, a paused process keeps its sockets, and the window fills when the
+//! receiver doesn't read. As in turmoil, each machine has its own tokio runtime ([`crate::env::host`]), so a
+//! crash can occur at any await point.
 //!
-//! Invariant: the bytes of a connection arrive once and in order, or the connection ends. Packet loss, duplication and reordering
-//! appear only as delay. Delivery takes a whole number of milliseconds, at least one.
+//! Invariant: the bytes of a connection arrive once and in order, or the connection ends. Packet loss,
+//! duplication and reordering appear only as delay. Delivery takes a whole number of milliseconds, at least
+//! one.
 //!
-//! Not modelled: congestion control, DNS (an address is `ip:port`, one IP per machine), and shutting down the read half.
+//! Not modelled: congestion control, DNS (an address is `ip:port`, one IP per machine), and shutting down the
+//! read half.
 
 mod call_back;
 mod grade;
@@ -74,7 +77,8 @@ struct NetState {
     cuts_version: u64,
     /// Packets held at each cut link, in order, with the time at which they were sent.
     held: BTreeMap<(IpAddr, IpAddr), Vec<(u64, Packet)>>,
-    /// By connection and receiving end: a packet that is too large for its path, and those that wait behind it.
+    /// By connection and receiving end: a packet that is too large for its path, and those that wait behind
+    /// it.
     oversized: BTreeMap<(ConnId, usize), Vec<Packet>>,
     tunnels: Vec<Tunnel>,
     next_packet: u64,
@@ -228,7 +232,8 @@ impl SimNet {
         result
     }
 
-    /// Returns the handle for a new process on this machine and invalidates earlier ones. For `newer` see [`version_skew`].
+    /// Returns the handle for a new process on this machine and invalidates earlier ones. For `newer` see
+    /// [`version_skew`].
     pub fn attach(&self, ip: IpAddr, newer: bool) -> NetHandle {
         self.with(|state| {
             let machine = state.machines.entry(ip).or_default();
@@ -243,8 +248,9 @@ impl SimNet {
         })
     }
 
-    /// Kills the process on a machine. Normally its kernel resets its connections. With `power_cut` the machine goes silent instead,
-    /// and peers notice only through a timeout, or through a reset once the machine is back.
+    /// Kills the process on a machine. Normally its kernel resets its connections. With `power_cut` the
+    /// machine goes silent instead, and peers notice only through a timeout, or through a reset once the
+    /// machine is back.
     pub fn crash(&self, ip: IpAddr, power_cut: bool) {
         self.with(|state| state.crash(ip, power_cut));
     }
@@ -290,7 +296,8 @@ impl SimNet {
         cut.map(|(direction, _)| *direction).collect()
     }
 
-    /// Heals the links for which `heals(from, to)` is true. Held packets are sent at their next TCP retransmission time.
+    /// Heals the links for which `heals(from, to)` is true. Held packets are sent at their next TCP
+    /// retransmission time.
     pub fn heal(&self, heals: impl Fn(IpAddr, IpAddr) -> bool) {
         self.with(|state| {
             state.cuts_version += 1;
@@ -308,8 +315,8 @@ impl SimNet {
         });
     }
 
-    /// Sets the machines that can't be dialled. Packets held for machines that become diallable are sent at their next TCP
-    /// retransmission time.
+    /// Sets the machines that can't be dialled. Packets held for machines that become diallable are sent at
+    /// their next TCP retransmission time.
     pub(crate) fn set_undiallable(&self, machines: BTreeSet<IpAddr>) {
         let before = std::mem::replace(&mut self.0.lock().undiallable, machines);
         if !before.is_empty() {
@@ -328,7 +335,8 @@ impl SimNet {
         !state.undiallable.contains(&to) && !state.refusals.contains(&(from, to))
     }
 
-    /// Places `machine` beside the node `site`: its traffic with other nodes takes that node's links, with their cuts and delays.
+    /// Places `machine` beside the node `site`: its traffic with other nodes takes that node's links, with
+    /// their cuts and delays.
     pub(crate) fn place(&self, machine: IpAddr, site: IpAddr) {
         self.0.lock().sites.insert(machine, site);
     }
@@ -373,8 +381,8 @@ impl SimNet {
         });
     }
 
-    /// Silently drops all connections between two machines, as a restarted firewall would. Data sent on them from now on is discarded,
-    /// and neither end is notified.
+    /// Silently drops all connections between two machines, as a restarted firewall would. Data sent on them
+    /// from now on is discarded, and neither end is notified.
     pub fn lose(&self, a: IpAddr, b: IpAddr) {
         self.with(|state| {
             let between = state.conns.values_mut().filter(|conn| conn.is_between(a, b));
@@ -517,7 +525,8 @@ impl NetState {
             .get(&addr.ip())
             .is_some_and(|machine| machine.powered);
         if !powered {
-            // A machine without power can't send a reset. The sender retransmits until its own deadline expires.
+            // A machine without power can't send a reset. The sender retransmits until its own deadline
+            // expires.
             if !matches!(kind, PacketKind::Reset(_) | PacketKind::Credit(_)) {
                 self.enqueue(self.now + RETRY_MS, id, to, kind);
             }

@@ -1,7 +1,7 @@
 //! A path with too small an MTU, which drops large packets without telling their sender.
 //!
-//! TCP retransmits such a segment in vain, and delivers nothing that follows it. The other direction of the connection, and all other
-//! connections, go on working.
+//! TCP retransmits such a segment in vain, and delivers nothing that follows it. The other direction of the
+//! connection, and all other connections, go on working.
 
 use std::net::IpAddr;
 

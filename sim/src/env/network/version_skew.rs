@@ -1,14 +1,16 @@
 //! Simulates a build that speaks only the next version of the peer protocol.
 //!
-//! Only one version exists, so the network rewrites the version in the dialer's hello if either end is marked as newer. Each side
-//! then refuses the other as incompatible. All other traffic, including HTTP, is unchanged.
+//! Only one version exists, so the network rewrites the version in the dialer's hello if either end is marked
+//! as newer. Each side then refuses the other as incompatible. All other traffic, including HTTP, is
+//! unchanged.
 
 /// The size of a frame header: the body's length and checksum.
 pub(super) const HEADER_LEN: usize = 8;
 /// The prefix of a hello. The oldest and the newest supported version follow, two bytes each.
 pub(super) const MAGIC: &[u8] = b"GSPEER";
 
-/// If `bytes` starts with a hello frame, increments both of its versions. A hello is always sent in a single write.
+/// If `bytes` starts with a hello frame, increments both of its versions. A hello is always sent in a single
+/// write.
 pub(super) fn raise(bytes: &mut [u8]) {
     let Some((head, rest)) = bytes.split_first_chunk_mut::<HEADER_LEN>() else {
         return;

@@ -19,8 +19,8 @@ use crate::faults::{
 use crate::support::rng::PerMillion;
 use crate::support::trace::{self, Origin};
 
-/// An archive file is damaged only if this many other undamaged disks hold an intact copy. One copy is not enough, because its node may
-/// leave the cluster.
+/// An archive file is damaged only if this many other undamaged disks hold an intact copy. One copy is not
+/// enough, because its node may leave the cluster.
 const MIN_INTACT_COPIES: usize = 2;
 
 /// The probability of choosing an archive file that the node's newest snapshot references, if there is one.
@@ -33,7 +33,8 @@ const MISDIRECTED: PerMillion = PerMillion(2_000);
 const SEGMENT_START: u64 = 212;
 
 impl World {
-    /// Whether the fault would have no effect and so need not be recorded. For [`Fault::NewerBuild`] this also sets the host's build.
+    /// Whether the fault would have no effect and so need not be recorded. For [`Fault::NewerBuild`] this
+    /// also sets the host's build.
     fn is_no_op(&mut self, fault: &Fault) -> bool {
         let node = fault.nodes().first().copied().unwrap_or_default();
         let running = self.node(node).is_some_and(|host| host.is_running());
@@ -108,7 +109,8 @@ impl World {
         Ok(())
     }
 
-    /// Applies a crash to a host whose process is already dead. Returns `false`, and does nothing, for any other fault or host.
+    /// Applies a crash to a host whose process is already dead. Returns `false`, and does nothing, for any
+    /// other fault or host.
     fn crash_stopped_host(&mut self, fault: &Fault) -> bool {
         let Fault::Crash { node, silent, loss } = fault else {
             return false;
@@ -335,7 +337,8 @@ impl World {
         }
     }
 
-    /// Kills a process and damages its newest file of a kind. `how` is given a random position within the content.
+    /// Kills a process and damages its newest file of a kind. `how` is given a random position within the
+    /// content.
     fn lose_file(&mut self, fault: &Fault, node: u64, kind: FileKind, how: fn(u64) -> Damage) {
         self.shutting_down.remove(&node);
         let Some(host) = self.node(node) else { return };
@@ -507,8 +510,8 @@ impl World {
         self.parts.push((down..up, Fault::power_cut(leader, loss)));
     }
 
-    /// Returns the names and contents of a node's finished archive files that it could fetch again from other nodes. Files that are
-    /// already damaged are excluded.
+    /// Returns the names and contents of a node's finished archive files that it could fetch again from other
+    /// nodes. Files that are already damaged are excluded.
     fn damageable(&self, node: u64) -> Vec<(String, Bytes)> {
         const DIR: &str = "archive";
         let Some(host) = self.nodes.iter().find(|host| host.id() == node) else {

@@ -1,11 +1,13 @@
-//! Begins and ends the faults that last for a while, so that each is in force for its own time, whatever others overlap with it.
+//! Begins and ends the faults that last for a while, so that each is in force for its own time, whatever
+//! others overlap with it.
 
 use std::io;
 
 use super::World;
 use crate::faults::Fault;
 
-/// A delay of a node's disk that is part of a fault of the leader. It is independent of the faults that name the disk.
+/// A delay of a node's disk that is part of a fault of the leader. It is independent of the faults that name
+/// the disk.
 pub(super) struct Stall {
     pub(super) node: u64,
     pub(super) until_ms: u64,

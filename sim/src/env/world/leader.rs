@@ -7,8 +7,8 @@ use crate::faults::Fault;
 use crate::faults::timeline::{self, EventKind};
 
 impl World {
-    /// Injects a [`Fault::OnLeader`] and schedules its end on the same node. While no leader is running, it tries again every
-    /// millisecond until the fault phase ends.
+    /// Injects a [`Fault::OnLeader`] and schedules its end on the same node. While no leader is running, it
+    /// tries again every millisecond until the fault phase ends.
     pub(super) fn inject_on_leader(&mut self, step: &Fault, lasts_ms: Option<u64>) -> io::Result<()> {
         if *step.effect() == Fault::IsolateLeader {
             return self.isolate_leader(lasts_ms.unwrap_or(u64::MAX));

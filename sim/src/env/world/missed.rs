@@ -32,7 +32,8 @@ impl World {
         }
     }
 
-    /// Call this just before a fault is applied. Records it if it has no target, and tracks it if it strikes only later.
+    /// Call this just before a fault is applied. Records it if it has no target, and tracks it if it strikes
+    /// only later.
     pub(super) fn track(&mut self, fault: &Fault) {
         let needs_leader = matches!(
             fault,
@@ -85,7 +86,8 @@ impl World {
         }
     }
 
-    /// For a fault that waits for a trigger: how often faults of its kind have struck its target, and what it means if none has.
+    /// For a fault that waits for a trigger: how often faults of its kind have struck its target, and what it
+    /// means if none has.
     fn strikes(&self, fault: &Fault) -> Option<(u64, &'static str)> {
         if *fault == Fault::CrashAtChange {
             let crashes = self

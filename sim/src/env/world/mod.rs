@@ -1,4 +1,5 @@
-//! The main loop: advance the time, inject due faults, deliver packets, and run the tasks that a packet or a timer has woken.
+//! The main loop: advance the time, inject due faults, deliver packets, and run the tasks that a packet or a
+//! timer has woken.
 
 mod inject;
 mod lasting;
@@ -29,7 +30,8 @@ const SHUTDOWN_TIMEOUT_MS: u64 = 10_000;
 
 /// The entry in [`World::cut_short`] for a leader that crashed during a membership change.
 pub const AMID_CHANGE: &str = "a change of voters";
-/// The entry in [`World::cut_short`] for a node that lost power while several epochs' archive files were unfinished.
+/// The entry in [`World::cut_short`] for a node that lost power while several epochs' archive files were
+/// unfinished.
 pub(crate) const AMID_BATCH: &str = "a batch of archive files";
 
 /// The id of the clients' machine, well above all node ids.
@@ -251,7 +253,8 @@ impl World {
         &self.net
     }
 
-    /// Creates a further machine for clients, which the caller runs after each step. It shares the links of the node `site`, if any.
+    /// Creates a further machine for clients, which the caller runs after each step. It shares the links of
+    /// the node `site`, if any.
     pub(crate) fn client_machine(&self, seed: u64, number: u64, site: Option<u64>, program: Program) -> Host {
         let id = CLIENTS + 1 + number;
         let time = self.time.clone();
@@ -291,8 +294,8 @@ impl World {
         self.clean_shutdowns
     }
 
-    /// What each targeted crash interrupted, in order: the path of a file or directory, or [`AMID_CHANGE`]. A power cut amid a
-    /// batch of archive files is listed too.
+    /// What each targeted crash interrupted, in order: the path of a file or directory, or [`AMID_CHANGE`]. A
+    /// power cut amid a batch of archive files is listed too.
     pub fn cut_short(&self) -> &[Box<str>] {
         &self.cut_short
     }
@@ -571,8 +574,9 @@ fn draw_signed(rng: &mut Rng, bound: u64) -> i64 {
     i64::try_from(rng.below(2 * bound + 1)).unwrap_or(0) - i64::try_from(bound).unwrap_or(0)
 }
 
-/// Advances tokio's process-wide task id counter to a multiple of the shard count. Task ids select shards, and shards decide the order
-/// in which a runtime drops its tasks. Two runs in one process are therefore identical only if they start at the same remainder.
+/// Advances tokio's process-wide task id counter to a multiple of the shard count. Task ids select shards,
+/// and shards decide the order in which a runtime drops its tasks. Two runs in one process are therefore
+/// identical only if they start at the same remainder.
 fn align_task_ids() -> io::Result<()> {
     /// More than the shard count of any runtime used here.
     const SHARDS: u64 = 1 << 10;

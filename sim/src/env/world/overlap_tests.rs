@@ -1,4 +1,5 @@
-//! Every pair of overlapping faults is in force for the times that the scenario names, and for exactly those that the report gives.
+//! Every pair of overlapping faults is in force for the times that the scenario names, and for exactly those
+//! that the report gives.
 //!
 //! Only the schedule runs here; no process is ever polled.
 
@@ -72,7 +73,8 @@ const FAULTS: &[&str] = &[
     "do = 'shorten-file', node = 1",
 ];
 
-/// One way in which the world differs from a healthy one. Those without a node concern node 1, or its link to node 2.
+/// One way in which the world differs from a healthy one. Those without a node concern node 1, or its link to
+/// node 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Effect {
     Cut(u64, u64),
@@ -182,7 +184,8 @@ fn links() -> impl Iterator<Item = (u64, u64)> {
     pairs.filter(|(a, b)| a != b)
 }
 
-/// Whether a fault cuts the link from `a` to `b`. The larger faults of the leader report their cuts one by one.
+/// Whether a fault cuts the link from `a` to `b`. The larger faults of the leader report their cuts one by
+/// one.
 fn cuts(fault: &Fault, a: u64, b: u64) -> bool {
     match fault {
         Fault::Partition(side) => side.contains(&a) != side.contains(&b),
@@ -233,7 +236,8 @@ impl Stage {
         Stage { world, leader }
     }
 
-    /// Plays the faults, with node 2 as the leader from `change_ms` on. Returns the effects at each sample, and the report's spans.
+    /// Plays the faults, with node 2 as the leader from `change_ms` on. Returns the effects at each sample,
+    /// and the report's spans.
     fn play(&mut self, faults: &[&TimedFault], change_ms: u64) -> (Vec<Effects>, Vec<Span>) {
         let world = &mut self.world;
         let zero_ms = world.now_ms();

@@ -1,4 +1,5 @@
-//! `sim exhaust --steps`: follows one seal in a run without faults, and repeats the run with each fault at each step of that seal.
+//! `sim exhaust --steps`: follows one seal in a run without faults, and repeats the run with each fault at
+//! each step of that seal.
 //!
 //! A fault changes nothing before it strikes, so the first run tells what every node has done at that moment.
 

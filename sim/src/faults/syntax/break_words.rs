@@ -1,4 +1,5 @@
-//! The words of `gridseal break` that are no faults of a scenario: what they stand for, or else which faults come nearest.
+//! The words of `gridseal break` that are no faults of a scenario: what they stand for, or else which faults
+//! come nearest.
 
 use crate::faults::Fault;
 

@@ -27,7 +27,8 @@ enum Arguments {
     Side,
     /// The nodes at one end of a tunnel, and its MTU.
     Tunnel,
-    /// A crash, which takes the loss of unsynced writes. With `silent`, the machine doesn't reset its connections.
+    /// A crash, which takes the loss of unsynced writes. With `silent`, the machine doesn't reset its
+    /// connections.
     Crash {
         silent: bool,
     },
@@ -140,7 +141,8 @@ pub(crate) fn generated_names() -> impl Iterator<Item = &'static str> {
 }
 
 impl Arguments {
-    /// The names of the fields, as error messages list them. A step may have only the fields that are named here.
+    /// The names of the fields, as error messages list them. A step may have only the fields that are named
+    /// here.
     fn fields(&self) -> &'static str {
         match self {
             NoFields(_) => "",
@@ -287,8 +289,8 @@ impl Fault {
         }
     }
 
-    /// Whether this ending step also ends overlapping faults of its kind. Clock jumps are cumulative, and each partition ends
-    /// independently.
+    /// Whether this ending step also ends overlapping faults of its kind. Clock jumps are cumulative, and
+    /// each partition ends independently.
     pub(crate) fn ends_overlapping(&self) -> bool {
         !matches!(self, Fault::Clock(..) | Fault::Ends(_))
     }

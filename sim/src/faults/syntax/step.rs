@@ -41,9 +41,11 @@ pub struct Step {
     /// The time until the fault is undone.
     #[serde(rename = "for")]
     pub lasts: Option<DurationText>,
-    /// The offset of a clock jump (`1h` or `-300ms`), the latency of a slow disk or link, or the value of a line property.
+    /// The offset of a clock jump (`1h` or `-300ms`), the latency of a slow disk or link, or the value of a
+    /// line property.
     pub by: Option<String>,
-    /// Which unsynced writes a crash loses (`everything`, `some` or `nothing`), or the kind of file that the fault affects.
+    /// Which unsynced writes a crash loses (`everything`, `some` or `nothing`), or the kind of file that the
+    /// fault affects.
     #[serde(alias = "file")]
     pub loses: Option<String>,
 }
@@ -146,8 +148,9 @@ pub struct TimedFault {
     pub until_ms: Option<u64>,
 }
 
-/// Returns the faults and the steps that undo them, in time order. If two overlapping faults have the same effect on a node, it is
-/// undone when the later one ends. A setting that a shorter one replaced is repeated when that one ends.
+/// Returns the faults and the steps that undo them, in time order. If two overlapping faults have the same
+/// effect on a node, it is undone when the later one ends. A setting that a shorter one replaced is repeated
+/// when that one ends.
 pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
     let mut listed = Vec::from_iter(timed);
     listed.sort_by_key(|timed| timed.at_ms);
@@ -178,8 +181,8 @@ pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
 }
 
 impl TimedFault {
-    /// Returns the fault. Overlapping isolations of the leader may hit different nodes, which an ending step couldn't tell apart, so
-    /// each of them carries its own duration.
+    /// Returns the fault. Overlapping isolations of the leader may hit different nodes, which an ending step
+    /// couldn't tell apart, so each of them carries its own duration.
     fn with_own_end(&self, all: &[TimedFault]) -> Fault {
         if self.fault != Fault::IsolateLeader {
             return self.fault.clone();

@@ -103,8 +103,8 @@ impl Certificates {
         violations
     }
 
-    /// Checks that a seal is contradicted only after a rollback, and that the verifier then reports it. `is_reported` is the
-    /// verifier's finding.
+    /// Checks that a seal is contradicted only after a rollback, and that the verifier then reports it.
+    /// `is_reported` is the verifier's finding.
     fn contradiction_problem(&self, seal: &Certified, is_reported: bool) -> Option<&'static str> {
         let contradicts = |other: &Certified| {
             other.lineage == seal.lineage && other.epoch == seal.epoch && other.digest != seal.digest

@@ -1,5 +1,5 @@
-//! The market of a disaster run. There is no single log to replay, so orders and clearings are checked in each generation,
-//! and their settlement in each node's journals. That omits law 7, which needs the oracle.
+//! The market of a disaster run. There is no single log to replay, so orders and clearings are checked in
+//! each generation, and their settlement in each node's journals. That omits law 7, which needs the oracle.
 
 use std::sync::Arc;
 
@@ -49,7 +49,8 @@ impl Market {
         }
     }
 
-    /// Returns the violations, each with its checker. A majority's rollback forks the history, so each clearing is then checked alone.
+    /// Returns the violations, each with its checker. A majority's rollback forks the history, so each
+    /// clearing is then checked alone.
     pub(super) fn check(&mut self, is_rolled_back: bool, report: &mut Report) -> Vec<(&'static str, String)> {
         let traded = self.clearings.iter().filter(|clearing| clearing.volume > 0);
         report.count(TRADED, traded.count() as u64);
@@ -80,7 +81,8 @@ impl Market {
     }
 }
 
-/// A traded epoch, if it was sealed after its clearing and its last value. The trader seals all its assets at once, and keeps their terms.
+/// A traded epoch, if it was sealed after its clearing and its last value. The trader seals all its assets at
+/// once, and keeps their terms.
 fn sealed_epoch(ledger: &Ledger, epoch: Epoch) -> Option<SealedEpoch> {
     let record = ledger.clearings_in(epoch).next()?;
     let seals = ledger

@@ -1,8 +1,9 @@
 //! Operator mistakes and disasters: lost disks, restored copies, the wrong node removed, and recovery.
 //!
-//! The other runs check one history. Here history may be cut and continued, so this run has its own client and its own checker
-//! ([`certificates`]): no two certificates of one generation contradict each other unless a majority was rolled back, and then the
-//! product's verifier reports it. The [`operator`] draws the disasters; partitions and crashes go on meanwhile in most seeds.
+//! The other runs check one history. Here history may be cut and continued, so this run has its own client
+//! and its own checker ([`certificates`]): no two certificates of one generation contradict each other unless
+//! a majority was rolled back, and then the product's verifier reports it. The [`operator`] draws the
+//! disasters; partitions and crashes go on meanwhile in most seeds.
 
 mod certificates;
 mod market;
@@ -129,7 +130,8 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     Ok(report)
 }
 
-/// Runs the checkers once all processes are stopped, and completes the report. `failure` says why the operator didn't succeed.
+/// Runs the checkers once all processes are stopped, and completes the report. `failure` says why the
+/// operator didn't succeed.
 fn conclude(site: &mut Site, at_ms: u64, failure: Option<String>, report: &mut Report) {
     site.gateways.clear();
 
@@ -194,8 +196,8 @@ async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) ->
     }
 }
 
-/// Repeatedly books a random value in the epoch after a random node's newest one, and seals it. Wherever history forks, both branches
-/// therefore seal the same epochs with different values.
+/// Repeatedly books a random value in the epoch after a random node's newest one, and seals it. Wherever
+/// history forks, both branches therefore seal the same epochs with different values.
 async fn client(site: SharedSite, mut http: Http, mut rng: Rng) -> Result<(), String> {
     loop {
         tokio::time::sleep(Duration::from_millis(rng.within(50..=400))).await;

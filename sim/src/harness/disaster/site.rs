@@ -41,7 +41,8 @@ pub(super) struct Site {
     pub(super) lineages: BTreeMap<NodeId, Lineage>,
     /// The node that forges its snapshots.
     pub(super) forger: Option<NodeId>,
-    /// The first node of the newest generation. It doesn't forge, because no other node could supply the first state.
+    /// The first node of the newest generation. It doesn't forge, because no other node could supply the
+    /// first state.
     pub(super) recovered_on: Option<NodeId>,
     /// Nodes that the operator keeps down.
     pub(super) kept_down: BTreeSet<NodeId>,
@@ -88,7 +89,8 @@ impl Site {
         statuses.max_by_key(|status| status.term)?.leader
     }
 
-    /// Checks that a node refuses only the forger's snapshots and raises no alarm. Only the run's first violation is recorded.
+    /// Checks that a node refuses only the forger's snapshots and raises no alarm. Only the run's first
+    /// violation is recorded.
     fn check_complaints(&mut self, gateway: &Gateway, status: &NodeStatus) {
         let node = status.node;
         // After a rollback, honest nodes have different histories and rightly complain.

@@ -49,7 +49,8 @@ pub(super) struct Blocks {
 }
 
 impl Blocks {
-    /// Records a node's new blocks in the timeline. If it `is_healthy`, compares them too, and describes the first that differs.
+    /// Records a node's new blocks in the timeline. If it `is_healthy`, compares them too, and describes the
+    /// first that differs.
     pub(super) fn look(&mut self, node: u64, boot: u64, ledger: &Ledger, is_healthy: bool) -> Option<String> {
         let head = ledger.head()?;
         if is_healthy && let Some(index) = ledger.certified().filter(|index| *index > self.certified) {
@@ -83,8 +84,8 @@ impl Blocks {
         comparison.violation
     }
 
-    /// Compares a healthy node's blocks from the index `from` on with those that the first healthy node had. Records new blocks in the
-    /// timeline, except the `newest`.
+    /// Compares a healthy node's blocks from the index `from` on with those that the first healthy node had.
+    /// Records new blocks in the timeline, except the `newest`.
     fn compare(&mut self, node: u64, ledger: &Ledger, from: u64, newest: u64) -> Comparison {
         let mut comparison = Comparison::default();
         for block in ledger.blocks(from, usize::MAX) {

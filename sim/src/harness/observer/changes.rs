@@ -1,6 +1,7 @@
 //! Notices when the cluster may have changed, so that the expensive checks can skip the time in between.
 //!
-//! A node syncs its disk before its term, leader, membership or log changes, and the world records every fault and exit.
+//! A node syncs its disk before its term, leader, membership or log changes, and the world records every
+//! fault and exit.
 
 use crate::env::world::World;
 
@@ -54,8 +55,8 @@ impl Changes {
         now_ms - self.changed_ms
     }
 
-    /// Whether the expensive checks are due. If so, the caller must run them. While nothing changes, they wait for a step that
-    /// `has_news`; see [`Changes::look`].
+    /// Whether the expensive checks are due. If so, the caller must run them. While nothing changes, they
+    /// wait for a step that `has_news`; see [`Changes::look`].
     pub(super) fn take_due(&mut self, now_ms: u64, has_news: bool) -> bool {
         let interval_ms = if self.changed_ms >= self.checked_ms {
             BUSY_INTERVAL_MS

@@ -102,8 +102,8 @@ fn connected(world: &World) -> impl Fn(u64, u64) -> bool {
     }
 }
 
-/// Whether two nodes are linked: packets pass both ways, and one of them can dial the other. The other then gets its connections by
-/// asking for a call-back. The promises of progress rely only on such links.
+/// Whether two nodes are linked: packets pass both ways, and one of them can dial the other. The other then
+/// gets its connections by asking for a call-back. The promises of progress rely only on such links.
 pub(super) fn linked(world: &World) -> impl Fn(u64, u64) -> bool {
     let gets_through = gets_through(world);
     move |a, b| gets_through(a, b) && gets_through(b, a)
@@ -120,8 +120,8 @@ pub(super) fn gets_through(world: &World) -> impl Fn(u64, u64) -> bool {
     }
 }
 
-/// The largest fully connected set of voters among `nodes` (which must be sorted) that is a majority of every configuration. Ties go
-/// to the lowest ids. Nearly always this is the set of all those voters.
+/// The largest fully connected set of voters among `nodes` (which must be sorted) that is a majority of every
+/// configuration. Ties go to the lowest ids. Nearly always this is the set of all those voters.
 pub(super) fn largest_majority(
     nodes: &[u64],
     connected: impl Fn(u64, u64) -> bool,
@@ -145,7 +145,8 @@ pub(super) fn largest_majority(
         return Some(voters);
     }
 
-    // Try every subset as a bit mask, the largest first. Among sets of equal size, prefer the lower ids, which have the lower bits.
+    // Try every subset as a bit mask, the largest first. Among sets of equal size, prefer the lower ids,
+    // which have the lower bits.
     let mut sets: Vec<u32> = (0..1 << voters.len()).collect();
     sets.sort_by_key(|set| (Reverse(set.count_ones()), Reverse(set.reverse_bits())));
     let chosen = |set: u32| -> Vec<u64> {

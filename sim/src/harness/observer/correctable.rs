@@ -1,6 +1,7 @@
 //! Follows the epochs that nodes keep in memory because their values may be corrected.
 //!
-//! It applies the cluster file's rule itself instead of asking the ledger, so that it notices a node that keeps an epoch for too long.
+//! It applies the cluster file's rule itself instead of asking the ledger, so that it notices a node that
+//! keeps an epoch for too long.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +28,8 @@ impl CorrectableEpochs {
         }
     }
 
-    /// Those of the epochs that are old enough for the archive which a node may keep: the newest windows that are still correctable.
+    /// Those of the epochs that are old enough for the archive which a node may keep: the newest windows that
+    /// are still correctable.
     pub(super) fn may_keep(&self, ledger: &Ledger) -> BTreeSet<Epoch> {
         let mut allowed = BTreeSet::new();
         let Some(policy) = self.policy else {

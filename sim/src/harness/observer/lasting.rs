@@ -1,4 +1,5 @@
-//! Tells the checker of [lasting situations](checkers::consensus::lasting) which voters are healthy and linked, and what they achieve.
+//! Tells the checker of [lasting situations](checkers::consensus::lasting) which voters are healthy and
+//! linked, and what they achieve.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +24,8 @@ const ORDER_MS: u64 = 1_000;
 /// The longest read with which a disk counts as sound.
 const MAX_READ_MS: u64 = 20;
 
-/// The shortest request timeout within which a write passes disks that are [`Condition::Slow`]. It may wait for several syncs.
+/// The shortest request timeout within which a write passes disks that are [`Condition::Slow`]. It may wait
+/// for several syncs.
 const MIN_REQUEST_MS: u64 = 5 * MAX_SYNC_MS;
 
 /// The checker, and what is needed to notice the changes that leave the situation as it was.
@@ -44,7 +46,8 @@ pub(super) struct LastingWatch {
 }
 
 impl LastingWatch {
-    /// Records the sum of the nodes' boot numbers, and returns whether a node has restarted since the last sample.
+    /// Records the sum of the nodes' boot numbers, and returns whether a node has restarted since the last
+    /// sample.
     fn note_boots(&mut self, boots: u64) -> bool {
         let has_restart = boots != self.boots;
         self.boots = boots;
@@ -131,7 +134,8 @@ impl Observer {
         sample
     }
 
-    /// The condition of the voters and their links. It is empty while no progress is promised, such as during a change of voters.
+    /// The condition of the voters and their links. It is empty while no progress is promised, such as during
+    /// a change of voters.
     fn situation(&self, world: &World, view: &ClusterView) -> Situation {
         let gateways = self.sound_gateways(world, view).into_iter();
         let newest = gateways.max_by_key(|gateway| gateway.ledger().read().applied());
@@ -186,7 +190,8 @@ impl Observer {
         }
     }
 
-    /// The nodes that can't be relied on: those that are damaged or dishonest, and voters whose key isn't the one in the `newest` ledger.
+    /// The nodes that can't be relied on: those that are damaged or dishonest, and voters whose key isn't the
+    /// one in the `newest` ledger.
     fn doubtful_nodes(
         &self,
         world: &World,
@@ -232,7 +237,8 @@ impl<F: Fn(u64, u64) -> bool> Survey<'_, F> {
         // Among several voters, every linked majority has a node that clients can reach.
         let serves_nobody = self.voters.len() == 1 && !world.net().is_diallable(host.ip());
 
-        // Without call-backs, a link may work for only one of its ends. It can then carry entries, but no signatures.
+        // Without call-backs, a link may work for only one of its ends. It can then carry entries, but no
+        // signatures.
         let gets_through = &self.gets_through;
         let peers = || {
             self.hosts

@@ -1,10 +1,12 @@
-//! Feeds the checkers: disk contents and applied entries on every change, and the whole cluster soon after one.
+//! Feeds the checkers: disk contents and applied entries on every change, and the whole cluster soon after
+//! one.
 //!
-//! - The observer only reads the world and the nodes. It draws no random numbers and injects no faults, but it tells the clients
-//!   which nodes have halted.
-//! - The cheap checks run after each step in which a node worked or a fault struck. The expensive ones, which make a *full check*,
-//!   run when [`changes`] says that they are due.
-//! - An *excused* node has a disk that a fault has already damaged. It need not recover, but it must stop instead of serving damaged data.
+//! - The observer only reads the world and the nodes. It draws no random numbers and injects no faults, but
+//!   it tells the clients which nodes have halted.
+//! - The cheap checks run after each step in which a node worked or a fault struck. The expensive ones, which
+//!   make a *full check*, run when [`changes`] says that they are due.
+//! - An *excused* node has a disk that a fault has already damaged. It need not recover, but it must stop
+//!   instead of serving damaged data.
 //! - Progress is demanded only of a majority that is able to make it; see [`progress`] and [`lasting`].
 
 mod blocks;
@@ -117,7 +119,8 @@ pub struct Observer {
     configs: Vec<BTreeSet<u64>>,
     /// The running nodes and their links at the last sample.
     connectivity: Connectivity,
-    /// Since when the membership has differed from the admins' orders although all faults and orders have ended.
+    /// Since when the membership has differed from the admins' orders although all faults and orders have
+    /// ended.
     unconverged_since_ms: Option<u64>,
     /// How many process stops have been checked.
     stops_checked: usize,
@@ -141,7 +144,8 @@ struct LedgerSample {
 }
 
 impl Observer {
-    /// Creates an observer. `excused` nodes have a damaged disk and `corrupt_ledgers` a corrupt ledger; see [`Monitor::new`].
+    /// Creates an observer. `excused` nodes have a damaged disk and `corrupt_ledgers` a corrupt ledger; see
+    /// [`Monitor::new`].
     pub fn new(
         excused: BTreeSet<u64>,
         corrupt_ledgers: BTreeSet<u64>,
@@ -220,7 +224,8 @@ impl Observer {
             self.check_retention(world);
         }
 
-        // The nodes come before the topology and the isolation, because a full check updates the voters that those use.
+        // The nodes come before the topology and the isolation, because a full check updates the voters that
+        // those use.
         let shared = std::sync::Arc::clone(&self.cluster_view);
         self.check_nodes(world, &shared.lock(), full_check);
         if full_check || !self.connectivity.is_current(world) {
@@ -232,7 +237,8 @@ impl Observer {
         self.violations_traced = self.watch.violations().len();
     }
 
-    /// Records the topology and checks nothing. A run with a forged log calls this instead of [`Observer::look`].
+    /// Records the topology and checks nothing. A run with a forged log calls this instead of
+    /// [`Observer::look`].
     pub(crate) fn look_at_topology(&mut self, world: &World) {
         let has_news = self.changes.look(world);
         if self.changes.take_due(world.now_ms(), has_news) {
@@ -251,7 +257,8 @@ impl Observer {
         self.broken_links += gateways.filter(|gateway| gateway.has_broken_link()).count() as u64;
     }
 
-    /// Samples every running node. `full_check` adds the expensive checks, including those of the cluster as a whole.
+    /// Samples every running node. `full_check` adds the expensive checks, including those of the cluster as
+    /// a whole.
     fn check_nodes(&mut self, world: &World, cluster_view: &ClusterView, full_check: bool) {
         let now = world.now_ms();
         let mut latest = LedgerTime::default();
@@ -298,7 +305,8 @@ impl Observer {
         }
 
         if full_check {
-            // The cluster's check comes first, because the others use the voters and the serving majority that it determines.
+            // The cluster's check comes first, because the others use the voters and the serving majority
+            // that it determines.
             self.check_cluster(world, cluster_view, &statuses);
             self.hung_disks
                 .look(world, cluster_view, &mut self.watch, self.grace_ms);
@@ -307,7 +315,8 @@ impl Observer {
         }
     }
 
-    /// Whether a node has applied entries since its last sample, or entries that aren't known to be committed. Most steps apply nothing.
+    /// Whether a node has applied entries since its last sample, or entries that aren't known to be
+    /// committed. Most steps apply nothing.
     fn has_new_entries(&self, node: u64, ledger: &Ledger) -> bool {
         ledger.applied() != self.applied.get(&node).copied() || ledger.applied() > self.watch.committed_to()
     }

@@ -1,7 +1,9 @@
-//! Checks the cluster as a whole: that a majority makes progress when it can, and that all members recover after the faults.
+//! Checks the cluster as a whole: that a majority makes progress when it can, and that all members recover
+//! after the faults.
 //!
-//! The *stable* majority is the largest one whose nodes are able to elect a leader and commit. The *serving* majority is chosen in the
-//! same way from the nodes that are also healthy and have started. Each counts only once it has been the same for the run's grace period.
+//! The *stable* majority is the largest one whose nodes are able to elect a leader and commit. The *serving*
+//! majority is chosen in the same way from the nodes that are also healthy and have started. Each counts only
+//! once it has been the same for the run's grace period.
 
 use checkers::wording;
 use server::backend::NodeStatus;
@@ -76,11 +78,13 @@ impl Observer {
         self.configs.clone_from(&status.configs);
     }
 
-    /// Tells the checkers of progress which nodes form the stable and the serving majority. Returns whether there is a stable one.
+    /// Tells the checkers of progress which nodes form the stable and the serving majority. Returns whether
+    /// there is a stable one.
     fn check_majorities(&mut self, world: &World, cluster_view: &ClusterView) -> bool {
         let now = world.now_ms();
 
-        // The clients' waits prove nothing at a node that they can't reach, so it counts towards a majority but isn't listed.
+        // The clients' waits prove nothing at a node that they can't reach, so it counts towards a majority
+        // but isn't listed.
         let undiallable = world.undiallable_nodes();
         let majority = |nodes: &[u64]| {
             let mut majority = largest_majority(nodes, linked(world), &self.configs)?;
@@ -103,10 +107,12 @@ impl Observer {
         stable.is_some()
     }
 
-    /// The nodes that are able to take part in elections and commits. There are none where no writes are promised.
+    /// The nodes that are able to take part in elections and commits. There are none where no writes are
+    /// promised.
     fn able_nodes(&self, world: &World, cluster_view: &ClusterView) -> Vec<u64> {
-        // A leader behind an unsupported line can stall even the nodes whose own lines are good. One that loses large packets does so
-        // until it gives way, for which the checker of lasting situations has a time limit.
+        // A leader behind an unsupported line can stall even the nodes whose own lines are good. One that
+        // loses large packets does so until it gives way, for which the checker of lasting situations has a
+        // time limit.
         let has_small_mtu = |node| world.net().loses_large_packets(host::ip(node));
         if !self.has_sound_majority()
             || !world.net().has_supported_lines()
@@ -116,7 +122,8 @@ impl Observer {
             return Vec::new();
         }
 
-        // Peers reject a node that lost its disk or runs a newer build, and can't commit with one whose syncs take seconds.
+        // Peers reject a node that lost its disk or runs a newer build, and can't commit with one whose syncs
+        // take seconds.
         let is_rejected = |host: &Host| host.is_newer() || self.excused.contains(&host.id());
         let is_slow =
             |host: &Host| *host.disk().faults().slow_sync_ms.end() > MAX_SYNC_MS || host.disk().is_hung();
@@ -173,7 +180,8 @@ impl Observer {
         self.watch.complain(world.now_ms(), "isolation", violation);
     }
 
-    /// Whether the planned faults and the admin's orders are over, and every node that can come back has started.
+    /// Whether the planned faults and the admin's orders are over, and every node that can come back has
+    /// started.
     fn have_faults_ended(&self, world: &World, cluster_view: &ClusterView) -> bool {
         if world.now_ms() < world.quiet_from_ms() {
             return false;

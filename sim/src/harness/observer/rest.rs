@@ -40,7 +40,8 @@ impl Observer {
 
     /// Whether the healthy members keep nothing that an ordered snapshot should have removed.
     fn is_compacted(&self, world: &World, cluster: &Cluster) -> bool {
-        // The node that is kept down is meant to need a snapshot, so wait until the leader has purged everything too.
+        // The node that is kept down is meant to need a snapshot, so wait until the leader has purged
+        // everything too.
         let away = self.roster.lock().away;
         let keep = if away.is_some() {
             0
@@ -74,7 +75,8 @@ impl Observer {
         host.is_awake(now_ms) && !host.disk().sync_failed() && pending == Some(0)
     }
 
-    /// Whether the healthy members agree on their leader and their state, and have nothing left to certify, change or clear.
+    /// Whether the healthy members agree on their leader and their state, and have nothing left to certify,
+    /// change or clear.
     fn has_recovered(&self, world: &World) -> bool {
         let mut first = None;
         for (_, gateway) in &self.healthy_nodes(world) {
@@ -101,7 +103,8 @@ impl Observer {
             .collect()
     }
 
-    /// Checks that healthy members take snapshots and purge their logs on their own. Call it before the admin's final snapshot orders.
+    /// Checks that healthy members take snapshots and purge their logs on their own. Call it before the
+    /// admin's final snapshot orders.
     pub fn look_left_alone(&mut self, world: &World, log: &config::Log) {
         let violations = self.overdue_compactions(world, log);
         self.watch.complain(world.now_ms(), "upkeep", violations);
@@ -118,7 +121,8 @@ impl Observer {
         self.healthy_nodes(world).iter().filter_map(check).collect()
     }
 
-    /// Checks the disks and memory of healthy members that were ordered to take a snapshot and have been idle since.
+    /// Checks the disks and memory of healthy members that were ordered to take a snapshot and have been idle
+    /// since.
     pub fn look_at_rest(&mut self, world: &World, cluster: &Cluster) {
         let now = world.now_ms();
         for (host, gateway) in self.healthy_nodes(world) {
@@ -162,8 +166,8 @@ impl Observer {
     }
 }
 
-/// Describes what an idle node wrongly keeps in memory or on its disk after an ordered snapshot. A leader may keep `leader_keeps`
-/// entries, because it purges its last ones only when the next entry arrives.
+/// Describes what an idle node wrongly keeps in memory or on its disk after an ordered snapshot. A leader may
+/// keep `leader_keeps` entries, because it purges its last ones only when the next entry arrives.
 fn leftovers(
     host: &Host,
     gateway: &Gateway,

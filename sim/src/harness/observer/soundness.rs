@@ -59,7 +59,8 @@ impl Observer {
         self.soundness.shortage.is_none_or(SoundVoters::can_write)
     }
 
-    /// Excuses the nodes whose disks have just been damaged, and distrusts those that have just been made to compute wrongly.
+    /// Excuses the nodes whose disks have just been damaged, and distrusts those that have just been made to
+    /// compute wrongly.
     pub(super) fn excuse_struck_nodes(&mut self, world: &World) {
         for &node in world.damaged_nodes() {
             if self.excused.insert(node) {
@@ -83,7 +84,8 @@ impl Observer {
         });
     }
 
-    /// Records when a shortage of sound voters begins, changes or ends. During a change of voters, the worse set counts.
+    /// Records when a shortage of sound voters begins, changes or ends. During a change of voters, the worse
+    /// set counts.
     pub(super) fn count_sound_voters(&mut self) {
         let unsound = &self.excused | &self.soundness.not_signing;
         let counts = self.configs.iter().map(|voters| SoundVoters {

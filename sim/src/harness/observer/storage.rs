@@ -55,7 +55,8 @@ impl Observer {
                 let what = format!("n{node} {}", stop.why);
                 self.watch.complain(stop.at_ms, "liveness", Some(what));
             } else if !self.excused.contains(&node) {
-                // The disk doesn't track corruption into the copy that a restart makes of a file whose sync is in doubt.
+                // The disk doesn't track corruption into the copy that a restart makes of a file whose sync
+                // is in doubt.
                 let has_cause = stop.disk_fault
                     || archive::wanting(&stop.why).is_some_and(|name| is_still_corrupt(world, node, name));
                 let violation = failstop::stopped(node, has_cause, &stop.why);
@@ -83,8 +84,9 @@ impl Observer {
                 .look(now, host.id(), host.disk().sync_failed(), can_exit);
             self.watch.complain(now, "fail-stop", violation);
 
-            // A node that lost a file may continue with a shorter log. The Raft checkers detect it if the node votes too early.
-            // A disk is watched before its fault too, because only its earlier content shows that it was replaced.
+            // A node that lost a file may continue with a shorter log. The Raft checkers detect it if the
+            // node votes too early. A disk is watched before its fault too, because only its earlier content
+            // shows that it was replaced.
             let is_watched =
                 self.excused.contains(&host.id()) || self.soundness.to_be_damaged.contains(&host.id());
             if is_watched && !world.has_lost_file(host.id()) {

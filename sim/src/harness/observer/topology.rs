@@ -1,4 +1,5 @@
-//! Records in the timeline which nodes vote and which can reach each other. Expectations about quorums are judged by this.
+//! Records in the timeline which nodes vote and which can reach each other. Expectations about quorums are
+//! judged by this.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +16,8 @@ pub(super) struct TopologyLog {
 }
 
 impl TopologyLog {
-    /// Records any change. `voters` is empty if no running node knows them, and the last known ones then apply.
+    /// Records any change. `voters` is empty if no running node knows them, and the last known ones then
+    /// apply.
     pub(super) fn look(&mut self, world: &World, voters: &[BTreeSet<u64>]) {
         let mut topology = Topology {
             voters: match voters {

@@ -1,6 +1,8 @@
-//! Renders a run as a self-contained HTML file: verdict, a picture of the agreement, violations, a timeline and the evidence.
+//! Renders a run as a self-contained HTML file: verdict, a picture of the agreement, violations, a timeline
+//! and the evidence.
 //!
-//! The timeline ([`svg`]) has one lane per node and a tooltip on each mark. The file uses no scripts or external resources.
+//! The timeline ([`svg`]) has one lane per node and a tooltip on each mark. The file uses no scripts or
+//! external resources.
 
 mod findings;
 mod overview;
@@ -43,7 +45,8 @@ pub(crate) fn write(path: &Path, case: &RunSpec, run: &RunReport) -> io::Result<
     std::fs::write(path, page).map_err(|error| write_error(path, &error))
 }
 
-/// Like [`page`], with the text of a scenario file that repeats the run, and the additions of a scenario with a community.
+/// Like [`page`], with the text of a scenario file that repeats the run, and the additions of a scenario with
+/// a community.
 pub(crate) fn page_with(
     case: &RunSpec,
     run: &RunReport,

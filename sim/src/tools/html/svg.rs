@@ -1,7 +1,9 @@
-//! Draws the timeline as SVG: time runs to the right, with one lane per node and program, faults above and seals below.
+//! Draws the timeline as SVG: time runs to the right, with one lane per node and program, faults above and
+//! seals below.
 //!
-//! A lane has two rows: the node's state, and its requests with their results. Partitions are shaded, and a node that is cut off from
-//! the majority is hatched. The final checks have a grey background. Each colour has one meaning.
+//! A lane has two rows: the node's state, and its requests with their results. Partitions are shaded, and a
+//! node that is cut off from the majority is hatched. The final checks have a grey background. Each colour
+//! has one meaning.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -41,8 +43,9 @@ const SEALS_HEIGHT: f64 = 56.0;
 /// The width of the mark for a response.
 const RESPONSE_WIDTH: f64 = 1.5;
 
-/// Draws the timeline. The final checks get a picture of their own, which is folded away unless a guarantee was violated in them. If
-/// `labels` are given for the time axis, there is a single picture that fits the page however long the run is.
+/// Draws the timeline. The final checks get a picture of their own, which is folded away unless a guarantee
+/// was violated in them. If `labels` are given for the time axis, there is a single picture that fits the
+/// page however long the run is.
 pub(super) fn draw(
     case: &RunSpec,
     run: &RunReport,
@@ -439,7 +442,8 @@ impl Canvas {
         ));
     }
 
-    /// Draws a thin line while the client waited, and a mark where the wait ended. The colour and the row of the mark show the outcome.
+    /// Draws a thin line while the client waited, and a mark where the wait ended. The colour and the row of
+    /// the mark show the outcome.
     fn request(&mut self, attempt: &Attempt, ended_ms: u64, y: f64) {
         let Attempt {
             key,
@@ -516,7 +520,8 @@ impl Canvas {
         }
     }
 
-    /// Draws a tick for each seal that a client observed, taller for later versions, with a line for as long as it had no certificate.
+    /// Draws a tick for each seal that a client observed, taller for later versions, with a line for as long
+    /// as it had no certificate.
     fn seals(&mut self, timeline: &Timeline) {
         let y = self.seals_y;
         self.add(&format!(

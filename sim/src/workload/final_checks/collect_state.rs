@@ -60,7 +60,8 @@ impl Client {
                 let metrics = self.http.metrics(node, REQUEST_TIMEOUT).await;
                 shown.metrics = metrics.map_err(|error| format!("n{node} returned no metrics: {error}"))?;
             }
-            // The node has just proved that it is up to date, so the remaining reads are local and need no heartbeat round each.
+            // The node has just proved that it is up to date, so the remaining reads are local and need no
+            // heartbeat round each.
             let bodies = journals
                 .iter()
                 .map(|(asset, epoch)| json!({"assetId": asset, "epoch": epoch}));
@@ -68,7 +69,8 @@ impl Client {
                 .call_many(node, "balancing.journal?consistency=local", bodies.collect())
                 .await?;
             shown.journals.extend(journals.iter().cloned().zip(answers));
-            // Each node is asked for only a share of the proofs, because all of them would take most of the run.
+            // Each node is asked for only a share of the proofs, because all of them would take most of the
+            // run.
             let healthy = self.healthy_nodes();
             let position = healthy.iter().position(|other| *other == node).unwrap_or(0) as u64;
             let nodes = healthy.len() as u64;
@@ -89,7 +91,8 @@ impl Client {
             }
             let is_in_share = |n: u64| n % nodes == position;
             let mut bodies_by_route = self.other_queries(&journals, is_in_share);
-            // A node that joined later or was down has a token for the newest version, but none for versions that came in a snapshot.
+            // A node that joined later or was down has a token for the newest version, but none for versions
+            // that came in a snapshot.
             let corrected = sealed.iter().filter(|(_, _, version)| *version == 1);
             let sample = corrected.filter(|_| self.rng.chance(PerMillion::percent(25)));
             let sample = sample.map(|(asset, epoch, _)| json!({"assetId": asset, "epoch": epoch}));
@@ -120,7 +123,8 @@ impl Client {
         Ok(())
     }
 
-    /// The asset and epoch of every journal that may have statements. `sealed` has the asset, epoch and version of each known seal.
+    /// The asset and epoch of every journal that may have statements. `sealed` has the asset, epoch and
+    /// version of each known seal.
     async fn journals_to_read(
         &mut self,
         sealed: &BTreeSet<(String, u64, u64)>,
@@ -167,8 +171,8 @@ impl Client {
         Ok(journals)
     }
 
-    /// The other queries for a node: one random query for a sample of the journals, and every kind of query for each asset in its
-    /// share.
+    /// The other queries for a node: one random query for a sample of the journals, and every kind of query
+    /// for each asset in its share.
     fn other_queries(
         &mut self,
         journals: &BTreeSet<(String, u64)>,
@@ -257,8 +261,8 @@ impl Client {
         queries
     }
 
-    /// Sends many requests to a healthy node, a few at a time. They are sorted by epoch, because loading one archived epoch may evict
-    /// another.
+    /// Sends many requests to a healthy node, a few at a time. They are sorted by epoch, because loading one
+    /// archived epoch may evict another.
     async fn call_many(&mut self, node: u64, action: &str, bodies: Vec<Value>) -> Result<Vec<Value>, String> {
         let mut order: Vec<usize> = (0..bodies.len()).collect();
         order.sort_by_key(|position| bodies[*position]["epoch"].as_u64());

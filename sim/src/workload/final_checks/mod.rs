@@ -23,14 +23,16 @@ pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time within which a healthy cluster's membership must match the admin's orders.
 const MEMBERSHIP_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The time within which the leader must automatically seal an epoch that is due. It checks every two seconds.
+/// The time within which the leader must automatically seal an epoch that is due. It checks every two
+/// seconds.
 const AUTO_SEAL_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time within which the leader must retry a held seal. It does so after half a minute.
 const HELD_SEAL_TIMEOUT: Duration = Duration::from_secs(40);
 /// An epoch that no other client uses. Like all of the workload's epochs, it ended long ago in ledger time.
 const AUTO_SEAL_EPOCH: u64 = 500;
 
-/// The prefix of the assets that a leader seals just before it loses power, in an epoch used for nothing else.
+/// The prefix of the assets that a leader seals just before it loses power, in an epoch used for nothing
+/// else.
 const POWER_LOSS_ASSET: &str = "sealed-and-orphaned";
 const POWER_LOSS_EPOCH: u64 = AUTO_SEAL_EPOCH - 1;
 
@@ -46,7 +48,8 @@ pub(super) const LATE_VALUES: u64 = 5;
 /// The number of blocks per page.
 const PAGE_SIZE: usize = 50;
 
-/// How many extra approval rounds an epoch may need: one each time one of the few audited assets passes energy on to another.
+/// How many extra approval rounds an epoch may need: one each time one of the few audited assets passes
+/// energy on to another.
 const MAX_APPROVAL_ROUNDS: usize = 6;
 
 fn describe(result: &Result<Response, NoResponse>) -> String {
@@ -55,7 +58,8 @@ fn describe(result: &Result<Response, NoResponse>) -> String {
         .map_or_else(ToString::to_string, ToString::to_string)
 }
 
-/// Waits until a node's process starts again. A request that it had received before a power cut gets neither a response nor a reset.
+/// Waits until a node's process starts again. A request that it had received before a power cut gets neither
+/// a response nor a reset.
 pub(super) async fn restart_of(node: u64) -> NoResponse {
     let starts = timeline::starts(node);
     while timeline::starts(node) == starts {
@@ -154,8 +158,8 @@ impl Client {
         format!("judge-{:058}", self.operation_count)
     }
 
-    /// Sends a settlement without a key, as small clients do, which the node merges with others. It can't be retried, so each attempt
-    /// is a new settlement.
+    /// Sends a settlement without a key, as small clients do, which the node merges with others. It can't be
+    /// retried, so each attempt is a new settlement.
     async fn settle_without_key(&mut self, node: u64, meter: &str) -> Result<(), String> {
         let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT + self.extra_patience;
         loop {
@@ -243,7 +247,8 @@ impl Client {
             self.call_any_node("audit.setRule", &other).await?;
             self.call_any_node("balancing.sealEpoch", &json!({"epoch": params["epoch"]}))
                 .await?;
-            // With a rule of one approval, one is enough, and the rule remains when the asset becomes an upstream.
+            // With a rule of one approval, one is enough, and the rule remains when the asset becomes an
+            // upstream.
             let below = json!({"assetId": BELOW_AUDITED, "balancerule": {"from": asset, "to": asset}});
             let one = json!({"assetId": asset, "approvals": 1});
             for (action, body) in [
@@ -260,7 +265,8 @@ impl Client {
             self.call_any_node("audit.setRule", &body).await?;
         }
 
-        // An imported epoch that stayed unsealed would stay in memory, and no read would find damage to its group's files.
+        // An imported epoch that stayed unsealed would stay in memory, and no read would find damage to its
+        // group's files.
         let recent = FIRST_EPOCH - LATE_EPOCHS..=self.epoch();
         for epoch in self.imported_epochs().into_iter().chain(recent) {
             let mut rounds = 0..MAX_APPROVAL_ROUNDS;
@@ -317,8 +323,8 @@ impl Client {
         self.call_any_node("contract.cancel", &body).await.map(drop)
     }
 
-    /// Reports late values for sealed epochs, and values for a new epoch, and seals neither. The final state then includes late
-    /// statements and unsealed balances.
+    /// Reports late values for sealed epochs, and values for a new epoch, and seals neither. The final state
+    /// then includes late statements and unsealed balances.
     pub(super) async fn leave_values_unsealed(&mut self) -> Result<(), String> {
         let community = Arc::clone(&self.community);
         for _ in 0..LATE_VALUES {
@@ -333,8 +339,9 @@ impl Client {
         Ok(())
     }
 
-    /// Waits until every node reports every block as certified. Only the run's time limit bounds the wait, unless too few voters are sound.
-    /// It then gives them the usual time, because a damaged node may still sign.
+    /// Waits until every node reports every block as certified. Only the run's time limit bounds the wait,
+    /// unless too few voters are sound. It then gives them the usual time, because a damaged node may still
+    /// sign.
     pub(super) async fn await_certificates(&mut self) {
         let overdue_ms = self.time.now_ms() + CERTIFIED_MS;
         for node in self.healthy_nodes() {
@@ -351,8 +358,8 @@ impl Client {
         }
     }
 
-    /// Creates a block whose leader loses power just after the other nodes have signed it. No block follows, so they must resend their
-    /// signatures. The interrupted request is retried.
+    /// Creates a block whose leader loses power just after the other nodes have signed it. No block follows,
+    /// so they must resend their signatures. The interrupted request is retried.
     pub(super) async fn seal_before_power_loss(&mut self, round: u64) -> Result<(), String> {
         let asset = format!("{POWER_LOSS_ASSET}-{round}");
         self.settle_anywhere(&asset, POWER_LOSS_EPOCH).await?;
@@ -362,8 +369,8 @@ impl Client {
         Ok(())
     }
 
-    /// Waits until a node that was down has caught up, bounded only by the run's time limit. From then on it must serve requests, even
-    /// if it received everything as a snapshot with no entries after it.
+    /// Waits until a node that was down has caught up, bounded only by the run's time limit. From then on it
+    /// must serve requests, even if it received everything as a snapshot with no entries after it.
     pub(super) async fn await_catch_up(&mut self, node: u64) -> Result<(), String> {
         let others: Vec<u64> = self
             .healthy_nodes()
@@ -429,8 +436,8 @@ impl Client {
         }
     }
 
-    /// Checks automatic sealing. The leader must seal epochs that have ended, and must leave open those that are still running or in
-    /// their grace period.
+    /// Checks automatic sealing. The leader must seal epochs that have ended, and must leave open those that
+    /// are still running or in their grace period.
     pub(super) async fn check_auto_seals(&mut self, grace_epochs: u64) -> Result<(), String> {
         // These meters have no downstream assets and need no approval.
         let meter = "sealed-by-itself";
@@ -565,7 +572,8 @@ impl Client {
         Ok(())
     }
 
-    /// Checks that ledger time advances while there are no writes. Otherwise clients would derive wrong envelope expiries from it.
+    /// Checks that ledger time advances while there are no writes. Otherwise clients would derive wrong
+    /// envelope expiries from it.
     pub(super) async fn check_time_advances(&mut self) -> Result<(), String> {
         /// The leader of an idle cluster advances ledger time every 20 s.
         const AT_LEAST_MS: u64 = 20_000;

@@ -1,4 +1,5 @@
-//! Batches of assets and of contracts. Some end with an item that conflicts with an earlier one, and must have no effect.
+//! Batches of assets and of contracts. Some end with an item that conflicts with an earlier one, and must
+//! have no effect.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
 //! Concurrent settlements without idempotency keys, which the gateway merges into one envelope.
 //!
-//! They can't be retried, so an unanswered one has an unknown outcome. An out-of-range settlement must be refused without affecting
-//! the others. Sometimes a contract between two of the meters is added at the same time.
+//! They can't be retried, so an unanswered one has an unknown outcome. An out-of-range settlement must be
+//! refused without affecting the others. Sometimes a contract between two of the meters is added at the same
+//! time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +28,8 @@ const CONTRACT_CHANCE: PerMillion = PerMillion::percent(30);
 /// The probability that a settlement exceeds the maximum amount.
 const OUT_OF_RANGE_CHANCE: PerMillion = PerMillion::percent(6);
 
-/// The probability that a settlement equals the previous one. Both must be booked, because a meter may report the same amount twice.
+/// The probability that a settlement equals the previous one. Both must be booked, because a meter may report
+/// the same amount twice.
 const IDENTICAL_CHANCE: PerMillion = PerMillion::percent(10);
 
 impl Client {
@@ -35,10 +37,12 @@ impl Client {
     pub(super) async fn settle_concurrently(&mut self) {
         let community = Arc::clone(&self.community);
         let node = self.any_node();
-        // The longest timeout exceeds the node's, so that the client receives `no_leader`, which guarantees that nothing was done.
+        // The longest timeout exceeds the node's, so that the client receives `no_leader`, which guarantees
+        // that nothing was done.
         let timeout = Duration::from_millis(*self.rng.pick(&[300, 1_000, 5_000, 12_000]));
         let mut requests: Vec<(String, Reported, Value, Duration)> = Vec::new();
-        // Send them at once or staggered. If staggered, settlements in the same envelope have waited for different times.
+        // Send them at once or staggered. If staggered, settlements in the same envelope have waited for
+        // different times.
         let max_delay_ms = if self.rng.chance(PerMillion::percent(40)) {
             *self.rng.pick(&[20, 300])
         } else {

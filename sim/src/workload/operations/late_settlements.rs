@@ -1,7 +1,7 @@
 //! Values that arrive just after their epoch is sealed, while the nodes are archiving it.
 //!
-//! An epoch that changes meanwhile must stay in memory, and an archived one must load completely. The window is short, so this
-//! operation targets it, using epochs that no other client still reports for.
+//! An epoch that changes meanwhile must stay in memory, and an archived one must load completely. The window
+//! is short, so this operation targets it, using epochs that no other client still reports for.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -25,8 +25,8 @@ const READERS: usize = 2;
 const PAUSE: Duration = Duration::from_millis(1);
 
 impl Client {
-    /// Seals a past epoch several times, each time followed by late settlements in it and in the previous epoch. Other readers poll
-    /// both epochs meanwhile.
+    /// Seals a past epoch several times, each time followed by late settlements in it and in the previous
+    /// epoch. Other readers poll both epochs meanwhile.
     pub(super) async fn settle_after_seal(&mut self) {
         let community = Arc::clone(&self.community);
         let mut readers = std::mem::take(&mut self.pool);

@@ -1,5 +1,5 @@
-//! The main loop of a client and its basic operations: settle, seal, correct and read. The submodules hold operations that target
-//! specific races; contract operations are in [`super::trade`].
+//! The main loop of a client and its basic operations: settle, seal, correct and read. The submodules hold
+//! operations that target specific races; contract operations are in [`super::trade`].
 
 mod batches;
 mod concurrent_settlements;
@@ -27,8 +27,9 @@ use checkers::history::{History, Outcome, Read, RefusedRead, Reported, reported}
 pub(super) const MAX_AMOUNT: u64 = 1 << 40;
 
 impl Client {
-    /// Creates the community and the probes' PPAs, retrying for as long as it takes. It avoids nodes whose disks may be irreparable, because hundreds of
-    /// requests that time out on such a node would outlast the run.
+    /// Creates the community and the probes' PPAs, retrying for as long as it takes. It avoids nodes whose
+    /// disks may be irreparable, because hundreds of requests that time out on such a node would outlast the
+    /// run.
     pub(super) async fn create_community(&mut self) {
         self.avoids_damaged = true;
         let community = Arc::clone(&self.community);
@@ -46,7 +47,8 @@ impl Client {
         for (action, body) in upserts {
             self.insist(action, body).await;
         }
-        // Once there are lifetime caps or audit rules, a request seals its epochs one at a time, and they share no block.
+        // Once there are lifetime caps or audit rules, a request seals its epochs one at a time, and they
+        // share no block.
         if self.load.mix.thorough && self.load.clients > 0 {
             self.import_past_epochs().await;
         }
@@ -115,7 +117,8 @@ impl Client {
         self.report(settles).await;
     }
 
-    /// Reports a packed batch with one settlement each for some of the roster's meters. They share an epoch and a label.
+    /// Reports a packed batch with one settlement each for some of the roster's meters. They share an epoch
+    /// and a label.
     async fn settle_packed(&mut self) {
         let community = Arc::clone(&self.community);
         let epoch = self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1));
@@ -195,7 +198,8 @@ impl Client {
         for s in &settles {
             let mut settlement = settlement(&mut self.rng, s);
             if settles.len() <= 12 && self.rng.chance(PerMillion::percent(8)) {
-                // No other client will seal an old epoch, whereas the current one may receive more values for a while.
+                // No other client will seal an old epoch, whereas the current one may receive more values for
+                // a while.
                 settlement["autoseal"] = json!(self.rng.below(LATE_EPOCHS + 1));
             }
             body.push(settlement);
@@ -232,7 +236,8 @@ impl Client {
         if self.rng.chance(PerMillion::percent(30)) {
             body["under"] = json!(self.rng.pick(&["east", "west", "district"]));
         }
-        // Usually request a brief response, as real clients do. Rendering every seal in full would dominate the run time.
+        // Usually request a brief response, as real clients do. Rendering every seal in full would dominate
+        // the run time.
         if self.rng.chance(PerMillion::percent(70)) {
             body["brief"] = json!(true);
         }
@@ -288,7 +293,8 @@ pub(super) fn settlement(rng: &mut Rng, s: &Reported) -> Value {
     })
 }
 
-/// An amount as a client writes it: occasionally as a fraction that rounds to `amount`, with halves rounding away from zero.
+/// An amount as a client writes it: occasionally as a fraction that rounds to `amount`, with halves rounding
+/// away from zero.
 fn amount_json(amount: i64, label: &str) -> Value {
     // Derive the choice from the label, because a random draw would change the rest of the seed's run.
     let fraction = match label
@@ -306,7 +312,8 @@ fn amount_json(amount: i64, label: &str) -> Value {
     json!(exact + fraction)
 }
 
-/// Draws an amount in Wh. Most are small and divide unevenly, which exposes rounding errors. Some are as large as allowed.
+/// Draws an amount in Wh. Most are small and divide unevenly, which exposes rounding errors. Some are as
+/// large as allowed.
 pub(super) fn amount(rng: &mut Rng, produces: bool) -> i64 {
     let max = *rng.pick(&[8, 40, 40, 300, 300, 300, 3_000, 3_000, 3_000, MAX_AMOUNT]);
     let amount = i64::try_from(rng.within(0..=max)).unwrap_or(0);
@@ -314,8 +321,8 @@ pub(super) fn amount(rng: &mut Rng, produces: bool) -> i64 {
     if produces == usual { amount } else { -amount }
 }
 
-/// Draws grams of CO2. The intensity varies from hour to hour, and is negative if CO2 is captured. Some amounts are so large that
-/// floating point would round them.
+/// Draws grams of CO2. The intensity varies from hour to hour, and is negative if CO2 is captured. Some
+/// amounts are so large that floating point would round them.
 fn co2(rng: &mut Rng) -> i64 {
     let max = if rng.chance(PerMillion::percent(10)) {
         MAX_AMOUNT

@@ -1,4 +1,5 @@
-//! Imports of past epochs, which one request seals together. The first seals share a block, and later imports correct them.
+//! Imports of past epochs, which one request seals together. The first seals share a block, and later imports
+//! correct them.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,7 +15,8 @@ use checkers::history::{Outcome, Reported};
 const ACTION: &str = "balancing.sealEpochs";
 const TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The epochs at which an import may begin. They are old enough for the archive, and lie on both sides of a day's end.
+/// The epochs at which an import may begin. They are old enough for the archive, and lie on both sides of a
+/// day's end.
 const FIRST_EPOCHS: std::ops::RangeInclusive<u64> = 854..=866;
 const MAX_EPOCHS: u64 = 4;
 
@@ -54,7 +56,8 @@ impl Client {
             return;
         }
 
-        // The history has one action for each operation, so it omits this request. The oracle checks the seals in the log.
+        // The history has one action for each operation, so it omits this request. The oracle checks the
+        // seals in the log.
         let key = format!("{}-{}-seals", self.name, self.operation_count);
         let body = json!({ "epochs": epochs });
         let node = self.any_node();

@@ -1,7 +1,8 @@
 //! Reads a settlement back as soon as it is acknowledged, on a node under constant read load.
 //!
-//! Nodes batch reads behind one read barrier, and the leader batches barriers behind one heartbeat round. A read must not use a
-//! barrier that started before it, or it could miss acknowledged writes. That shows only with many readers close behind a writer.
+//! Nodes batch reads behind one read barrier, and the leader batches barriers behind one heartbeat round. A
+//! read must not use a barrier that started before it, or it could miss acknowledged writes. That shows only
+//! with many readers close behind a writer.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -13,13 +14,15 @@ use super::{amount, read};
 use crate::workload::client::Client;
 use checkers::history::{Outcome, Reported};
 
-/// The number of readers that poll the journal. One uses a random node, and the others the node that the writer reads from.
+/// The number of readers that poll the journal. One uses a random node, and the others the node that the
+/// writer reads from.
 const READERS: usize = 3;
 /// The pause between two reads of a reader.
 const PAUSE: Duration = Duration::from_millis(1);
 
 impl Client {
-    /// Picks the leader if it can be found, or else a random node. A leader serves reads from its own state and may have been deposed.
+    /// Picks the leader if it can be found, or else a random node. A leader serves reads from its own state
+    /// and may have been deposed.
     async fn leader_or_any(&mut self) -> u64 {
         let contacted = self.any_node();
         let timeout = Duration::from_millis(300);
@@ -33,7 +36,8 @@ impl Client {
             .unwrap_or(contacted)
     }
 
-    /// Writes several settlements of one meter and reads each back at once, while other readers poll the same journal.
+    /// Writes several settlements of one meter and reads each back at once, while other readers poll the same
+    /// journal.
     pub(super) async fn read_after_write(&mut self) {
         let community = Arc::clone(&self.community);
         let meter = self.rng.pick(&community.meters);

@@ -1,4 +1,5 @@
-//! Operations of rules 2 (totals, dated terms, shared pools) and the adoption of those rules, before which they must be refused.
+//! Operations of rules 2 (totals, dated terms, shared pools) and the adoption of those rules, before which
+//! they must be refused.
 
 use std::sync::Arc;
 
@@ -44,7 +45,8 @@ impl Client {
         self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1))
     }
 
-    /// Sets the totals of some meters. Occasionally the same totals are sent again, which must change nothing.
+    /// Sets the totals of some meters. Occasionally the same totals are sent again, which must change
+    /// nothing.
     async fn set_totals(&mut self) {
         let community = Arc::clone(&self.community);
         let mut settles = Vec::new();
@@ -95,7 +97,8 @@ impl Client {
         }
     }
 
-    /// Gives a PPA a new price and energy, which needs rules 3. Other clients do so too, so it tries one version after another.
+    /// Gives a PPA a new price and energy, which needs rules 3. Other clients do so too, so it tries one
+    /// version after another.
     async fn replace_contract(&mut self) {
         let community = Arc::clone(&self.community);
         if community.contracts.is_empty() {
@@ -117,7 +120,8 @@ impl Client {
         }
     }
 
-    /// Suspends or activates a contract, changes a merit order or moves a meter, with effect from an epoch that may have ended.
+    /// Suspends or activates a contract, changes a merit order or moves a meter, with effect from an epoch
+    /// that may have ended.
     async fn change_dated_terms(&mut self) {
         let community = Arc::clone(&self.community);
         let valid_from = self.recent_epoch() + self.rng.below(2);

@@ -53,8 +53,8 @@ pub(super) fn code(response: &Response) -> &str {
     response.body["error"]["code"].as_str().unwrap_or_default()
 }
 
-/// Whether a response is final, so that a retry is pointless. Expiry errors are not, because ledger time may have jumped. Nor is
-/// `no_genesis`, which comes from a node that lost its disk.
+/// Whether a response is final, so that a retry is pointless. Expiry errors are not, because ledger time may
+/// have jumped. Nor is `no_genesis`, which comes from a node that lost its disk.
 pub(super) fn is_definite(response: &Response) -> bool {
     outcome_of(response) != Outcome::Unknown
         && !matches!(code(response), "expired" | "not_after_too_far" | "no_genesis")
@@ -124,14 +124,16 @@ impl Client {
         Ok(response)
     }
 
-    /// Signs an action and submits it a few times at most. Returns the body of the response if it was accepted.
+    /// Signs an action and submits it a few times at most. Returns the body of the response if it was
+    /// accepted.
     pub(super) async fn submit(&mut self, signer: &Signer, action: &Action) -> Option<Value> {
         let node = self.rng.index(self.members().len());
         let response = self.submit_from(node, ATTEMPTS, signer, action).await?;
         (response.status == 200).then_some(response.body)
     }
 
-    /// Submits an action that the holder is authorised for, and retries until the response is definite. A refusal is an error.
+    /// Submits an action that the holder is authorised for, and retries until the response is definite. A
+    /// refusal is an error.
     pub(super) async fn submit_until_accepted(
         &mut self,
         holder: Holder,
@@ -229,7 +231,8 @@ impl Client {
                 .as_ref()
                 .map(|response| write_response::parse(SUBMIT, &Value::Null, &response.body)),
         };
-        // A key without the right is refused outside the log, so an earlier attempt can still be accepted once it has a grant.
+        // A key without the right is refused outside the log, so an earlier attempt can still be accepted
+        // once it has a grant.
         if in_doubt && operation.outcome != Outcome::Done {
             operation.outcome = Outcome::Unknown;
         }
@@ -248,7 +251,8 @@ impl Client {
 
     fn record(&self, mut operation: Operation, is_pending: bool) {
         let mut history = self.history.lock();
-        // A pending signature books nothing. Any later one may complete the action, and enough further ones execute it again.
+        // A pending signature books nothing. Any later one may complete the action, and enough further ones
+        // execute it again.
         let is_first = |value: &Reported| value.label == operation.key;
         let is_cosignature = !operation.settles.iter().all(is_first);
         if is_pending || (is_cosignature && matches!(operation.outcome, Outcome::Refused(..))) {

@@ -1,4 +1,5 @@
-//! The clients' shared knowledge: the parties' keys and assets, the ledger's time, and the actions that await a signature.
+//! The clients' shared knowledge: the parties' keys and assets, the ledger's time, and the actions that await
+//! a signature.
 
 use std::collections::BTreeMap;
 
@@ -85,7 +86,8 @@ impl Directory {
             .collect()
     }
 
-    /// A node has refused this key as revoked. Holders learn of a replacement only this way, so every old key is tried again.
+    /// A node has refused this key as revoked. Holders learn of a replacement only this way, so every old key
+    /// is tried again.
     pub(super) fn record_revoked(&mut self, holder: Holder, revoked: &SigningKey) {
         if self.key(holder) == *revoked {
             *self.replaced.entry(holder).or_default() += 1;

@@ -1,4 +1,5 @@
-//! After the faults: every node accepts a signed write, the nodes seal by themselves, and each shows its state to an auditor.
+//! After the faults: every node accepts a signed write, the nodes seal by themselves, and each shows its
+//! state to an auditor.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -113,8 +114,8 @@ impl Client {
         }
     }
 
-    /// Reads a node's final state, including the journals of all meters with reported values and the proofs for its share of the
-    /// epochs.
+    /// Reads a node's final state, including the journals of all meters with reported values and the proofs
+    /// for its share of the epochs.
     async fn collect(&mut self, node: u64, is_in_share: impl Fn(u64) -> bool) -> Result<Shown, String> {
         let none = json!({});
         let mut shown = Shown::default();
@@ -137,7 +138,8 @@ impl Client {
             let values = history.operations.iter().flat_map(|operation| &operation.settles);
             values.map(|value| (value.epoch, value.meter.clone())).collect()
         };
-        // The node has just proved that it is up to date, so these reads are local and need no heartbeat round each.
+        // The node has just proved that it is up to date, so these reads are local and need no heartbeat
+        // round each.
         for (epoch, asset) in journals {
             let params = json!({"assetId": asset, "epoch": epoch});
             let journal = self

@@ -1,9 +1,10 @@
-//! The workload of a jointly founded cluster: three parties sign their own actions and read with their own tokens.
+//! The workload of a jointly founded cluster: three parties sign their own actions and read with their own
+//! tokens.
 //!
-//! The admins grant the roles, and the parties create their assets. Then clients meter, trade, cosign and read, mostly with the right
-//! key, while grants are revoked and keys replaced. One meter keeps its key and reports steadily, which shows whether the cluster
-//! makes progress. Nodes seal the epochs. The clients only record the responses; `checkers::clients::rights` and the oracle check
-//! them.
+//! The admins grant the roles, and the parties create their assets. Then clients meter, trade, cosign and
+//! read, mostly with the right key, while grants are revoked and keys replaced. One meter keeps its key and
+//! reports steadily, which shows whether the cluster makes progress. Nodes seal the epochs. The clients only
+//! record the responses; `checkers::clients::rights` and the oracle check them.
 
 mod client;
 mod directory;
@@ -36,7 +37,8 @@ pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
     program_with(options, history, Arc::default(), Rest::default())
 }
 
-/// Like [`program`], and records the responses of the services. The harness ends the final waits through `rest`.
+/// Like [`program`], and records the responses of the services. The harness ends the final waits through
+/// `rest`.
 pub(crate) fn program_with(
     options: Options,
     history: Arc<Mutex<History>>,

@@ -67,7 +67,8 @@ impl Client {
     }
 }
 
-/// Replays the responses to `audit.log`, trusting only the cluster's id. Adds their entries to `log`, and returns the report.
+/// Replays the responses to `audit.log`, trusting only the cluster's id. Adds their entries to `log`, and
+/// returns the report.
 fn replay(chunks: &[Value], cluster: Digest, log: &mut Vec<(u64, Payload)>) -> Result<Value, Box<dyn Error>> {
     let mut records = Vec::new();
     for chunk in chunks {

@@ -1,6 +1,8 @@
-//! The operator of a small community. It applies the terms, books values, bills a month, corrects it, and bills the next month.
+//! The operator of a small community. It applies the terms, books values, bills a month, corrects it, and
+//! bills the next month.
 //!
-//! For each month it has two runs signed and submits both, as two operators might. Every step can be repeated after an unknown outcome.
+//! For each month it has two runs signed and submits both, as two operators might. Every step can be repeated
+//! after an unknown outcome.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -23,7 +25,8 @@ const NAME: &str = "coop";
 const COMMUNITY: &str = "coop/community";
 /// The first member produces, and the others consume.
 const MEMBERS: [&str; 3] = ["roof", "flat", "shop"];
-/// The membership: the last half hour of August 2023 and the first of September. No other client uses these epochs.
+/// The membership: the last half hour of August 2023 and the first of September. No other client uses these
+/// epochs.
 const EPOCHS: Range<u64> = 1_881_694..1_881_698;
 /// The billed months, each with its last epoch.
 const MONTHS: [(&str, u64); 2] = [("2023-08", 1_881_695), ("2023-09", 1_884_575)];
@@ -49,7 +52,8 @@ pub(in crate::workload) struct Biller {
     steps: VecDeque<Step>,
 }
 
-/// The roof sells up to 2 kWh per epoch to the flat, and shares the rest. There is VAT, and a fee of about 15 cents per epoch.
+/// The roof sells up to 2 kWh per epoch to the flat, and shares the rest. There is VAT, and a fee of about 15
+/// cents per epoch.
 fn terms() -> Terms {
     let mut terms = Terms::new("EUR".to_owned(), Calendar::default(), EPOCHS.start);
     let mut tariff = Tariff::default();
@@ -205,7 +209,8 @@ impl Biller {
     async fn final_run(&mut self, node: u64, (month, last_epoch): (&str, u64)) -> Option<BillingRun> {
         let params = json!({"community": COMMUNITY, "month": month, "final": true});
         let mut body = Value::Null;
-        // Each request waits two seconds for the result, and the node gives up on other voters in less than half a minute.
+        // Each request waits two seconds for the result, and the node gives up on other voters in less than
+        // half a minute.
         for _ in 0..15 {
             body = self.client.ask(node, "community.run", &params).await?.body;
             if body["done"] != false {

@@ -1,4 +1,5 @@
-//! Follows the event stream. The client often disconnects, and resumes at a random node with the last id that it received.
+//! Follows the event stream. The client often disconnects, and resumes at a random node with the last id that
+//! it received.
 
 use std::time::Duration;
 
@@ -10,8 +11,8 @@ use crate::support::rng::PerMillion;
 use crate::support::trace;
 use crate::workload::client::Client;
 
-/// Parses the server-sent events of one connection into batches. Events after the last id are dropped, as a client must expect them
-/// again.
+/// Parses the server-sent events of one connection into batches. Events after the last id are dropped, as a
+/// client must expect them again.
 struct Parser {
     /// The received part of the current line.
     line: Vec<u8>,

@@ -1,7 +1,8 @@
 //! A site with one meter, which runs the core of `gridseal forward`.
 //!
-//! Its broker reorders messages, and repeats them until they are acknowledged. The register may move in steps, and has glitches, but
-//! is right at each epoch's boundary. Besides the cluster's faults, the site is cut off from all nodes, and loses power in the middle of a write.
+//! Its broker reorders messages, and repeats them until they are acknowledged. The register may move in
+//! steps, and has glitches, but is right at each epoch's boundary. Besides the cluster's faults, the site is
+//! cut off from all nodes, and loses power in the middle of a write.
 
 use checkers::history::services::Forwarded;
 use serde_json::json;
@@ -141,7 +142,8 @@ impl Forwarder {
         }
     }
 
-    /// Appends to the journal. Returns `false` if the power failed meanwhile, and the forwarder has restarted.
+    /// Appends to the journal. Returns `false` if the power failed meanwhile, and the forwarder has
+    /// restarted.
     fn save(&mut self) -> bool {
         let frame = self.site.take_unsaved().unwrap_or_default();
         if self.client.rng.chance(PerMillion::percent(80)) {

@@ -1,6 +1,7 @@
 //! Sends linearizable reads to the nodes that are cut off, which must refuse them.
 //!
-//! Ordinary clients rarely see such a refusal: they send one request at a time, and most give up before the node does.
+//! Ordinary clients rarely see such a refusal: they send one request at a time, and most give up before the
+//! node does.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,6 +1,8 @@
-//! Clients of the services that build on the ledger: bills, the event stream, meter readings, a forwarder, audits, a community's billing and a market.
+//! Clients of the services that build on the ledger: bills, the event stream, meter readings, a forwarder,
+//! audits, a community's billing and a market.
 //!
-//! Each service that the mix enables has one client. They only record the responses; [`checkers::services`] checks them.
+//! Each service that the mix enables has one client. They only record the responses; [`checkers::services`]
+//! checks them.
 
 mod audit;
 mod billing;
@@ -28,7 +30,8 @@ use crate::support::trace;
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Workload {
-    /// Runs the clients of the enabled services until the faults end. Returns those that continue in the final checks.
+    /// Runs the clients of the enabled services until the faults end. Returns those that continue in the
+    /// final checks.
     pub(super) async fn use_services(&self) -> (Option<Biller>, Option<Trader>, Option<Forwarder>) {
         let is_enabled = |service: &str| self.load.mix[service] > 0;
         let client = |service: &str| is_enabled(service).then(|| self.client(service));
@@ -110,7 +113,8 @@ impl Client {
         }
     }
 
-    /// Whether a service must work after the faults. With fewer sound voters or disks, it may lack a quorum or a file.
+    /// Whether a service must work after the faults. With fewer sound voters or disks, it may lack a quorum
+    /// or a file.
     fn is_cluster_intact(&self) -> bool {
         self.load.unmoved && self.load.excused_now().is_empty()
     }

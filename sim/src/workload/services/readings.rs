@@ -1,4 +1,5 @@
-//! Sends the register readings of one meter. The register is cumulative, so a reading with an unknown outcome needs no retry.
+//! Sends the register readings of one meter. The register is cumulative, so a reading with an unknown outcome
+//! needs no retry.
 
 use checkers::history::Outcome;
 use serde_json::json;
@@ -7,7 +8,8 @@ use crate::support::rng::PerMillion;
 use crate::workload::client::Client;
 
 const METER: &str = "register";
-/// The time of the first reading: 2020-01-01T05:30Z, shortly before the night tariff ends. No other client uses these epochs.
+/// The time of the first reading: 2020-01-01T05:30Z, shortly before the night tariff ends. No other client
+/// uses these epochs.
 const START_MS: u64 = 1_577_856_600_000;
 /// How much faster the meter's time runs than virtual time. An epoch then lasts five virtual seconds.
 const SPEEDUP: u64 = 180;

@@ -1,6 +1,8 @@
-//! Steps 2 to 4 of a [priority](super). They concern only *intermediaries*: assets with non-firm purchases and sales.
+//! Steps 2 to 4 of a [priority](super). They concern only *intermediaries*: assets with non-firm purchases
+//! and sales.
 //!
-//! A contract is *open* once its priority has been reached. From then on, these steps may serve it again at every later priority.
+//! A contract is *open* once its priority has been reached. From then on, these steps may serve it again at
+//! every later priority.
 
 use std::collections::BTreeSet;
 
@@ -137,8 +139,8 @@ impl Intermediaries {
         parties
     }
 
-    /// From the top down, serves again the sales of those who have bought at this priority (step 2), or the purchases from members of
-    /// those who have sold to others (step 4). Returns who had a turn.
+    /// From the top down, serves again the sales of those who have bought at this priority (step 2), or the
+    /// purchases from members of those who have sold to others (step 4). Returns who had a turn.
     fn serve_top_down(&mut self, market: &mut Market<'_, '_>, list: List) -> Vec<u32> {
         let mut due = BTreeSet::new();
         let mut served = Vec::new();
@@ -146,7 +148,8 @@ impl Intermediaries {
         let mut previous: Option<Place> = None;
 
         loop {
-            // A turn's bookings can make others due. Only later places count, so nobody has two turns and the loop ends.
+            // A turn's bookings can make others due. Only later places count, so nobody has two turns and the
+            // loop ends.
             for booking in &market.bookings[bookings_seen..] {
                 if let Some(place) = self.made_due_by(market, booking.contract, list)
                     && previous.is_none_or(|previous| place > previous)
@@ -165,7 +168,8 @@ impl Intermediaries {
         }
     }
 
-    /// Returns the intermediary that has reason to serve its `list` again after a delivery under this contract.
+    /// Returns the intermediary that has reason to serve its `list` again after a delivery under this
+    /// contract.
     fn made_due_by(&self, market: &Market<'_, '_>, contract: u32, list: List) -> Option<Place> {
         let trade = market.trade(contract);
         let asset = if list == List::Sales {
@@ -191,8 +195,8 @@ impl Intermediaries {
 
         while let Some(contract) = self.open.next(market, &mut cursor, ANY) {
             if market.available(contract, side) == 0 {
-                // Supply differs between contracts, so a later one may still have some. The rules stop at a member, though, and
-                // without vertical sales no contract has more than the surplus.
+                // Supply differs between contracts, so a later one may still have some. The rules stop at a
+                // member, though, and without vertical sales no contract has more than the surplus.
                 if is_with_member(market, contract)
                     || (!intermediary.sells_vertically && market.surplus(intermediary.trader.asset) <= 0)
                 {

@@ -1,11 +1,13 @@
-//! What the non-firm contracts have delivered so far, and how one contract or pool delivers more (docs/reference/rules.md, "Serving a
-//! contract" and "Pools"). [`Market::serve_directly`] is the place to start. Auctions have no part in this.
+//! What the non-firm contracts have delivered so far, and how one contract or pool delivers more
+//! (docs/reference/rules.md, "Serving a contract" and "Pools"). [`Market::serve_directly`] is the place to
+//! start. Auctions have no part in this.
 //!
-//! - A delivery is booked to both accounts at once, so the next contract sees only the supply and demand that are left.
+//! - A delivery is booked to both accounts at once, so the next contract sees only the supply and demand that
+//!   are left.
 //! - A contract's *room* is what it may still deliver. No delivery exceeds it.
 //! - A contract has delivered either nothing, or at least its `load_min`.
-//! - A *pool* consists of one owner's shared contracts with the same direction, priority and kind of key. A *fixed key* divides by
-//!   agreed shares, and a *dynamic key* by need.
+//! - A *pool* consists of one owner's shared contracts with the same direction, priority and kind of key. A
+//!   *fixed key* divides by agreed shares, and a *dynamic key* by need.
 
 use std::rc::Rc;
 
@@ -160,7 +162,8 @@ impl<'a, 'b> Market<'a, 'b> {
         self.changed.clear();
     }
 
-    /// Returns each contract's energy. For one without any, it returns what `load_min` refused, from which the caller derives the reason.
+    /// Returns each contract's energy. For one without any, it returns what `load_min` refused, from which
+    /// the caller derives the reason.
     pub(super) fn into_quantities(self) -> Vec<i64> {
         self.progress
             .iter()
@@ -251,10 +254,11 @@ impl<'a, 'b> Market<'a, 'b> {
         side.pick(position.supply, position.demand)
     }
 
-    /// Returns a contract's supply and demand, each at least 0, while the `detached` assets pass nothing upstream.
+    /// Returns a contract's supply and demand, each at least 0, while the `detached` assets pass nothing
+    /// upstream.
     fn evaluate(&mut self, trade: &Trade, detached: &[u32]) -> Position {
-        // Usually these are just the seller's surplus and the buyer's deficit. They need correcting only if one side is above the
-        // other, or if an asset above them has traded the same energy.
+        // Usually these are just the seller's surplus and the buyer's deficit. They need correcting only if
+        // one side is above the other, or if an asset above them has traded the same energy.
         let needs_correction =
             self.has_groups && (trade.upper.is_some() || self.accounts.has_traded_above(trade));
 
@@ -290,7 +294,8 @@ impl<'a, 'b> Market<'a, 'b> {
         }
     }
 
-    /// Serves a contract in its owner's turn. A pool is served as a whole, when its first contract is reached.
+    /// Serves a contract in its owner's turn. A pool is served as a whole, when its first contract is
+    /// reached.
     pub(super) fn serve_directly(&mut self, contract: u32) {
         let trade = self.trade(contract);
         if let Some(pool) = self.pool(contract, Side::owning(trade)) {
@@ -342,7 +347,8 @@ impl<'a, 'b> Market<'a, 'b> {
         }
         let rooms = self.pool_rooms(pool, available, fixed_parts);
 
-        // Under a fixed key, each room is the contract's part. What one leaves unused isn't offered to the others.
+        // Under a fixed key, each room is the contract's part. What one leaves unused isn't offered to the
+        // others.
         if first.share().is_some() {
             for (contract, room) in pool.iter().zip(rooms) {
                 if is_eligible(self, *contract) {
@@ -364,8 +370,8 @@ impl<'a, 'b> Market<'a, 'b> {
         self.divide(pool, available, needs, Self::deliver_matched);
     }
 
-    /// Returns the room of a pool's contracts. A fixed key is first apportioned over `available` plus what the pool has delivered,
-    /// because a pool can be served several times, and the shares apply to its total.
+    /// Returns the room of a pool's contracts. A fixed key is first apportioned over `available` plus what
+    /// the pool has delivered, because a pool can be served several times, and the shares apply to its total.
     pub(super) fn pool_rooms(&mut self, pool: &[u32], available: i128, fixed_parts: FixedParts) -> Vec<i128> {
         let shares: Vec<i128> = pool
             .iter()
@@ -397,7 +403,8 @@ impl<'a, 'b> Market<'a, 'b> {
         rooms
     }
 
-    /// Divides up to `max_energy` among a pool's contracts in proportion to their needs, and returns what was delivered.
+    /// Divides up to `max_energy` among a pool's contracts in proportion to their needs, and returns what was
+    /// delivered.
     pub(super) fn divide(
         &mut self,
         pool: &[u32],
@@ -419,7 +426,8 @@ impl<'a, 'b> Market<'a, 'b> {
             unused -= delivered;
         }
 
-        // A contract can leave its part unused, for example because of its `load_min`. The rest is offered again, in merit order.
+        // A contract can leave its part unused, for example because of its `load_min`. The rest is offered
+        // again, in merit order.
         for (contract, need) in pool.iter().zip(needs) {
             if unused > 0 {
                 unused -= deliver(self, *contract, need.min(unused));
@@ -469,7 +477,8 @@ impl<'a, 'b> Market<'a, 'b> {
         let energy = i128::from(energy);
         self.accounts.record_sale(trade, energy);
 
-        // For the owner, a contract is its own trade, which has a counter. For the partner, it is a foreign inflow or outflow.
+        // For the owner, a contract is its own trade, which has a counter. For the partner, it is a foreign
+        // inflow or outflow.
         let owner_sells = Side::owning(trade) == Side::Seller;
         let seller = self.accounts.edit(trade.seller);
         seller.sold += energy;

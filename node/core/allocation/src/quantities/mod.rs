@@ -2,13 +2,15 @@
 //!
 //! Priorities are served one after another, lowest number first, over all owners. Each has four steps:
 //!
-//! 1. *Direct trades*: each of its contracts or pools takes what it can of the supply that is left ([`Market::serve_directly`]).
+//! 1. *Direct trades*: each of its contracts or pools takes what it can of the supply that is left
+//!    ([`Market::serve_directly`]).
 //! 2. *Passing on*: whoever has just bought serves its sales again.
 //! 3. *Resale*: a trader buys what it can sell at once.
 //! 4. *Buying from members*: a group buys the energy of its members that it has sold.
 //!
-//! Steps 2 to 4 ([`Intermediaries::serve`]) happen only if some asset both buys and sells. No step reduces what an earlier one
-//! delivered, so a worse priority gets only what the better ones have left. Firm contracts are booked in full beforehand.
+//! Steps 2 to 4 ([`Intermediaries::serve`]) happen only if some asset both buys and sells. No step reduces
+//! what an earlier one delivered, so a worse priority gets only what the better ones have left. Firm
+//! contracts are booked in full beforehand.
 
 mod intermediaries;
 mod market;
@@ -31,10 +33,12 @@ struct Ranked {
     contract: u32,
 }
 
-/// Returns the energy of each non-firm contract. `accounts` must be new, and `all_turns` is the turn order over all contracts.
+/// Returns the energy of each non-firm contract. `accounts` must be new, and `all_turns` is the turn order
+/// over all contracts.
 ///
-/// If a contract delivers nothing because of its `load_min`, its entry is the largest amount that was refused. The second pass sees
-/// that this is below `load_min`, and so can report why the contract delivers nothing.
+/// If a contract delivers nothing because of its `load_min`, its entry is the largest amount that was
+/// refused. The second pass sees that this is below `load_min`, and so can report why the contract delivers
+/// nothing.
 pub(crate) fn quantities<'a>(
     network: &'a Network,
     values: &'a Values,

@@ -1,8 +1,8 @@
 //! Finds an intermediary's next *unmet* contract without scanning the others.
 //!
-//! A contract is unmet if it has room, and its other side could trade more ([`Market::is_unmet`]). The index holds every open contract
-//! that is unmet, and possibly others. One that turns out to be met leaves it, and returns when its own state changes, or that of its
-//! other side.
+//! A contract is unmet if it has room, and its other side could trade more ([`Market::is_unmet`]). The index
+//! holds every open contract that is unmet, and possibly others. One that turns out to be met leaves it, and
+//! returns when its own state changes, or that of its other side.
 
 use std::ops::Range;
 
@@ -15,7 +15,8 @@ pub(super) const ANY: i128 = ABSENT - 1;
 /// Stands for no position.
 const NONE: u32 = u32::MAX;
 
-/// An intermediary's lists of contracts. Each is sorted by priority and age, with its own pools at their first contracts.
+/// An intermediary's lists of contracts. Each is sorted by priority and age, with its own pools at their
+/// first contracts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum List {
     /// The key of an outside sale is its negated price.
@@ -29,7 +30,8 @@ pub(super) enum List {
 const LISTS: u32 = 3;
 
 impl List {
-    /// Returns the list in which this side keeps a contract. Purchases from above are in none, because no step serves them again.
+    /// Returns the list in which this side keeps a contract. Purchases from above are in none, because no
+    /// step serves them again.
     fn of(market: &Market<'_, '_>, contract: u32, side: Side) -> Option<List> {
         match (side, market.relation(contract, side)) {
             (Side::Seller, _) => Some(List::Sales),
@@ -69,12 +71,14 @@ pub(super) struct OpenContracts {
     slots: Vec<Slot>,
     /// Per contract and side, its position in `lists`, or [`NONE`].
     positions: Vec<[u32; 2]>,
-    /// Per asset, the first sale that waits for its deficit and the first purchase that waits for its surplus.
+    /// Per asset, the first sale that waits for its deficit and the first purchase that waits for its
+    /// surplus.
     waiting: Vec<[u32; 2]>,
 }
 
 impl OpenContracts {
-    /// `ranked` are the contracts by priority and age, and `numbers` gives each of the `count` intermediaries its number.
+    /// `ranked` are the contracts by priority and age, and `numbers` gives each of the `count` intermediaries
+    /// its number.
     pub(super) fn new(
         market: &Market<'_, '_>,
         ranked: &[u32],
@@ -166,7 +170,8 @@ impl OpenContracts {
         }
     }
 
-    /// Puts a contract at the head of the linked list of those that wait for its other side, unless it is waiting already.
+    /// Puts a contract at the head of the linked list of those that wait for its other side, unless it is
+    /// waiting already.
     fn wait_for_other_side(&mut self, market: &Market<'_, '_>, contract: u32, side: Side) {
         let other = side.other().asset(market.trade(contract));
         let head = &mut self.waiting[other as usize][side as usize];

@@ -1,10 +1,12 @@
-//! Resale (docs/reference/rules.md, "Resale"): a trader borrows from its purchases, sells, and then buys exactly what it sold.
+//! Resale (docs/reference/rules.md, "Resale"): a trader borrows from its purchases, sells, and then buys
+//! exactly what it sold.
 //!
-//! Consecutive sales that may draw on the same purchases form one batch. A buying pool is thus apportioned once for all of them, and
-//! together they can reach a purchase's `load_min`.
+//! Consecutive sales that may draw on the same purchases form one batch. A buying pool is thus apportioned
+//! once for all of them, and together they can reach a purchase's `load_min`.
 //!
-//! To *borrow* is to book a purchase provisionally, before it is known how much of it the sales will use. A batch ends by reversing what
-//! wasn't used, so it leaves the trader no energy that it bought for resale. No sale draws on a purchase with a higher price.
+//! To *borrow* is to book a purchase provisionally, before it is known how much of it the sales will use. A
+//! batch ends by reversing what wasn't used, so it leaves the trader no energy that it bought for resale. No
+//! sale draws on a purchase with a higher price.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,7 +48,8 @@ impl Trader {
         }
     }
 
-    /// Returns the band of a sale's price; `None` if the sale takes no part in resale, or is cheaper than every purchase.
+    /// Returns the band of a sale's price; `None` if the sale takes no part in resale, or is cheaper than
+    /// every purchase.
     fn band(&self, market: &Market<'_, '_>, sale: u32) -> Option<Band> {
         let sale_price = resale_price(market, sale, Side::Seller)?;
         let above = self
@@ -59,7 +62,8 @@ impl Trader {
     }
 }
 
-/// The sale prices from `limit` up to but excluding `next`. They all cover the purchases priced up to `limit`.
+/// The sale prices from `limit` up to but excluding `next`. They all cover the purchases priced up to
+/// `limit`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Band {
     limit: i128,
@@ -90,7 +94,8 @@ pub(super) fn resell(market: &mut Market<'_, '_>, open: &mut OpenContracts, trad
     let mut cheapest = LOWEST_PRICE;
     let mut singles_buffer = Vec::new();
 
-    // A sale's key is its negated price, so the bound skips the sales that are cheaper than every useful purchase.
+    // A sale's key is its negated price, so the bound skips the sales that are cheaper than every useful
+    // purchase.
     while let Some(sale) = open.next(market, &mut sales, -floor.max(cheapest)) {
         let mut has_run = false;
         if let Some(pool) = market.pool(sale, Side::Seller) {
@@ -119,7 +124,8 @@ pub(super) fn resell(market: &mut Market<'_, '_>, open: &mut OpenContracts, trad
             }
         }
 
-        // A batch's bookings may have made a purchase unmet again, which the index shows only after the next search.
+        // A batch's bookings may have made a purchase unmet again, which the index shows only after the next
+        // search.
         cheapest = if has_run {
             LOWEST_PRICE
         } else {
@@ -189,7 +195,8 @@ impl<'r, 'a, 'b> Batch<'r, 'a, 'b> {
         Some(batch)
     }
 
-    /// Returns what the customers lack, each up to the room of the unmet sales to it that pay the band's limit.
+    /// Returns what the customers lack, each up to the room of the unmet sales to it that pay the band's
+    /// limit.
     fn customers_demand(&mut self) -> i128 {
         let mut sales = self.open.cursor(self.trader.number, List::Sales);
         let mut rooms = BTreeMap::<u32, i128>::new();
@@ -204,7 +211,8 @@ impl<'r, 'a, 'b> Batch<'r, 'a, 'b> {
             .sum()
     }
 
-    /// Serves `first` and the sales of the same band that follow it, none of them in a pool of the trader's. `sales` is scratch space.
+    /// Serves `first` and the sales of the same band that follow it, none of them in a pool of the trader's.
+    /// `sales` is scratch space.
     fn run_singles(mut self, first: u32, following: &mut Cursor, sales: &mut Vec<u32>) -> Supply {
         sales.clear();
         let mut next = Some(first);
@@ -243,7 +251,8 @@ impl<'r, 'a, 'b> Batch<'r, 'a, 'b> {
         self.market.deliver_matched(sale, room);
     }
 
-    /// Serves the pool's buyers who pay at least the limit. Returns `None` if none of their contracts is unmet.
+    /// Serves the pool's buyers who pay at least the limit. Returns `None` if none of their contracts is
+    /// unmet.
     fn run_pool(mut self, pool: &[u32]) -> Option<Supply> {
         let limit = self.band.limit;
         let pays = |market: &Market<'_, '_>, sale: u32| {
@@ -285,7 +294,8 @@ impl<'r, 'a, 'b> Batch<'r, 'a, 'b> {
         self.pass.is_at_end && self.market.available(first, Side::Seller) == 0
     }
 
-    /// Replaces what was borrowed by purchases of what was used. Returns the state of the purchases after the first attempt.
+    /// Replaces what was borrowed by purchases of what was used. Returns the state of the purchases after the
+    /// first attempt.
     fn buy_what_was_sold(mut self, first: u32, sell_again: impl Fn(&mut Self)) -> Supply {
         let supply = if self.is_exhausted(first) {
             Supply::Exhausted
@@ -308,7 +318,8 @@ impl<'r, 'a, 'b> Batch<'r, 'a, 'b> {
                 break;
             }
 
-            // A `load_min` refused the smaller amount, so the sales aren't covered. Reverse them too, and sell only what could be bought.
+            // A `load_min` refused the smaller amount, so the sales aren't covered. Reverse them too, and
+            // sell only what could be bought.
             self.market.undo(self.start, |_| true);
             if retries_left > 0 {
                 self.restart(self.pass.taken);
@@ -339,7 +350,8 @@ impl<'r, 'a, 'b> Batch<'r, 'a, 'b> {
         };
     }
 
-    /// Takes all that the pass allows from the next purchase or buying pool. Returns false if the pass is over.
+    /// Takes all that the pass allows from the next purchase or buying pool. Returns false if the pass is
+    /// over.
     fn take_next(&mut self) -> bool {
         let market = &mut *self.market;
         let pass = &mut self.pass;

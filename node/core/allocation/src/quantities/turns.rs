@@ -1,5 +1,5 @@
-//! The order of one priority's direct trades: its owners take [turns](crate::turn_order), and each serves its purchases and then its
-//! sales, oldest first.
+//! The order of one priority's direct trades: its owners take [turns](crate::turn_order), and each serves its
+//! purchases and then its sales, oldest first.
 //!
 //! The priority's parties are renumbered from 0, so that the cost doesn't depend on the network's size.
 
@@ -30,7 +30,8 @@ impl<'a> Turns<'a> {
         }
     }
 
-    /// Takes all contracts of a priority, oldest first, and returns the non-firm ones in the order in which they are served.
+    /// Takes all contracts of a priority, oldest first, and returns the non-firm ones in the order in which
+    /// they are served.
     pub(super) fn serving_order(&mut self, same_priority: &[u32]) -> Vec<u32> {
         let network = self.network;
         let trade = |contract: &u32| &network.trades[*contract as usize];
@@ -63,7 +64,8 @@ impl<'a> Turns<'a> {
         self.order_by_turns(&contracts, owners)
     }
 
-    /// Numbers the owners of these contracts, which are oldest first, and returns their local numbers by the epoch's tie-break.
+    /// Numbers the owners of these contracts, which are oldest first, and returns their local numbers by the
+    /// epoch's tie-break.
     fn number_owners(&mut self, contracts: &[u32]) -> Vec<u32> {
         debug_assert!(self.assets.is_empty(), "owners are numbered before other assets");
 
@@ -82,7 +84,8 @@ impl<'a> Turns<'a> {
         owners.into_iter().map(|(_, owner)| owner).collect()
     }
 
-    /// Sorts contracts by the turns of their `owners`, and forgets the local numbers. Each owner's contracts keep their order.
+    /// Sorts contracts by the turns of their `owners`, and forgets the local numbers. Each owner's contracts
+    /// keep their order.
     fn order_by_turns(&mut self, contracts: &[u32], owners: Vec<u32>) -> Vec<u32> {
         let network = self.network;
         let trade = |contract: &u32| &network.trades[*contract as usize];

@@ -1,4 +1,5 @@
-//! Random communities: a few levels of houses, groups and suppliers, and contracts of every kind between any two.
+//! Random communities: a few levels of houses, groups and suppliers, and contracts of every kind between any
+//! two.
 
 use gridseal_deal::{Contract, Delivery, Direction, Flow, ROOT, Terms, Values};
 
@@ -147,7 +148,8 @@ pub(crate) fn community(seed: u64, assets: u64, contracts: u64) -> (Terms, Value
     (terms, values)
 }
 
-/// Three to nine parties, none below another, that trade densely. Some have their meter below them, and up to two are traders.
+/// Three to nine parties, none below another, that trade densely. Some have their meter below them, and up to
+/// two are traders.
 pub(crate) fn market(seed: u64) -> (Terms, Values) {
     let mut rng = Rng(gridseal_deal::splitmix64(seed));
     let (parties, traders) = (3 + rng.below(7), rng.below(3));

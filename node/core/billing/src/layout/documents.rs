@@ -1,4 +1,5 @@
-//! The next versions of a community's terms and price series, each dated so that it touches a billed month only if it changes one.
+//! The next versions of a community's terms and price series, each dated so that it touches a billed month
+//! only if it changes one.
 
 use ledger::model::record::Document;
 
@@ -48,7 +49,8 @@ pub(super) fn next_terms(terms: &Terms, observed: &Observed) -> Option<Document>
     ))
 }
 
-/// Recorded prices that `given` lacks are kept. The version begins with the first month that changes and uses the series.
+/// Recorded prices that `given` lacks are kept. The version begins with the first month that changes and uses
+/// the series.
 pub(super) fn next_series(
     name: &str,
     given: &Series,

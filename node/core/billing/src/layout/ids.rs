@@ -82,7 +82,8 @@ impl Ids {
             )
     }
 
-    /// Contracts are numbered, because their terms can't change, and because every seal of the pool lists their ids.
+    /// Contracts are numbered, because their terms can't change, and because every seal of the pool lists
+    /// their ids.
     pub(super) fn contract(&self, serial: u64, agreement: Option<&str>) -> Result<ContractId, Error> {
         parse(&match agreement {
             None => format!("{}{serial}", self.prefix),

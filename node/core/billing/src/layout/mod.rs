@@ -1,7 +1,8 @@
-//! How a community's terms are expressed as assets and contracts, and how its quantities are read back (docs/guides/invoices.md).
+//! How a community's terms are expressed as assets and contracts, and how its quantities are read back
+//! (docs/guides/invoices.md).
 //!
-//! `wanted` derives the assets and contracts from the terms, `observed` reads those that a ledger has, and `plan` turns the
-//! difference into actions. `reader` is the inverse of `wanted`.
+//! `wanted` derives the assets and contracts from the terms, `observed` reads those that a ledger has, and
+//! `plan` turns the difference into actions. `reader` is the inverse of `wanted`.
 
 mod documents;
 mod ids;

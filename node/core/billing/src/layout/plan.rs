@@ -81,7 +81,8 @@ fn rule_changes(asset: &AssetId, old: &History, new: &History) -> Option<Vec<Ass
 }
 
 impl Plan {
-    /// Plans the documents, rules and contracts. Fails if the ledger can't hold the terms, or has something that interferes.
+    /// Plans the documents, rules and contracts. Fails if the ledger can't hold the terms, or has something
+    /// that interferes.
     pub fn new(ids: &Ids, terms: &Terms, series: &SeriesSet, observed: &Observed) -> Result<Plan, Error> {
         if let Some(old) = observed.terms()
             && old.currency != terms.currency
@@ -158,7 +159,8 @@ impl Plan {
         Ok(plan)
     }
 
-    /// Keeps each contract that has the wanted terms and place in its pool, and cancels the others from their start.
+    /// Keeps each contract that has the wanted terms and place in its pool, and cancels the others from their
+    /// start.
     fn match_contracts(&mut self, ids: &Ids, wanted: &Wanted, observed: &Observed) -> Result<(), Error> {
         // By buyer: the ages of the observed contracts that no wanted one has claimed yet.
         let mut unmatched = BTreeMap::<&AssetId, Vec<usize>>::new();
@@ -237,7 +239,8 @@ impl Plan {
         self.assets() + self.contracts() + self.approvals.len() + self.documents.len() == 0
     }
 
-    /// Returns the actions. Those of a stage may run in any order, but must all be in effect before the next stage.
+    /// Returns the actions. Those of a stage may run in any order, but must all be in effect before the next
+    /// stage.
     ///
     /// The approvals come first, so that nothing changes unless the admins agree.
     pub fn stages(&self) -> Vec<Vec<Action>> {

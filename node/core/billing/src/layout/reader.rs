@@ -122,7 +122,8 @@ impl Reader {
         })
     }
 
-    /// Adds up an epoch's statements, which must all be sealed. `quantities` must be zeros for the reader's terms.
+    /// Adds up an epoch's statements, which must all be sealed. `quantities` must be zeros for the reader's
+    /// terms.
     pub fn read(
         &self,
         epoch: u64,

@@ -15,7 +15,8 @@ use crate::terms::{Delivery, Member, Terms};
 
 /// An open end. A cancellation can't be undone, but it can be moved here.
 pub(super) const NEVER: u64 = EPOCHS - 1;
-/// Watt-hours per quarter-hour. No member of a study has more, and 2^18 such contracts are within the ledger's bounds.
+/// Watt-hours per quarter-hour. No member of a study has more, and 2^18 such contracts are within the
+/// ledger's bounds.
 const UNLIMITED: i64 = 1 << 32;
 /// The ledger's bound on the sum of an operator's firm contracts.
 const MAX_FIRM: i64 = 1 << 40;
@@ -103,7 +104,8 @@ impl Wanted {
         self.rules.entry(asset.clone()).or_default().push((span, rule));
     }
 
-    /// Each agreement ranks behind the earlier ones of its seller and of its buyer, so no tie is left to the contracts' ages.
+    /// Each agreement ranks behind the earlier ones of its seller and of its buyer, so no tie is left to the
+    /// contracts' ages.
     fn add_agreements(&mut self, ids: &Ids, terms: &Terms) -> Result<(), Error> {
         let mut last_sale_priority = vec![0_i64; terms.members.len()];
         let mut last_purchase_priority = vec![0; terms.members.len()];
@@ -159,7 +161,8 @@ impl Wanted {
         Ok(())
     }
 
-    /// Gives a seller's surplus an asset of its own, which it returns. With one asset, the member would resell what it buys.
+    /// Gives a seller's surplus an asset of its own, which it returns. With one asset, the member would
+    /// resell what it buys.
     fn separate_sales(&mut self, ids: &Ids, seller: &Member, span: &Span) -> Result<AssetId, Error> {
         let house = ids.asset("house", &seller.id)?;
         let sales = ids.asset("sales", &seller.id)?;

@@ -1,4 +1,5 @@
-//! The addresses at which a node of this host listens. Behind a port forwarding, the host may be unable to reach its own public address.
+//! The addresses at which a node of this host listens. Behind a port forwarding, the host may be unable to
+//! reach its own public address.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,8 +16,8 @@ const HEAD_START: Duration = Duration::from_millis(100);
 /// The listening addresses by the public `host:port`.
 static LISTENING: Mutex<BTreeMap<String, Vec<String>>> = Mutex::new(BTreeMap::new());
 
-/// Makes all clients of this process also try these addresses for `https://{public}`. Plain HTTP never uses them, because only the
-/// certificate shows that the right node has answered.
+/// Makes all clients of this process also try these addresses for `https://{public}`. Plain HTTP never uses
+/// them, because only the certificate shows that the right node has answered.
 pub fn set_listening_addresses(public: &str, addresses: Vec<String>) {
     LISTENING.lock().insert(public.to_owned(), addresses);
 }

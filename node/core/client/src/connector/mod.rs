@@ -47,7 +47,8 @@ pub async fn connect(address: &str) -> io::Result<Box<dyn Socket>> {
     Ok(Box::new(listening::race(target, attempt).await?))
 }
 
-/// Opens a TCP connection to `host:port`. An address of the host that drops packets doesn't keep its others from being tried.
+/// Opens a TCP connection to `host:port`. An address of the host that drops packets doesn't keep its others
+/// from being tried.
 ///
 /// # Errors
 /// The network's error, or `InvalidInput` if the address is malformed.
@@ -82,14 +83,16 @@ pub async fn connect_tcp(authority: &str) -> io::Result<TcpStream> {
     )
 }
 
-/// Where a node that only dials out listens, if `host:port` is its API. Not every resolver knows the names under `localhost`.
+/// Where a node that only dials out listens, if `host:port` is its API. Not every resolver knows the names
+/// under `localhost`.
 fn local_address(authority: &str) -> Option<String> {
     let (host, _) = authority.rsplit_once(':')?;
     host.ends_with(DIAL_OUT_API_DOMAIN)
         .then(|| on_loopback(authority))
 }
 
-/// Starts TLS. A refused certificate may have been renewed, so this reconnects once if the trusted files have changed.
+/// Starts TLS. A refused certificate may have been renewed, so this reconnects once if the trusted files have
+/// changed.
 async fn secure(stream: TcpStream, host: &str) -> io::Result<TlsStream<TcpStream>> {
     let address = stream.peer_addr()?;
     let config = trust_store::config()?;

@@ -45,9 +45,9 @@ impl TrustStore {
     }
 }
 
-/// Makes all clients of this process trust the certificates of a PEM file, in addition to the system's. They replace those of an
-/// earlier call with the same path. A certificate that is not a CA's vouches only for itself. The file is read again whenever a
-/// server's certificate is refused.
+/// Makes all clients of this process trust the certificates of a PEM file, in addition to the system's. They
+/// replace those of an earlier call with the same path. A certificate that is not a CA's vouches only for
+/// itself. The file is read again whenever a server's certificate is refused.
 ///
 /// # Errors
 /// The file can't be read, or holds no valid certificate.
@@ -59,7 +59,8 @@ pub fn trust_ca_file(path: &Path) -> Result<(), String> {
     STORE.lock().set(path, source)
 }
 
-/// Like [`trust_ca_file`], for certificates that were read from a file of another format, which is not read again.
+/// Like [`trust_ca_file`], for certificates that were read from a file of another format, which is not read
+/// again.
 ///
 /// # Errors
 /// A certificate is invalid.
@@ -73,7 +74,8 @@ pub fn trust(path: &Path, certificates: Vec<CertificateDer<'static>>) -> Result<
     )
 }
 
-/// Reads the PEM files again. One that is unusable, perhaps because it is being copied, keeps its earlier certificates.
+/// Reads the PEM files again. One that is unusable, perhaps because it is being copied, keeps its earlier
+/// certificates.
 pub(super) fn reload() {
     let sources = STORE.lock().sources.clone();
     for (path, old) in sources {

@@ -1,9 +1,11 @@
-//! A [`Client`] with a key: it builds each write's action with the API's own parsers, signs it, and submits the envelope.
+//! A [`Client`] with a key: it builds each write's action with the API's own parsers, signs it, and submits
+//! the envelope.
 //!
 //! A node supplies only the ledger's time and, without a local genesis, the cluster's id and epoch length.
 //!
-//! All attempts of a call have the same nonce and `not_after`, which comes from this machine's clock. The ledger forgets a nonce after
-//! its `not_after`, so a node that could talk the client into a second one could have the action executed twice.
+//! All attempts of a call have the same nonce and `not_after`, which comes from this machine's clock. The
+//! ledger forgets a nonce after its `not_after`, so a node that could talk the client into a second one could
+//! have the action executed twice.
 
 mod seal_plan;
 
@@ -25,9 +27,11 @@ use crate::attempt::{Attempt, CallState, Effect, Reply};
 use crate::reader_token;
 use crate::{ApiRequest, Client, Error, RawResponse, environment};
 
-/// An envelope's lifetime, in milliseconds. It tolerates equal clock skew ahead of and behind the ledger's time.
+/// An envelope's lifetime, in milliseconds. It tolerates equal clock skew ahead of and behind the ledger's
+/// time.
 const ENVELOPE_MS: u64 = LIFETIME_MS / 2;
-/// The granularity of token expiry, in milliseconds. Requests within one step share a token, so nodes verify it only once.
+/// The granularity of token expiry, in milliseconds. Requests within one step share a token, so nodes verify
+/// it only once.
 const TOKEN_STEP_MS: u64 = 5 * 60 * 1000;
 /// After so long without a response, the ledger's time is fetched again.
 const STALE: Duration = Duration::from_secs(30);
@@ -128,7 +132,8 @@ impl KeySigner {
         Ok(reader_token::issue(&self.key, cluster, now.plus(lifetime_ms)))
     }
 
-    /// Checks the node's cluster and fetches the time, where these aren't known. The inner error is the attempt's result.
+    /// Checks the node's cluster and fetches the time, where these aren't known. The inner error is the
+    /// attempt's result.
     async fn context(
         &self,
         client: &Client,
@@ -243,7 +248,8 @@ impl Exchange<'_> {
         };
         let mut keep = BTreeSet::new();
         let mut signable = parse(&keep);
-        // If the ledger has an id in its unnormalized form, from an older release, normalizing it would create a second asset.
+        // If the ledger has an id in its unnormalized form, from an older release, normalizing it would
+        // create a second asset.
         for sent @ (action, parameter, id) in signable.iter().flat_map(|signable| &signable.normalized) {
             match self
                 .send(&ApiRequest::new(action, &json!({ *parameter: id })), None)
@@ -278,7 +284,8 @@ impl Exchange<'_> {
         self.submit(random_nonce(state)?, &action, "", state).await
     }
 
-    /// Seals the epochs in their order. Like the route, it stops at a held epoch, and leaves an error to the next request.
+    /// Seals the epochs in their order. Like the route, it stops at a held epoch, and leaves an error to the
+    /// next request.
     async fn seal_epochs(&mut self, signable: Signable, state: &mut CallState) -> Attempt {
         let epoch_of = |(nonce, action): &(Nonce, Action)| Some((*nonce, action.epochs_to_seal().next()?));
         let epochs: Vec<(Nonce, Epoch)> = signable.actions.iter().filter_map(epoch_of).collect();
@@ -289,12 +296,14 @@ impl Exchange<'_> {
             let is_range = matches!(action, Action::SealEpochs { .. });
             let answers = match self.submit(nonce, &action, signable.query, state).await? {
                 Ok(reply) if reply.response.is_ok() => epoch_results(&action, parsed(&reply.response)),
-                // An older member can't read a range, and a key beyond its budget may seal only single epochs.
+                // An older member can't read a range, and a key beyond its budget may seal only single
+                // epochs.
                 Ok(reply) if is_range && rules_out_range(&reply.response) => {
                     plan.refuse_ranges();
                     continue;
                 }
-                // A range may have taken effect. Only a retry of this call repeats its nonce, and the next request wouldn't.
+                // A range may have taken effect. Only a retry of this call repeats its nonce, and the next
+                // request wouldn't.
                 failed if is_range || results.is_empty() => return Ok(failed),
                 _ => break,
             };
@@ -361,7 +370,8 @@ impl Exchange<'_> {
     }
 }
 
-/// Each epoch's result in the form of `balancing.sealEpochs`, from the answer to an envelope that sealed one or a range.
+/// Each epoch's result in the form of `balancing.sealEpochs`, from the answer to an envelope that sealed one
+/// or a range.
 fn epoch_results(action: &Action, answer: Value) -> Vec<(Value, Sealed)> {
     if let Action::SealEpoch { epoch, .. } = action {
         let seals = answer["seals"].as_array().map_or(&[][..], Vec::as_slice);

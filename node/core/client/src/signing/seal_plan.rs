@@ -1,14 +1,17 @@
 //! Chooses the actions with which a signing client seals several epochs.
 //!
-//! Small epochs share an action, and so a signature and a block. Large ones mustn't, and neither may archived ones that are corrected,
-//! because each would then store the whole block's leaves. The client learns from the answers which kind it has.
+//! Small epochs share an action, and so a signature and a block. Large ones mustn't, and neither may archived
+//! ones that are corrected, because each would then store the whole block's leaves. The client learns from
+//! the answers which kind it has.
 //!
-//! The plan depends only on the request and those answers. A retry gets the same answers, so it repeats the same actions and nonces.
+//! The plan depends only on the request and those answers. A retry gets the same answers, so it repeats the
+//! same actions and nonces.
 
 use ledger::{Action, Epoch, EpochRange, Nonce};
 use protocol::input::nonce::part_nonce;
 
-/// A day of epochs with up to this many seals each is archived as one compact table, which stores a shared block's leaves once.
+/// A day of epochs with up to this many seals each is archived as one compact table, which stores a shared
+/// block's leaves once.
 const MAX_SMALL_SEALS: usize = 24;
 /// The epochs of one table in the archive: a day of quarter-hours.
 const TABLE_EPOCHS: u64 = 96;

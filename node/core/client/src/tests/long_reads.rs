@@ -13,7 +13,8 @@ fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
-/// A node that sends `response` after working for `work` seconds. During the seconds `frozen`, it answers nothing.
+/// A node that sends `response` after working for `work` seconds. During the seconds `frozen`, it answers
+/// nothing.
 async fn node(work: u64, response: String, frozen: Range<u64>) -> Mock {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("bound").to_string();

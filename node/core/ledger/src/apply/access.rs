@@ -1,4 +1,5 @@
-//! Changes grants, admins and keys. No change removes the last admin, and a revoked key never gets rights again.
+//! Changes grants, admins and keys. No change removes the last admin, and a revoked key never gets rights
+//! again.
 
 use crate::base::units::{EPOCHS, Epoch};
 use crate::crypto::key::PublicKey;
@@ -17,7 +18,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Revokes exactly this grant. An unknown grant is refused, so that a typo isn't mistaken for a revocation.
+    /// Revokes exactly this grant. An unknown grant is refused, so that a typo isn't mistaken for a
+    /// revocation.
     pub(crate) fn revoke(&mut self, grant: &Grant) -> Result<(), Refusal> {
         if !self.access.grants.remove(grant) {
             return Err(Refusal::UnknownGrant {
@@ -28,8 +30,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// The pairs of an asset and a future upstream that end with this grant of `member`: its key operates the asset and not the
-    /// upstream, and no other grant makes an operator of the asset a member.
+    /// The pairs of an asset and a future upstream that end with this grant of `member`: its key operates the
+    /// asset and not the upstream, and no other grant makes an operator of the asset a member.
     pub(crate) fn links_granted_by(&self, grant: &Grant) -> Vec<(Handle, Handle)> {
         let mut links = Vec::new();
         if !self.has_safeguards() || grant.role != Role::Member {
@@ -93,8 +95,8 @@ impl Ledger {
         }
     }
 
-    /// Whether a key's grants prevent it from replacing another key or becoming a node key. Under rules 3, roles that operators can grant
-    /// are ignored; otherwise any operator could block the admins.
+    /// Whether a key's grants prevent it from replacing another key or becoming a node key. Under rules 3,
+    /// roles that operators can grant are ignored; otherwise any operator could block the admins.
     pub(crate) fn is_taken_by_grants(&self, key: &PublicKey) -> bool {
         if self.has_safeguards() {
             self.access.is_appointed(key)
@@ -112,7 +114,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Revokes a key permanently, with its signatures of pending actions, and passes its rights on to the new key.
+    /// Revokes a key permanently, with its signatures of pending actions, and passes its rights on to the new
+    /// key.
     pub(crate) fn replace_key(&mut self, old: &PublicKey, new: Option<&PublicKey>) -> Result<(), Refusal> {
         self.check_key_replacement(old, new)?;
 

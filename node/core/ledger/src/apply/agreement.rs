@@ -1,4 +1,5 @@
-//! Contracts between two parties: one proposes, the other confirms the very same terms, and both signatures are kept.
+//! Contracts between two parties: one proposes, the other confirms the very same terms, and both signatures
+//! are kept.
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
@@ -116,7 +117,8 @@ impl Ledger {
         self.safeguards.proposals = open;
     }
 
-    /// The terms of a contract that can be confirmed under this digest, and the epoch from which it would be active.
+    /// The terms of a contract that can be confirmed under this digest, and the epoch from which it would be
+    /// active.
     pub(crate) fn check_confirmation(
         &self,
         id: &ContractId,

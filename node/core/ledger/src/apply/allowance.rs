@@ -58,7 +58,8 @@ impl Ledger {
         Some(left)
     }
 
-    /// Deducts these totals from their allowances if all are covered, and drops the allowances that are used up.
+    /// Deducts these totals from their allowances if all are covered, and drops the allowances that are used
+    /// up.
     pub(crate) fn spend_allowances(&mut self, totals: &[Settlement]) {
         for (key, (left, expires)) in self.allowances_after(totals).into_iter().flatten() {
             if left.count == 0 {

@@ -1,4 +1,5 @@
-//! Creates and updates assets and their balancing rules. No accepted rule makes an asset its own upstream, in any epoch.
+//! Creates and updates assets and their balancing rules. No accepted rule makes an asset its own upstream, in
+//! any epoch.
 
 use crate::base::units::{EPOCHS, Epoch};
 use crate::log::event::Event;
@@ -55,7 +56,8 @@ impl Ledger {
         })
     }
 
-    /// Sets an asset's validated rule, from an epoch on or for all epochs. Its upstreams are created if missing.
+    /// Sets an asset's validated rule, from an epoch on or for all epochs. Its upstreams are created if
+    /// missing.
     pub(crate) fn set_rule(
         &mut self,
         work: &mut ApplyContext,
@@ -89,7 +91,8 @@ impl Ledger {
         });
     }
 
-    /// Notes the epochs whose seals a new rule may change. A new asset's rule applies from epoch 0, but changes none.
+    /// Notes the epochs whose seals a new rule may change. A new asset's rule applies from epoch 0, but
+    /// changes none.
     fn track_rule(&mut self, index: u64, asset: Handle, links: Links, valid_from: Option<Epoch>) {
         if self.assets.get(asset).asset.created == index && self.assets.links(asset).booked().is_none() {
             return;
@@ -111,7 +114,8 @@ pub(super) trait UpstreamGraph {
     /// The handle of an asset, if it exists.
     fn handle(&self, id: &str) -> Option<Handle>;
 
-    /// An asset's upstreams within a half-open range of epochs, each with the part of the range that it applies to.
+    /// An asset's upstreams within a half-open range of epochs, each with the part of the range that it
+    /// applies to.
     fn links_within(&self, handle: Handle, epochs: (u64, u64)) -> Vec<(Links, (u64, u64))>;
 
     /// Checks that `asset` may have this rule, from an epoch on or for all epochs.
@@ -136,7 +140,8 @@ pub(super) trait UpstreamGraph {
             return Ok(());
         };
 
-        // Search upwards from each upstream. Links form a cycle only if they hold in the same epoch, so each step narrows the range.
+        // Search upwards from each upstream. Links form a cycle only if they hold in the same epoch, so each
+        // step narrows the range.
         let epochs = (valid_from.unwrap_or_default().get(), EPOCHS);
         let mut seen = BTreeSet::new();
         for upstream in upstreams.into_iter().flatten() {

@@ -10,7 +10,8 @@ use crate::model::audit::AuditRule;
 use crate::state::ledger::{ApplyContext, Ledger};
 
 impl Ledger {
-    /// Replaces an asset's audit rule. The rule applies to all future seals, regardless of earlier approvals and seals.
+    /// Replaces an asset's audit rule. The rule applies to all future seals, regardless of earlier approvals
+    /// and seals.
     pub(crate) fn set_audit_rule(
         &mut self,
         work: &mut ApplyContext,

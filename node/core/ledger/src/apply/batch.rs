@@ -1,7 +1,7 @@
 //! Applies batches of assets and of contracts, all or none.
 //!
-//! Every item is checked before the first is written, so there is nothing to roll back. Items see the effect of earlier ones
-//! through a [`Draft`], which holds only what the batch changes.
+//! Every item is checked before the first is written, so there is nothing to roll back. Items see the effect
+//! of earlier ones through a [`Draft`], which holds only what the batch changes.
 
 use super::asset::{UpstreamGraph, check_metadata};
 use crate::base::units::{EPOCHS, Epoch};
@@ -101,7 +101,8 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Checks and records an item. Returns the epoch from which its rule applies, if it has one and terms apply per epoch.
+    /// Checks and records an item. Returns the epoch from which its rule applies, if it has one and terms
+    /// apply per epoch.
     fn upsert(&mut self, item: &'a AssetUpsert) -> Result<Option<Epoch>, Refusal> {
         let mut valid_from = None;
         if let Some(rule) = &item.rule {
@@ -196,8 +197,9 @@ enum Visit {
     Finished,
 }
 
-/// Whether the stored rules of all epochs and the rules of all items, taken together, contain a cycle. Every state within the
-/// batch is a subgraph of that. One depth-first search replaces a search per item, which would be quadratic in a deep hierarchy.
+/// Whether the stored rules of all epochs and the rules of all items, taken together, contain a cycle. Every
+/// state within the batch is a subgraph of that. One depth-first search replaces a search per item, which
+/// would be quadratic in a deep hierarchy.
 fn may_form_cycle(assets: &Assets, items: &[AssetUpsert]) -> bool {
     let mut added: BTreeMap<&AssetId, Vec<&AssetId>> = BTreeMap::new();
     for item in items {

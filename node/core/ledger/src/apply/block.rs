@@ -1,6 +1,7 @@
 //! Collects an entry's seals into a block, and records the nodes' signatures of blocks.
 //!
-//! A block names its predecessor and the voters at its entry. Only those voters' signatures are stored for it, one each.
+//! A block names its predecessor and the voters at its entry. Only those voters' signatures are stored for
+//! it, one each.
 
 use crate::crypto::digest::Digest;
 use crate::crypto::merkle;
@@ -12,8 +13,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 impl Ledger {
-    /// Whether the newest block is uncertified and has other voters or keys than those in force. Its own voters may never reach
-    /// their quorum, but a later block under the current ones certifies it through the chain.
+    /// Whether the newest block is uncertified and has other voters or keys than those in force. Its own
+    /// voters may never reach their quorum, but a later block under the current ones certifies it through the
+    /// chain.
     pub fn needs_empty_block(&self) -> bool {
         self.head()
             .is_some_and(|head| !head.certified && *head.voters != *self.voters())
@@ -63,8 +65,8 @@ impl Ledger {
     /// Checks that applying this attestation now would store its signature.
     ///
     /// # Errors
-    /// Returns the refusal that applying it would produce. [`Refusal::HeaderDiffers`] is based on the digest alone: the signature
-    /// can't be verified without the other header, so it is a hint, not a proof.
+    /// Returns the refusal that applying it would produce. [`Refusal::HeaderDiffers`] is based on the digest
+    /// alone: the signature can't be verified without the other header, so it is a hint, not a proof.
     pub fn check_attestation(&self, attestation: &Attestation) -> Result<(), Refusal> {
         let Attestation {
             node,

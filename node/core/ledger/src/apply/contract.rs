@@ -1,7 +1,7 @@
 //! Adds and changes contracts, and sets their merit order.
 //!
-//! A change applies from an epoch `valid_from` on, or to all epochs under rules 1, where that is `None`. Every change drops the cached
-//! allocations, and notes the epochs whose seals it may affect.
+//! A change applies from an epoch `valid_from` on, or to all epochs under rules 1, where that is `None`.
+//! Every change drops the cached allocations, and notes the epochs whose seals it may affect.
 
 use crate::base::units::Epoch;
 use crate::log::event::Event;

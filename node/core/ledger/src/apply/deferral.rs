@@ -1,5 +1,5 @@
-//! Deferred changes: executed with the date from which they need nobody's consent, and still pending, so that the other parties'
-//! signatures can bring them forward.
+//! Deferred changes: executed with the date from which they need nobody's consent, and still pending, so that
+//! the other parties' signatures can bring them forward.
 
 use crate::base::units::{Epoch, Timestamp};
 use crate::crypto::digest::Digest;
@@ -22,7 +22,8 @@ enum Subject<'a> {
     Grant(&'a Grant),
 }
 
-/// What an action changes, of the things whose changes can be deferred. Every action is listed, so that a new one can't be overlooked.
+/// What an action changes, of the things whose changes can be deferred. Every action is listed, so that a new
+/// one can't be overlooked.
 #[deny(clippy::wildcard_enum_match_arm)]
 fn subjects<'a>(action: &'a Action, all: &'a Contracts) -> BTreeSet<Subject<'a>> {
     let ppa = |id| Subject::Contract(all.ppa_id(id));
@@ -94,7 +95,8 @@ fn subjects<'a>(action: &'a Action, all: &'a Contracts) -> BTreeSet<Subject<'a>>
 }
 
 impl Ledger {
-    /// The epoch from which the pending action with this digest applies even without the missing signatures, if it was deferred.
+    /// The epoch from which the pending action with this digest applies even without the missing signatures,
+    /// if it was deferred.
     pub fn deferred_until(&self, action: &Digest) -> Option<Epoch> {
         self.access.pending(action, self.now)?;
         self.safeguards.deferred.get(action).copied()
@@ -131,7 +133,8 @@ impl Ledger {
         })
     }
 
-    /// Prevents earlier deferred changes of the same subject from advancing, which would undo this one or differ from what was signed.
+    /// Prevents earlier deferred changes of the same subject from advancing, which would undo this one or
+    /// differ from what was signed.
     pub(crate) fn supersede_deferred(&mut self, action: &Action) {
         if self.safeguards.deferred.is_empty() {
             return;

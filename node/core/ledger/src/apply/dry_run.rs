@@ -1,4 +1,5 @@
-//! Finds out what sealing an epoch would change, by sealing a copy of it. The ledger needn't stay locked meanwhile.
+//! Finds out what sealing an epoch would change, by sealing a copy of it. The ledger needn't stay locked
+//! meanwhile.
 
 use crate::base::epoch_set::only;
 use crate::base::units::{Epoch, Wh};
@@ -160,8 +161,8 @@ impl DryRun {
         Ok(outstanding)
     }
 
-    /// Whether sealing again would make a PPA deliver more, although the epoch has no new values. Unlike [`DryRun::run`], this counts
-    /// energy that other epochs have returned to a lifetime cap.
+    /// Whether sealing again would make a PPA deliver more, although the epoch has no new values. Unlike
+    /// [`DryRun::run`], this counts energy that other epochs have returned to a lifetime cap.
     #[doc(hidden)]
     pub fn delivers_more(self, ppa: &ContractId) -> Result<bool, Refusal> {
         let DryRun { mut copy, epoch, .. } = self;
@@ -185,7 +186,8 @@ impl DryRun {
         self.delivers_more(ppa)
     }
 
-    /// A copy of a sealed epoch that ignores two differences which don't justify a correction; `None` if neither applies.
+    /// A copy of a sealed epoch that ignores two differences which don't justify a correction; `None` if
+    /// neither applies.
     ///
     /// - With [`LifetimeCaps::AsSealed`]: other epochs have used or returned some of a lifetime cap.
     /// - A firm contract without a start would deliver before its owner had any statement.

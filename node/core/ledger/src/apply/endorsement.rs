@@ -9,7 +9,8 @@ use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
 impl Ledger {
-    /// Keeps the envelope if its signer hasn't endorsed both sets yet, so each key adds at most one envelope per set.
+    /// Keeps the envelope if its signer hasn't endorsed both sets yet, so each key adds at most one envelope
+    /// per set.
     pub(crate) fn endorse(
         &mut self,
         envelope: &Envelope,

@@ -1,8 +1,10 @@
-//! Answers an envelope: checks its signature and expiry, and makes sure that a retried request takes effect only once.
+//! Answers an envelope: checks its signature and expiry, and makes sure that a retried request takes effect
+//! only once.
 //!
-//! A client that gets no answer can't know whether its request was committed, so it sends it again, and the log may hold it twice. Every
-//! attempt has the same *id*: the signer's key, and a nonce that the client chose for this request. The ledger stores the action's digest
-//! and the outcome under that id, in its [nonce table](crate::state::nonce). For an envelope that passes the checks:
+//! A client that gets no answer can't know whether its request was committed, so it sends it again, and the
+//! log may hold it twice. Every attempt has the same *id*: the signer's key, and a nonce that the client
+//! chose for this request. The ledger stores the action's digest and the outcome under that id, in its
+//! [nonce table](crate::state::nonce). For an envelope that passes the checks:
 //!
 //! | its id is | the envelope |
 //! | --- | --- |
@@ -10,13 +12,17 @@
 //! | stored with the same digest | is a retry. It gets the stored outcome, and isn't performed again |
 //! | stored with another digest | is refused with [`Refusal::NonceReused`] |
 //!
-//! - The table is part of the replicated state and of snapshots, so any node recognises a retry, also after a restart.
-//! - An outcome is stored until the latest `not_after` of its attempts has passed. By then all of them are refused as expired, so no
-//!   envelope takes effect twice. One that is signed anew after that counts as a new request.
+//! - The table is part of the replicated state and of snapshots, so any node recognises a retry, also after a
+//!   restart.
+//! - An outcome is stored until the latest `not_after` of its attempts has passed. By then all of them are
+//!   refused as expired, so no envelope takes effect twice. One that is signed anew after that counts as a
+//!   new request.
 //! - `not_after` may be at most [`LIFETIME_MS`] ahead, which bounds how long one attempt occupies the table.
-//! - Two kinds of refusal aren't stored ([`Ledger::forgets`]), so the same envelope may succeed later. One is a reached limit. The other
-//!   is any refusal for a key with a budget whose roles only operators have granted, because operators can create such keys at will.
-//! - A node signs for a client that has no signing key. It derives the nonce from the `Idempotency-Key` header, if there is one.
+//! - Two kinds of refusal aren't stored ([`Ledger::forgets`]), so the same envelope may succeed later. One is
+//!   a reached limit. The other is any refusal for a key with a budget whose roles only operators have
+//!   granted, because operators can create such keys at will.
+//! - A node signs for a client that has no signing key. It derives the nonce from the `Idempotency-Key`
+//!   header, if there is one.
 
 use crate::base::canonical::Canonical;
 use crate::crypto::digest::Digest;
@@ -42,7 +48,8 @@ enum Handling {
 }
 
 impl Ledger {
-    /// Gives an envelope its outcome, and adds that to the entry's results. `digest` is the digest of its action.
+    /// Gives an envelope its outcome, and adds that to the entry's results. `digest` is the digest of its
+    /// action.
     pub(super) fn answer(&mut self, work: &mut ApplyContext, envelope: &Envelope, digest: Digest) {
         let id = envelope.id();
         let (outcome, handling) = self.perform_once(work, envelope, digest);
@@ -53,12 +60,13 @@ impl Ledger {
             // A retry is charged too, because it can keep the outcome stored for longer.
             self.charge_outcome(envelope, &outcome);
 
-            // This is unrelated to retries. Older builds can't decode a stored replacement, even a refused or pending one, so the ledger
-            // records that it has admitted one.
+            // This is unrelated to retries. Older builds can't decode a stored replacement, even a refused or
+            // pending one, so the ledger records that it has admitted one.
             if matches!(envelope.action, Action::ReplaceContract { .. }) && !self.replacements.in_use {
                 self.replacements.in_use = true;
             }
-            // They can't decode a range's outcome either. With a compact archive, the snapshot has a version that they refuse.
+            // They can't decode a range's outcome either. With a compact archive, the snapshot has a version
+            // that they refuse.
             if matches!(envelope.action, Action::SealEpochs { .. }) {
                 self.compact_since.get_or_insert(work.index);
             }
@@ -86,7 +94,8 @@ impl Ledger {
         envelope: &Envelope,
         digest: Digest,
     ) -> (Outcome, Handling) {
-        // The checks come first. Otherwise a forged envelope could use up a signer's nonce, or obtain its outcome.
+        // The checks come first. Otherwise a forged envelope could use up a signer's nonce, or obtain its
+        // outcome.
         if let Err(refusal) = self.check_envelope_with(envelope, || digest) {
             return (refusal.into(), Handling::Rejected);
         }
@@ -100,7 +109,8 @@ impl Ledger {
         let outcome = match self.perform(work, envelope, digest) {
             Ok(outcome) => outcome,
             Err(refusal) if self.forgets(envelope, &refusal) => return (refusal.into(), Handling::Rejected),
-            // A refusal is stored too. Otherwise a delayed copy could succeed after the client was told that the request had failed.
+            // A refusal is stored too. Otherwise a delayed copy could succeed after the client was told that
+            // the request had failed.
             Err(refusal) => refusal.into(),
         };
 
@@ -119,14 +129,15 @@ impl Ledger {
         Some((known.action, known.outcome.get()))
     }
 
-    /// Like [`Ledger::remembered`], but a list of seals may name another epoch. Correcting it would take memory for as long as it is stored.
+    /// Like [`Ledger::remembered`], but a list of seals may name another epoch. Correcting it would take
+    /// memory for as long as it is stored.
     #[doc(hidden)]
     pub fn remembered_without_seals(&self, id: &EnvelopeRef) -> Option<&Outcome> {
         Some(self.nonces.entries().get(id)?.outcome.unexpanded())
     }
 
-    /// Checks whether an envelope would be admitted at the ledger's current time, ignoring retries. Nodes call this before
-    /// proposing.
+    /// Checks whether an envelope would be admitted at the ledger's current time, ignoring retries. Nodes
+    /// call this before proposing.
     ///
     /// # Errors
     /// Returns the refusal that applying the envelope would produce.
@@ -134,7 +145,8 @@ impl Ledger {
         self.check_envelope_with(envelope, || envelope.action_digest())
     }
 
-    /// [`Ledger::check_envelope`], where `digest` returns the action's digest. It isn't called for an unknown signer.
+    /// [`Ledger::check_envelope`], where `digest` returns the action's digest. It isn't called for an unknown
+    /// signer.
     fn check_envelope_with(
         &self,
         envelope: &Envelope,
@@ -171,8 +183,8 @@ impl Ledger {
         self.knows(&envelope.signer, &envelope.action)
     }
 
-    /// Whether the envelope is not a retry and its signer may sign its action, which may still lack other signatures. Its signature and
-    /// time are not checked.
+    /// Whether the envelope is not a retry and its signer may sign its action, which may still lack other
+    /// signatures. Its signature and time are not checked.
     pub fn is_new_and_authorized(&self, envelope: &Envelope) -> bool {
         let Envelope { signer, action, .. } = envelope;
         !self.nonces.entries().contains_key(&envelope.id())

@@ -1,16 +1,18 @@
 //! Applies log entries, the only way to change a ledger. Each kind of action has a file here.
 //!
-//! [`Ledger::apply`] takes entries in log order. It is total and deterministic, and never panics: a refusal is an ordinary
-//! outcome, and so is an undecodable entry ([`Ledger::apply_raw`]).
+//! [`Ledger::apply`] takes entries in log order. It is total and deterministic, and never panics: a refusal
+//! is an ordinary outcome, and so is an undecodable entry ([`Ledger::apply_raw`]).
 //!
 //! A client's request arrives as an *envelope*, and takes three steps:
 //!
-//! 1. `answer`, in `envelope.rs`, checks the signature and the expiry. A retried request ends there, with its first outcome.
+//! 1. `answer`, in `envelope.rs`, checks the signature and the expiry. A retried request ends there, with its
+//!    first outcome.
 //! 2. `perform` checks rights and limits. An action that needs further signatures ends there, as pending.
-//! 3. `execute` passes the action to the file for its kind. Nothing is rolled back, so an action makes its checks before its changes.
+//! 3. `execute` passes the action to the file for its kind. Nothing is rolled back, so an action makes its
+//!    checks before its changes.
 //!
-//! Outcomes and events are hashed into the state digest, so their content and order are part of the rules. Even the order of two checks
-//! is, because it decides which refusal a request gets.
+//! Outcomes and events are hashed into the state digest, so their content and order are part of the rules.
+//! Even the order of two checks is, because it decides which refusal a request gets.
 
 mod access;
 mod agreement;
@@ -57,7 +59,8 @@ use crate::state::rules_version::Rules;
 use authorization::Decision;
 use std::collections::BTreeSet;
 
-/// Marks the outcome of an entry without envelopes in its transcript. The tags of events are in [`ApplyContext::event`].
+/// Marks the outcome of an entry without envelopes in its transcript. The tags of events are in
+/// [`ApplyContext::event`].
 const ENTRY_OUTCOME_TAG: u8 = 8;
 
 /// How consent for the future affects an execution.
@@ -70,9 +73,11 @@ struct Timing {
 }
 
 impl Ledger {
-    /// Applies the entry at `index`. Indices must increase; an entry at an index that was already reached is ignored.
+    /// Applies the entry at `index`. Indices must increase; an entry at an index that was already reached is
+    /// ignored.
     pub fn apply(&mut self, index: u64, entry: &Entry) -> Applied {
-        // This must precede `begin`, which advances the time and would drop the stored outcomes that expired during the outage.
+        // This must precede `begin`, which advances the time and would drop the stored outcomes that expired
+        // during the outage.
         if matches!(entry.body, Body::Jump {}) && self.applied < Some(index) {
             self.nonces
                 .postpone(entry.at.get().saturating_sub(self.now.get()));
@@ -126,7 +131,8 @@ impl Ledger {
     }
 
     fn apply_envelopes(&mut self, work: &mut ApplyContext, envelopes: &[Envelope]) {
-        // Auctions whose gate has passed are cleared first, so that the requests in this entry see their results.
+        // Auctions whose gate has passed are cleared first, so that the requests in this entry see their
+        // results.
         self.clear_due_books(work);
 
         let digests = digest_each(envelopes, |envelope, out| envelope.action.write_preimage(out));
@@ -186,7 +192,8 @@ impl Ledger {
         }
 
         self.applied = Some(index);
-        // Time never goes back, even if a new leader's clock is behind. Otherwise an expired envelope could become valid again.
+        // Time never goes back, even if a new leader's clock is behind. Otherwise an expired envelope could
+        // become valid again.
         self.now = self.now.max(at);
         self.nonces.forget_before(self.now);
         Some(ApplyContext::new(index, self.now))
@@ -249,7 +256,8 @@ impl Ledger {
             self.start_pending(envelope)?;
         }
 
-        // If the last signature only consents, the action is executed with the envelope that its author sent earlier.
+        // If the last signature only consents, the action is executed with the envelope that its author sent
+        // earlier.
         let authors_envelope = if author == envelope.signer {
             None
         } else {
@@ -285,8 +293,8 @@ impl Ledger {
         self.release_sealed(&outcome);
         self.drop_outdated(action, lapsing);
 
-        // A deferred action stays pending, so that further signatures can bring it forward. It must be recorded after `drop_outdated`,
-        // which would take it for an earlier change of the same subject.
+        // A deferred action stays pending, so that further signatures can bring it forward. It must be
+        // recorded after `drop_outdated`, which would take it for an earlier change of the same subject.
         if let Some(deferral) = deferral {
             return self.defer(work.index, envelope, digest, deferral);
         }

@@ -1,7 +1,7 @@
 //! Collects the signatures of actions that need several.
 //!
-//! A pending action is identified by its digest, so the envelopes of different signers add up if they have the same action. An
-//! expired one may still be stored, but counts as absent.
+//! A pending action is identified by its digest, so the envelopes of different signers add up if they have
+//! the same action. An expired one may still be stored, but counts as absent.
 
 use super::authorization::Decision;
 use super::budget::cost::pending_overhead;
@@ -52,8 +52,8 @@ impl Ledger {
         })
     }
 
-    /// Signs a pending action with meter values by its digest. Values are booked only by an entry that contains them, so their author
-    /// must send them again afterwards.
+    /// Signs a pending action with meter values by its digest. Values are booked only by an entry that
+    /// contains them, so their author must send them again afterwards.
     pub(crate) fn cosign(
         &mut self,
         index: u64,
@@ -81,7 +81,8 @@ impl Ledger {
         self.add_signature(index, envelope, digest, missing)
     }
 
-    /// A pending action without signatures, unless the envelope's signer has too many already. Nothing is stored.
+    /// A pending action without signatures, unless the envelope's signer has too many already. Nothing is
+    /// stored.
     pub(super) fn start_pending(&self, envelope: &Envelope) -> Result<Pending, Refusal> {
         let mut new = Pending::new(&envelope.action, self.now);
         if self.has_limits() {

@@ -79,7 +79,8 @@ fn check_document(records: &Records, new: &Document) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// Checks that a run continues the chain without a gap, and that the records which it is based on haven't changed since.
+/// Checks that a run continues the chain without a gap, and that the records which it is based on haven't
+/// changed since.
 fn check_run(records: &Records, new: &Run, index: u64) -> Result<(), Refusal> {
     in_range(new.content.len() <= MOST_CONTENT, "content")?;
     in_range(new.first <= new.last && new.entry < index, "run")?;

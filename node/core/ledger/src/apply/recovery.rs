@@ -6,12 +6,15 @@ use crate::log::refusal::Refusal;
 use crate::state::ledger::Ledger;
 
 impl Ledger {
-    /// Starts a new generation at the log index `cut + INDEX_GAP`: the recovery's members become the only members and voters.
+    /// Starts a new generation at the log index `cut + INDEX_GAP`: the recovery's members become the only
+    /// members and voters.
     ///
-    /// A recovery is not a log entry. It is applied offline, and the nodes of the new generation start from the resulting snapshot.
+    /// A recovery is not a log entry. It is applied offline, and the nodes of the new generation start from
+    /// the resulting snapshot.
     ///
     /// # Errors
-    /// No admin signed it, it was made for another state of the ledger, or a key is revoked or used twice. Nothing is changed then.
+    /// No admin signed it, it was made for another state of the ledger, or a key is revoked or used twice.
+    /// Nothing is changed then.
     pub fn recover(&mut self, recovery: &Recovery) -> Result<(), Refusal> {
         self.recover_jointly(recovery, &Cosignatures::new())
     }

@@ -1,4 +1,5 @@
-//! Gives a PPA its next version. A replacement must name the newest version, so of two concurrent ones only the first succeeds.
+//! Gives a PPA its next version. A replacement must name the newest version, so of two concurrent ones only
+//! the first succeeds.
 
 use crate::base::units::EPOCHS;
 use crate::crypto::digest::Digest;

@@ -1,7 +1,9 @@
 //! Writes a ledger to a snapshot and restores it from one.
 //!
-//! - Sections have no tags, so writing and reading must keep the same order. `version > BEFORE_X` means that a snapshot has the section X.
-//! - A snapshot gets the oldest version that can hold the state, so that older builds can read it for as long as possible.
+//! - Sections have no tags, so writing and reading must keep the same order. `version > BEFORE_X` means that
+//!   a snapshot has the section X.
+//! - A snapshot gets the oldest version that can hold the state, so that older builds can read it for as long
+//!   as possible.
 //! - A snapshot may come from a peer or a damaged disk, so inconsistent content is an error and no panic.
 
 use crate::base::canonical::{Canonical, Decoder, Encoder};
@@ -115,7 +117,8 @@ impl Ledger {
         }
     }
 
-    /// Encodes the sections that follow the nonce table. Returns the ranges of bytes that depend on what this node has evicted.
+    /// Encodes the sections that follow the nonce table. Returns the ranges of bytes that depend on what this
+    /// node has evicted.
     fn encode_tail(&self, version: u8, out: &mut Encoder) -> Vec<Range<usize>> {
         self.membership.encode(out);
         let mut local = self.chain.encode_blocks(out);
@@ -177,7 +180,8 @@ impl Ledger {
     /// Restores a ledger from a snapshot.
     ///
     /// # Errors
-    /// [`SnapshotError`] unless the bytes come from [`Ledger::snapshot`] in a supported format version. Never panics.
+    /// [`SnapshotError`] unless the bytes come from [`Ledger::snapshot`] in a supported format version. Never
+    /// panics.
     pub fn restore(bytes: &[u8]) -> Result<Ledger, SnapshotError> {
         Ledger::restore_with(bytes, ChecksumCheck::Verify, &mut |_, _, _| {})
     }
@@ -241,7 +245,8 @@ fn decode(version: u8, from: &mut Decoder<'_>, visit: BookVisitor<'_>) -> Result
     Ok(ledger)
 }
 
-/// Reads the books of the epochs in memory. They refer to the assets and contracts, which must have been read.
+/// Reads the books of the epochs in memory. They refer to the assets and contracts, which must have been
+/// read.
 fn decode_books(
     ledger: &mut Ledger,
     version: u8,

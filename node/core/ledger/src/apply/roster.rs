@@ -1,6 +1,7 @@
 //! Registers rosters and books their batches.
 //!
-//! A *roster* is a registered list of meters. A batch names each meter by its place in that list, which keeps log entries small.
+//! A *roster* is a registered list of meters. A batch names each meter by its place in that list, which keeps
+//! log entries small.
 
 use crate::base::canonical::Canonical;
 use crate::log::event::Event;
@@ -71,8 +72,8 @@ impl Ledger {
         })
     }
 
-    /// Books a batch atomically and in order. This is the bulk form of [`Ledger::settle`], and the hot path for a large operator's
-    /// settlements.
+    /// Books a batch atomically and in order. This is the bulk form of [`Ledger::settle`], and the hot path
+    /// for a large operator's settlements.
     pub(crate) fn settle_roster(
         &mut self,
         work: &mut ApplyContext,

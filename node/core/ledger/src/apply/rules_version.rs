@@ -1,6 +1,7 @@
 //! Adopts a version of the rules, and dispatches sealing to the version of the epoch.
 //!
-//! The version never decreases, and an epoch that has a seal keeps its rules, so adopting newer ones changes no sealed result.
+//! The version never decreases, and an epoch that has a seal keeps its rules, so adopting newer ones changes
+//! no sealed result.
 
 use crate::base::units::{EPOCHS, Epoch};
 use crate::crypto::key::PublicKey;
@@ -17,7 +18,8 @@ use crate::state::rules_version::Rules;
 use std::collections::BTreeSet;
 
 impl Ledger {
-    /// Founds the cluster with these rules in force. No voter is asked: a build that doesn't know them halts at this entry.
+    /// Founds the cluster with these rules in force. No voter is asked: a build that doesn't know them halts
+    /// at this entry.
     pub(crate) fn begin_with_rules(
         &mut self,
         work: &mut ApplyContext,
@@ -53,7 +55,8 @@ impl Ledger {
 
     /// Changes the rules for all epochs without a seal, once all voters' builds support them.
     pub(crate) fn adopt_rules(&mut self, work: &mut ApplyContext, rules: u32) -> Result<Outcome, Refusal> {
-        // Outcomes are hashed, so while an older build votes, every node must give that build's refusal, `out_of_range`.
+        // Outcomes are hashed, so while an older build votes, every node must give that build's refusal,
+        // `out_of_range`.
         let is_known = |wanted: &Rules| {
             *wanted <= self.in_force.rules.max(Rules::Two) || self.unaware_of(rules).is_empty()
         };
@@ -96,9 +99,11 @@ impl Ledger {
         }
     }
 
-    /// Records the meters that reported before rules 5, so that bills await their values for the epochs that are still to be sealed.
+    /// Records the meters that reported before rules 5, so that bills await their values for the epochs that
+    /// are still to be sealed.
     ///
-    /// The archive can't be read here. But only a meter value books anything to an asset that is no upstream, market or side of a contract.
+    /// The archive can't be read here. But only a meter value books anything to an asset that is no upstream,
+    /// market or side of a contract.
     fn carry_over_meters(&mut self, last_sealed: Option<Epoch>) {
         let current = self.now.get() / self.epoch_ms().unwrap_or(1).max(1);
         let since = last_sealed.map_or(0, |last| last.get() + 1).min(current);
@@ -119,7 +124,8 @@ impl Ledger {
         }
     }
 
-    /// The result must not depend on what this node has archived, so archived epochs that have only clearings don't count.
+    /// The result must not depend on what this node has archived, so archived epochs that have only clearings
+    /// don't count.
     fn epochs_with_seals(&self) -> BTreeSet<Epoch> {
         let in_memory = self.epochs.iter().filter(|(_, book)| book.sealed > 0);
         let archived = self

@@ -11,8 +11,8 @@ use std::ops::Bound;
 const LATE_MS: u64 = 45 * 24 * 60 * 60 * 1000;
 
 impl Ledger {
-    /// The first epoch of a change of terms: `given`, or else the default from `usual`. `None` under rules 1, where terms apply
-    /// to all epochs.
+    /// The first epoch of a change of terms: `given`, or else the default from `usual`. `None` under rules 1,
+    /// where terms apply to all epochs.
     pub(crate) fn valid_from(
         &self,
         given: Option<Epoch>,
@@ -55,8 +55,8 @@ impl Ledger {
         in_memory.max(archived).map_or(Epoch::default(), after)
     }
 
-    /// The epoch after the asset's newest one with a statement. For a recently active asset it is at least the current epoch,
-    /// since readings arrive late.
+    /// The epoch after the asset's newest one with a statement. For a recently active asset it is at least
+    /// the current epoch, since readings arrive late.
     pub(crate) fn after_booked(&self, asset: Handle) -> Epoch {
         // Looking for the statements of an asset that has none would go through all epochs.
         if self.assets.links(asset).booked().is_none() {

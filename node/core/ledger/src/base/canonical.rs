@@ -15,13 +15,14 @@
 //! | row of a roster batch | 20 bytes, see [`crate::model::roster`] |
 //! | long text (an asset's `type`, metadata names and JSON values, a node's address) | a string with a 4-byte length |
 //!
-//! A value has exactly one encoding, and the decoder rejects all others: presence bytes other than 0 and 1, numbers outside
-//! their unit's range, unsorted maps, invalid UTF-8 and trailing bytes. No allocation is sized by a length prefix, so memory
-//! grows only with the bytes actually present.
+//! A value has exactly one encoding, and the decoder rejects all others: presence bytes other than 0 and 1,
+//! numbers outside their unit's range, unsorted maps, invalid UTF-8 and trailing bytes. No allocation is
+//! sized by a length prefix, so memory grows only with the bytes actually present.
 //!
 //! Every digest is [`crate::crypto::digest::digest`]: SHA-256 over `gridseal/<kind>/v1\0` and these bytes.
 //!
-//! The text of a [`DecodeError`] is stored in the refusal of an undecodable entry and hashed, so it must never change.
+//! The text of a [`DecodeError`] is stored in the refusal of an undecodable entry and hashed, so it must
+//! never change.
 
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, Timestamp, Wh};
 use std::collections::{BTreeMap, BTreeSet};
@@ -150,15 +151,15 @@ impl Encoder {
         self.raw(&value.to_be_bytes());
     }
 
-    /// Writes the number of elements that follow. Lists have far fewer than 2^32; a longer list gets a truncated count and will not
-    /// decode.
+    /// Writes the number of elements that follow. Lists have far fewer than 2^32; a longer list gets a
+    /// truncated count and will not decode.
     #[inline]
     pub fn count(&mut self, count: usize) {
         self.raw(&u32::try_from(count).unwrap_or(u32::MAX).to_be_bytes());
     }
 
-    /// Writes a string of less than 2^16 bytes (names have at most 512). A longer string gets the maximum length prefix and will
-    /// not decode.
+    /// Writes a string of less than 2^16 bytes (names have at most 512). A longer string gets the maximum
+    /// length prefix and will not decode.
     #[inline]
     pub fn text(&mut self, text: &str) {
         self.raw(&u16::try_from(text.len()).unwrap_or(u16::MAX).to_be_bytes());
@@ -184,7 +185,8 @@ impl Encoder {
 #[derive(Debug)]
 pub struct Decoder<'a> {
     rest: &'a [u8],
-    /// The last two names too long to store inline. In a batch of settlements, this caches the previous label.
+    /// The last two names too long to store inline. In a batch of settlements, this caches the previous
+    /// label.
     recent: [Option<SmolStr>; 2],
 }
 
@@ -260,7 +262,8 @@ impl<'a> Decoder<'a> {
         Ok(u64::from_be_bytes(self.array()?))
     }
 
-    /// Reads a list's length. Every element takes at least one byte, so a length above the remaining bytes is invalid.
+    /// Reads a list's length. Every element takes at least one byte, so a length above the remaining bytes is
+    /// invalid.
     ///
     /// # Errors
     /// [`DecodeError`] if the count exceeds the remaining input.

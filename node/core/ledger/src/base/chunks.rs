@@ -1,11 +1,13 @@
-//! A vector of fixed-size chunks. It never moves its elements, and clones share the chunks that neither has modified.
+//! A vector of fixed-size chunks. It never moves its elements, and clones share the chunks that neither has
+//! modified.
 
 use std::sync::Arc;
 
 /// The number of elements per chunk.
 const PIECE: usize = 1024;
 
-/// Like [`Vec::push`], but the first allocation is for one element instead of four. Many lists of a sparse epoch never get a second.
+/// Like [`Vec::push`], but the first allocation is for one element instead of four. Many lists of a sparse
+/// epoch never get a second.
 #[inline]
 pub(crate) fn push_sparingly<T>(list: &mut Vec<T>, element: T) {
     if list.capacity() == 0 {

@@ -1,7 +1,7 @@
 //! An ordered map from epochs, with constant-time lookup among the newest consecutive ones.
 //!
-//! Booking and sealing look up their epoch a dozen times per value, and a B-tree is slowest for its greatest keys. Inserting or
-//! removing far from both ends moves entries, so values should be pointers.
+//! Booking and sealing look up their epoch a dozen times per value, and a B-tree is slowest for its greatest
+//! keys. Inserting or removing far from both ends moves entries, so values should be pointers.
 
 use crate::base::units::Epoch;
 use std::collections::VecDeque;

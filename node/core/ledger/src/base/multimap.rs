@@ -1,9 +1,10 @@
-//! A map from handles to lists of numbers. Most lists have one element and take four bytes; longer lists, and those with
-//! extra data, are stored out of line.
+//! A map from handles to lists of numbers. Most lists have one element and take four bytes; longer lists, and
+//! those with extra data, are stored out of line.
 
 use crate::base::radix_map::RadixMap;
 
-/// The bit that marks a slot as an index into [`MultiMap::full`]. Without it, the slot is the list's only number.
+/// The bit that marks a slot as an index into [`MultiMap::full`]. Without it, the slot is the list's only
+/// number.
 const FULL: u32 = 1 << 31;
 
 /// A map from handles to lists of type `T`.
@@ -88,7 +89,8 @@ impl<T> MultiMap<T> {
         &mut self.full[place as usize]
     }
 
-    /// Stores `number` inline if `handle` has no list. Otherwise returns the full list, for the caller to append to.
+    /// Stores `number` inline if `handle` has no list. Otherwise returns the full list, for the caller to
+    /// append to.
     ///
     /// # Panics
     /// Panics if `number` is 2^31 or more.

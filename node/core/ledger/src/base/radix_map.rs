@@ -1,7 +1,8 @@
 //! A map from handles (densely assigned integers) to small values, iterated in key order.
 //!
-//! It is a radix tree of fixed depth: a lookup is three loads with no comparison, and neighbouring keys are adjacent in memory.
-//! A tree costs kilobytes even for one value, and every epoch has several maps, so a small map is a sorted list instead.
+//! It is a radix tree of fixed depth: a lookup is three loads with no comparison, and neighbouring keys are
+//! adjacent in memory. A tree costs kilobytes even for one value, and every epoch has several maps, so a
+//! small map is a sorted list instead.
 
 use crate::base::chunks::push_sparingly;
 
@@ -45,7 +46,8 @@ fn places(handle: u32) -> (usize, usize, usize) {
 }
 
 impl<T: Default> Page<T> {
-    /// Allocates an empty page. Not inlined, because every caller would reserve and probe a page's worth of stack.
+    /// Allocates an empty page. Not inlined, because every caller would reserve and probe a page's worth of
+    /// stack.
     #[inline(never)]
     fn empty() -> Box<Page<T>> {
         Box::new(Page {
@@ -108,7 +110,8 @@ impl<T: Default> Tree<T> {
     }
 }
 
-/// A handle's position in a list, or where it would be inserted. Not inlined, so that lookups in a tree still are.
+/// A handle's position in a list, or where it would be inserted. Not inlined, so that lookups in a tree still
+/// are.
 #[inline(never)]
 fn search<T>(list: &[(u32, T)], handle: u32) -> Result<usize, usize> {
     list.binary_search_by_key(&handle, |(known, _)| *known)

@@ -1,6 +1,7 @@
 //! A list of numbers in 32 bytes, which spills to the heap and caches a tally once it is long.
 //!
-//! Most journals hold a few statements. A few hold thousands, and their sums must not be recomputed on every read.
+//! Most journals hold a few statements. A few hold thousands, and their sums must not be recomputed on every
+//! read.
 
 /// The inline capacity: enough for a meter with a contract or two.
 const FEW: usize = 7;

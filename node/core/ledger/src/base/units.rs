@@ -1,7 +1,7 @@
 //! Units: integer newtypes with the bounds of `docs/reference/rules.md`.
 //!
-//! No floating point is used between the API and a digest. [`round_decimal`] rounds an input once, and [`round_div`] rounds
-//! products. Both round halves away from zero.
+//! No floating point is used between the API and a digest. [`round_decimal`] rounds an input once, and
+//! [`round_div`] rounds products. Both round halves away from zero.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -155,7 +155,8 @@ impl fmt::Display for Epoch {
     }
 }
 
-/// Milliseconds since 1970, UTC, at most 2^53 − 1. Timestamps come from log entries; this crate never reads a clock.
+/// Milliseconds since 1970, UTC, at most 2^53 − 1. Timestamps come from log entries; this crate never reads a
+/// clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "u64", into = "u64")]
 pub struct Timestamp(u64);
@@ -228,8 +229,8 @@ pub fn round_div(numerator: i128, denominator: i128) -> Option<i128> {
     })
 }
 
-/// Rounds a JSON decimal number (`-2.5`, `1e3`, `0.5E-1`) to the nearest integer, halves away from zero, without using floating
-/// point.
+/// Rounds a JSON decimal number (`-2.5`, `1e3`, `0.5E-1`) to the nearest integer, halves away from zero,
+/// without using floating point.
 ///
 /// # Errors
 /// [`DecimalError`] if the text is not such a number, or if it exceeds ±2^63.

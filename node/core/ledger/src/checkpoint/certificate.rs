@@ -11,7 +11,8 @@ use crate::query::trust::{LinkError, Links, Trust, voters_of};
 use crate::state::ledger::Ledger;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The first byte of a node's snapshot that has a certificate. A ledger's snapshot begins with its version, which is far lower.
+/// The first byte of a node's snapshot that has a certificate. A ledger's snapshot begins with its version,
+/// which is far lower.
 const MARKER: u8 = 0xa1;
 
 /// The evidence that a snapshot holds the state that the voters computed.
@@ -163,7 +164,8 @@ impl Anchor {
         &self.lineage
     }
 
-    /// Checks that a majority of trusted voters signed, or else the admin whose recovery began the generation.
+    /// Checks that a majority of trusted voters signed, or else the admin whose recovery began the
+    /// generation.
     ///
     /// # Errors
     /// See [`CertificateError`].
@@ -187,13 +189,15 @@ impl Anchor {
         self.check_voters(context, endorsements).is_ok()
     }
 
-    /// Checks that the voters are trusted. Returns the recovery that began their generation, if it is authentic.
+    /// Checks that the voters are trusted. Returns the recovery that began their generation, if it is
+    /// authentic.
     fn check_voters<'a>(
         &self,
         context: &'a Context,
         endorsements: &[Envelope],
     ) -> Result<Option<&'a Recovery>, CertificateError> {
-        // Ignore received endorsements by revoked keys: this ledger already has those made before the revocation.
+        // Ignore received endorsements by revoked keys: this ledger already has those made before the
+        // revocation.
         let is_new = |envelope: &&Envelope| !self.revoked.contains(&envelope.signer);
         // The node's own endorsements come first, so that the sender's can't take precedence.
         let endorsements = self.endorsements.iter().chain(endorsements.iter().filter(is_new));

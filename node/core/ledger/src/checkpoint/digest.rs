@@ -1,9 +1,11 @@
 //! The digest of a ledger's state, whichever epochs are archived.
 //!
-//! It covers a snapshot's fields except the format's version, the contracts' energy by epoch, the blocks' leaves and the references to
-//! files. Each epoch counts as the digest of its book and the bitmap of its assets, which both stay in memory after eviction.
+//! It covers a snapshot's fields except the format's version, the contracts' energy by epoch, the blocks'
+//! leaves and the references to files. Each epoch counts as the digest of its book and the bitmap of its
+//! assets, which both stay in memory after eviction.
 //!
-//! Stored certificates sign this digest. A later snapshot format must keep these bytes, or add a domain beside `checkpoint-state/v1`.
+//! Stored certificates sign this digest. A later snapshot format must keep these bytes, or add a domain
+//! beside `checkpoint-state/v1`.
 
 use crate::apply::restore::ChecksumCheck;
 use crate::base::canonical::Canonical;
@@ -25,7 +27,8 @@ pub struct Checkpoint {
     archived: Vec<(Epoch, EpochSummary)>,
 }
 
-/// The digests of the books that were in memory at the last checkpoint. A book that changes moves, so its address identifies it.
+/// The digests of the books that were in memory at the last checkpoint. A book that changes moves, so its
+/// address identifies it.
 #[derive(Clone, Debug, Default)]
 pub struct DigestCache(BTreeMap<Epoch, (Weak<Book>, EpochSummary)>);
 
@@ -37,7 +40,8 @@ impl DigestCache {
         DigestCache(epochs.iter().filter_map(known).collect())
     }
 
-    /// Like [`ArchivedEpoch::scan`] for each epoch, but doesn't hash a book again that is unchanged since the last checkpoint.
+    /// Like [`ArchivedEpoch::scan`] for each epoch, but doesn't hash a book again that is unchanged since the
+    /// last checkpoint.
     #[doc(hidden)]
     pub fn scan(mut self, epochs: Vec<ArchivedEpoch>) -> Vec<ArchivedEpoch> {
         self.add_missing(epochs.iter().map(|archived| (&archived.epoch, &archived.book)));
@@ -74,7 +78,8 @@ impl DigestCache {
 }
 
 impl Checkpoint {
-    /// The digest of the state and of `kept_log`, the digests of the parts of the log if the cluster keeps it.
+    /// The digest of the state and of `kept_log`, the digests of the parts of the log if the cluster keeps
+    /// it.
     pub fn digest(&self, kept_log: &[Digest], cache: &mut DigestCache) -> Digest {
         let captured = &self.captured;
         cache.update(captured);
@@ -110,8 +115,8 @@ impl Checkpoint {
 }
 
 impl Ledger {
-    /// Like [`Ledger::restore`] without the checksum, for a caller that compares the checkpoint's digest instead. The books are
-    /// hashed as they are read, which saves encoding them again.
+    /// Like [`Ledger::restore`] without the checksum, for a caller that compares the checkpoint's digest
+    /// instead. The books are hashed as they are read, which saves encoding them again.
     ///
     /// # Errors
     /// The bytes can't be decoded.
@@ -123,7 +128,8 @@ impl Ledger {
         Ok((ledger, cache))
     }
 
-    /// Captures the state for a checkpoint; `None` while there are [epochs without a digest](Ledger::epochs_without_digest).
+    /// Captures the state for a checkpoint; `None` while there are
+    /// [epochs without a digest](Ledger::epochs_without_digest).
     pub fn checkpoint(&self) -> Option<Checkpoint> {
         let archived = self.archive.epochs.iter();
         let archived =
@@ -148,7 +154,8 @@ impl Ledger {
         Some((&stored.files, stored.digest))
     }
 
-    /// Records the digest of an epoch that was read from these files, if it is still archived in them and has none.
+    /// Records the digest of an epoch that was read from these files, if it is still archived in them and has
+    /// none.
     pub fn add_epoch_digest(&mut self, archived: &ArchivedEpoch, files: &[ArchiveFile]) {
         let stored = self.archive.epochs.get_mut(&archived.epoch);
         if let Some(stored) = stored.filter(|stored| *stored.files == *files) {

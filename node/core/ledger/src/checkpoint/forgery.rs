@@ -88,7 +88,8 @@ pub fn archived_balance(archived: &mut ArchivedEpoch) {
     raise_last_value(Arc::make_mut(&mut archived.book));
 }
 
-/// Dissolves all groups, and points the archived epochs to other files. The epochs' digests stay, and so does the state's.
+/// Dissolves all groups, and points the archived epochs to other files. The epochs' digests stay, and so does
+/// the state's.
 pub fn archive_files(ledger: &mut Ledger, mut files: BTreeMap<Epoch, Vec<ArchiveFile>>) {
     ledger.archive.groups = Groups::default();
     for (epoch, reference) in &mut ledger.archive.epochs {

@@ -1,6 +1,7 @@
 //! The checksum at the end of a snapshot.
 //!
-//! It only detects damage; a certificate protects against forgery. Certifying already hashes the state, so newer snapshots use a CRC.
+//! It only detects damage; a certificate protects against forgery. Certifying already hashes the state, so
+//! newer snapshots use a CRC.
 
 use crate::crypto::digest::hasher;
 use sha256::Sha256;
@@ -37,7 +38,8 @@ impl Checksum {
         }
     }
 
-    /// A snapshot without its checksum; `None` if it is too short, or if `check` is set and the checksum is wrong.
+    /// A snapshot without its checksum; `None` if it is too short, or if `check` is set and the checksum is
+    /// wrong.
     pub(crate) fn strip(snapshot: &[u8], check: bool) -> Option<&[u8]> {
         let mut checksum = Checksum::new(*snapshot.first()?);
         let length = match checksum {

@@ -32,7 +32,8 @@ pub fn digest(kind: &str, bytes: &[u8]) -> Digest {
 /// The buffer size in bytes, enough for the prefix and content of nearly all frequently hashed values.
 const ROOM: usize = 512;
 
-/// The digest of the bytes that `fill` encodes. Prefix and content are hashed from one buffer in a single call.
+/// The digest of the bytes that `fill` encodes. Prefix and content are hashed from one buffer in a single
+/// call.
 pub(crate) fn digest_of(kind: &str, fill: impl FnOnce(&mut Encoder)) -> Digest {
     digest_one(|out| {
         write_domain(kind, 1, out);

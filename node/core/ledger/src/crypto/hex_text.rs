@@ -1,6 +1,7 @@
 //! Digests, keys and signatures as hexadecimal text.
 //!
-//! The proof of a year has half a million digests. The crate `hex` branches on each digit, which is too slow for that.
+//! The proof of a year has half a million digests. The crate `hex` branches on each digit, which is too slow
+//! for that.
 
 use std::fmt;
 

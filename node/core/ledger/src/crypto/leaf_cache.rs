@@ -1,5 +1,5 @@
-//! A cache of the Merkle leaf hashes of an epoch's statements. Each statement is in two journals, so sealing a whole epoch
-//! would otherwise hash it twice.
+//! A cache of the Merkle leaf hashes of an epoch's statements. Each statement is in two journals, so sealing
+//! a whole epoch would otherwise hash it twice.
 
 use crate::base::canonical::Encoder;
 use crate::base::radix_map::RadixMap;

@@ -1,7 +1,7 @@
 //! Merkle trees as in RFC 6962: leaf `SHA-256(0x00 ‖ digest)`, node `SHA-256(0x01 ‖ left ‖ right)`.
 //!
-//! A [`Frontier`] represents the tree of an append-only list in logarithmic space, so a journal's next root costs only the
-//! statements appended since the last.
+//! A [`Frontier`] represents the tree of an append-only list in logarithmic space, so a journal's next root
+//! costs only the statements appended since the last.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::crypto::digest::{Digest, digest_each};
@@ -59,7 +59,8 @@ pub fn root(leaves: &[Digest]) -> Digest {
     frontier.root()
 }
 
-/// The roots of the perfect subtrees into which the leaves so far fall, largest first: one for each bit of `len`.
+/// The roots of the perfect subtrees into which the leaves so far fall, largest first: one for each bit of
+/// `len`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Frontier {
     len: u64,
@@ -173,7 +174,8 @@ impl Forest {
         for height in 0..u64::BITS - longest.leading_zeros() {
             let mut nodes = level.into_iter();
             for (old, new) in &mut trees {
-                // A tree has `len >> height` complete nodes at this height. If that is odd, the last is a peak.
+                // A tree has `len >> height` complete nodes at this height. If that is odd, the last is a
+                // peak.
                 let before = old.len >> height;
                 let after = new.len >> height;
                 if before % 2 == 1 {
@@ -247,8 +249,8 @@ pub fn path(leaves: &[Digest], index: usize) -> Option<Path> {
 }
 
 impl Path {
-    /// The root to which this path leads from `data` in a tree of `count` leaves; `None` where its length doesn't
-    /// fit (RFC 9162 §2.1.3.2).
+    /// The root to which this path leads from `data` in a tree of `count` leaves; `None` where its length
+    /// doesn't fit (RFC 9162 §2.1.3.2).
     pub fn root(&self, data: &Digest, count: u64) -> Option<Digest> {
         if self.leaf_index >= count {
             return None;

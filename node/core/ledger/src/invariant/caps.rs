@@ -1,5 +1,6 @@
-//! I5: a contract books at most `min(energy, load_max)` in an epoch and `energy_total` in its lifetime, and never less than
-//! `load_min`. Within a seal, it is served only after every higher-ranked contract took all it could or had a reason not to.
+//! I5: a contract books at most `min(energy, load_max)` in an epoch and `energy_total` in its lifetime, and
+//! never less than `load_min`. Within a seal, it is served only after every higher-ranked contract took all
+//! it could or had a reason not to.
 
 use super::InvariantChecker;
 use crate::base::units::Epoch;
@@ -29,7 +30,8 @@ impl InvariantChecker {
                 // Only seals of rules 2 and later have a standing.
                 Event::Sealed(sealed) if sealed.seal.standing.is_some() => self.check_totals(sealed)?,
                 Event::Sealed(sealed) => {
-                    // Skip the merit order check once terms vary by epoch, because the checker doesn't track their history.
+                    // Skip the merit order check once terms vary by epoch, because the checker doesn't track
+                    // their history.
                     if !self.dated {
                         self.check_turns(sealed)?;
                     }

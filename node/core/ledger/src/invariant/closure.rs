@@ -1,5 +1,6 @@
-//! I3, closure: after a seal, pass-through in equals pass-through out up to the watermark. Rules 1 require this for energy
-//! and CO2, rules 2 for energy only. *Pass-through* is every statement that isn't from the asset's own meter.
+//! I3, closure: after a seal, pass-through in equals pass-through out up to the watermark. Rules 1 require
+//! this for energy and CO2, rules 2 for energy only. *Pass-through* is every statement that isn't from the
+//! asset's own meter.
 
 use crate::model::seal::Seal;
 use crate::model::statement::{KindName, Statement};

@@ -1,8 +1,8 @@
-//! Checks of the invariants I1–I6 for tests and the simulator, one file each. They use only public reads and events, and
-//! none of the sealing arithmetic.
+//! Checks of the invariants I1–I6 for tests and the simulator, one file each. They use only public reads and
+//! events, and none of the sealing arithmetic.
 //!
-//! An [`InvariantChecker`] observes every entry's [`Applied`] in order. Its cost grows with the size of the touched epochs, so
-//! a running node doesn't use it.
+//! An [`InvariantChecker`] observes every entry's [`Applied`] in order. Its cost grows with the size of the
+//! touched epochs, so a running node doesn't use it.
 
 mod caps;
 mod closure;

@@ -32,7 +32,8 @@ impl InvariantChecker {
             let seal = &event.seal;
             check_versions(ledger, &seal.asset, seal.epoch)?;
 
-            // One entry may seal an asset several times, and the journal's watermark is that of the newest seal.
+            // One entry may seal an asset several times, and the journal's watermark is that of the newest
+            // seal.
             let newest = ledger
                 .seals(&seal.asset, seal.epoch)
                 .last()
@@ -58,7 +59,8 @@ fn check_versions(ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> Result<(), 
     Ok(())
 }
 
-/// Returns the statements that a journal's newest seal covers, after checking its watermark and root against them.
+/// Returns the statements that a journal's newest seal covers, after checking its watermark and root against
+/// them.
 fn sealed_prefix(ledger: &Ledger, seal: &Seal) -> Result<Vec<Statement>, String> {
     let journal = ledger.journal(&seal.asset, seal.epoch).unwrap_or_default();
     let covered = usize::try_from(seal.watermark).unwrap_or(usize::MAX);

@@ -1,4 +1,5 @@
-//! I6: each `(asset, epoch, version)` has exactly one seal with one digest, and the seal is in its entry's block. Likewise for clearings.
+//! I6: each `(asset, epoch, version)` has exactly one seal with one digest, and the seal is in its entry's
+//! block. Likewise for clearings.
 
 use super::InvariantChecker;
 use crate::crypto::digest::Digest;

@@ -1,6 +1,7 @@
-//! I4: contracts don't change any asset's upstream. Take an asset B whose descendants have both upstreams within B's subtree
-//! and are sealed with no late statements. The net inflow to B from downstream (metered, residual and counter statements) equals the
-//! descendants' metered net, plus the contract energy they bought from other assets (B included), minus what they sold to them.
+//! I4: contracts don't change any asset's upstream. Take an asset B whose descendants have both upstreams
+//! within B's subtree and are sealed with no late statements. The net inflow to B from downstream (metered,
+//! residual and counter statements) equals the descendants' metered net, plus the contract energy they bought
+//! from other assets (B included), minus what they sold to them.
 
 use crate::base::units::Epoch;
 use crate::model::asset::{Asset, AssetId};
@@ -8,8 +9,8 @@ use crate::model::statement::{KindName, Statement};
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
-/// Returns the number of assets for which the premise held. The caller has checked that no rule changed since the epoch's first
-/// statement.
+/// Returns the number of assets for which the premise held. The caller has checked that no rule changed since
+/// the epoch's first statement.
 pub(super) fn check(ledger: &Ledger, epoch: Epoch) -> Result<u64, String> {
     let mut checked = 0;
     let statements: Vec<Statement> = ledger.statements(epoch).collect();

@@ -80,7 +80,8 @@ pub enum Action {
         /// Restricts sealing to this asset and its downstream assets.
         under: Option<AssetId>,
     },
-    /// Sets the auditors and the number of approvals that an asset's seals need. Zero approvals and no auditors remove the rule.
+    /// Sets the auditors and the number of approvals that an asset's seals need. Zero approvals and no
+    /// auditors remove the rule.
     SetAuditRule {
         /// The audited asset.
         asset: AssetId,
@@ -90,8 +91,8 @@ pub enum Action {
     },
     /// An auditor (the signer) approves the next seal of `(asset, epoch)`.
     Approve { asset: AssetId, epoch: Epoch },
-    /// Registers a node's signing key; a new key rotates the old one. If an address is given and the node is not a member yet, it
-    /// joins as a learner, which receives the log but doesn't vote.
+    /// Registers a node's signing key; a new key rotates the old one. If an address is given and the node is
+    /// not a member yet, it joins as a learner, which receives the log but doesn't vote.
     RegisterNode {
         node: NodeId,
         key: PublicKey,
@@ -130,7 +131,8 @@ pub enum Action {
         /// The first epoch to which the change applies.
         valid_from: Epoch,
     },
-    /// Under rules 2: atomically sets meters' totals per label and epoch (negative for feed-in), and books the differences.
+    /// Under rules 2: atomically sets meters' totals per label and epoch (negative for feed-in), and books
+    /// the differences.
     SetTotals {
         /// The totals, in booking order; `consumption` is the energy drawn.
         totals: Vec<Settlement>,
@@ -174,7 +176,8 @@ pub enum Action {
         terms: Terms,
         /// The contract's priority in the owner's merit order.
         priority: i64,
-        /// The notice period in epochs, counted from the next epoch. It delays a one-sided suspension or cancellation.
+        /// The notice period in epochs, counted from the next epoch. It delays a one-sided suspension or
+        /// cancellation.
         notice: u64,
     },
     /// Accepts a contract that the other side proposed.
@@ -189,7 +192,8 @@ pub enum Action {
     Revoke { grant: Grant },
     /// Replaces the set of admins.
     SetAdmins { admins: BTreeSet<PublicKey> },
-    /// Revokes a key permanently. Its grants and its place as an admin or gateway go to the new key, if there is one.
+    /// Revokes a key permanently. Its grants and its place as an admin or gateway go to the new key, if there
+    /// is one.
     ReplaceKey { old: PublicKey, new: Option<PublicKey> },
     /// Replaces the sealing policy.
     SetSealPolicy { policy: SealPolicy },
@@ -198,16 +202,19 @@ pub enum Action {
         /// The [`Action::digest`] of the pending action.
         action: Digest,
     },
-    /// Endorses the current admins and a current or past set of voters, linking them to the genesis. Signed by a node or an admin.
+    /// Endorses the current admins and a current or past set of voters, linking them to the genesis. Signed
+    /// by a node or an admin.
     Endorse {
         /// The voters of one configuration, sorted by node id.
         voters: Vec<Voter>,
         /// All admins.
         admins: BTreeSet<PublicKey>,
     },
-    /// Under rules 3: sets whether a meter's later readings and positive added settlements are fed in or drawn.
+    /// Under rules 3: sets whether a meter's later readings and positive added settlements are fed in or
+    /// drawn.
     SetMeterDirection { meter: AssetId, fed_in: bool },
-    /// Under rules 3: records the replacement of a meter's device. Later readings count from its initial reading.
+    /// Under rules 3: records the replacement of a meter's device. Later readings count from its initial
+    /// reading.
     ExchangeMeter {
         meter: AssetId,
         /// The time of the exchange. Defaults to the entry's timestamp.
@@ -217,7 +224,8 @@ pub enum Action {
     },
     /// Under rules 3: permits totals of any age within these bounds for the next 30 days.
     AllowValues { allowances: Vec<Allowance> },
-    /// Under rules 3: consents to a pending action with meter values, which the signer need not be able to read.
+    /// Under rules 3: consents to a pending action with meter values, which the signer need not be able to
+    /// read.
     Cosign {
         /// The [`Action::digest`] of the pending action.
         action: Digest,
@@ -249,10 +257,12 @@ pub enum Action {
     SealEpochs { range: EpochRange },
 }
 
-/// The entry version of asset and contract batches. A node must not propose one until all members read that version.
+/// The entry version of asset and contract batches. A node must not propose one until all members read that
+/// version.
 pub const BATCH_VERSION: u8 = 3;
 
-/// The entry version of roles, proposals and jointly founded clusters. All members must support it before it is proposed.
+/// The entry version of roles, proposals and jointly founded clusters. All members must support it before it
+/// is proposed.
 pub const ACCESS_VERSION: u8 = 4;
 
 /// The entry version of the actions of rules 3. Every build that supports those rules reads it.
@@ -264,7 +274,8 @@ pub const LIMITS_VERSION: u8 = 6;
 /// The entry version of the actions and entries of rules 5. Every build that supports those rules reads it.
 pub const RULES_5_VERSION: u8 = 7;
 
-/// The entry version of [`Action::ReplaceContract`]. All members must support it before the first one is proposed.
+/// The entry version of [`Action::ReplaceContract`]. All members must support it before the first one is
+/// proposed.
 #[doc(hidden)]
 pub const REPLACEMENT_VERSION: u8 = 8;
 
@@ -306,7 +317,8 @@ impl From<NewContract> for Action {
 }
 
 impl Action {
-    /// The items of an asset or contract batch, each as the single action with the same effect. Other actions have none.
+    /// The items of an asset or contract batch, each as the single action with the same effect. Other actions
+    /// have none.
     pub fn items(&self) -> impl Iterator<Item = Action> {
         let (assets, contracts): (&[AssetUpsert], &[NewContract]) = match self {
             Action::UpsertAssets { assets } => (assets, &[]),

@@ -1,4 +1,5 @@
-//! The properties of each action, in tables without a wildcard, so that a new action doesn't compile until it has its rows.
+//! The properties of each action, in tables without a wildcard, so that a new action doesn't compile until it
+//! has its rows.
 
 use crate::log::action::{
     ACCESS_VERSION, Action, BATCH_VERSION, EPOCH_RANGE_VERSION, LIMITS_VERSION, REPLACEMENT_VERSION,
@@ -92,7 +93,8 @@ impl Action {
         self.books_values() || matches!(self, Action::AllowValues { .. })
     }
 
-    /// Whether the action adds data that sealing, billing, ending a contract and administration can do without.
+    /// Whether the action adds data that sealing, billing, ending a contract and administration can do
+    /// without.
     #[doc(hidden)]
     #[deny(clippy::wildcard_enum_match_arm)]
     pub fn adds_data(&self) -> bool {

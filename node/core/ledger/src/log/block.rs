@@ -1,4 +1,5 @@
-//! Seal blocks, which nodes sign. Each log entry that produces seals or clearings produces one block, and blocks form a hash chain.
+//! Seal blocks, which nodes sign. Each log entry that produces seals or clearings produces one block, and
+//! blocks form a hash chain.
 
 use crate::base::canonical::canonical_struct;
 use crate::crypto::digest::{ClusterId, Digest, digest};
@@ -23,7 +24,8 @@ pub struct Header {
     pub root: Digest,
     /// The digest of the previous block's header; zeros for the first block.
     pub previous: Digest,
-    /// The ledger's running digest after this entry; after a recovery, a commitment to that and to the [`crate::log::generation`].
+    /// The ledger's running digest after this entry; after a recovery, a commitment to that and to the
+    /// [`crate::log::generation`].
     pub state: Digest,
     /// The digest of the voters in force at this index.
     pub voters: Digest,

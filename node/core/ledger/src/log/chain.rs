@@ -55,7 +55,8 @@ impl Packed {
     }
 }
 
-/// A block in either form. Dereferencing a packed one keeps an unpacked view, which scans of the whole chain should avoid.
+/// A block in either form. Dereferencing a packed one keeps an unpacked view, which scans of the whole chain
+/// should avoid.
 #[derive(Clone, Debug)]
 pub(crate) enum StoredBlock {
     Full(Arc<Block>),
@@ -100,7 +101,8 @@ impl StoredBlock {
     }
 }
 
-/// All blocks, by index. Invariants: each block contains its predecessor's digest, and certified blocks precede uncertified ones.
+/// All blocks, by index. Invariants: each block contains its predecessor's digest, and certified blocks
+/// precede uncertified ones.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Chain {
     pub(crate) blocks: Shared<BTreeMap<u64, StoredBlock>>,

@@ -8,10 +8,12 @@ use crate::log::block::Attestation;
 use crate::log::envelope::{Envelope, Nonce};
 use crate::log::genesis::Genesis;
 
-/// The layout version, which is an entry's first byte. Only entries that older builds can't read use a higher one.
+/// The layout version, which is an entry's first byte. Only entries that older builds can't read use a higher
+/// one.
 pub const VERSION: u8 = 1;
-/// The newest entry version that this build supports. Version 2 may be written at any time, because every node with peer protocol 4 reads
-/// it. Later versions may be written only to found a cluster, or once all members support them.
+/// The newest entry version that this build supports. Version 2 may be written at any time, because every
+/// node with peer protocol 4 reads it. Later versions may be written only to found a cluster, or once all
+/// members support them.
 pub const NEWEST: u8 = 9;
 /// The entry version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;
@@ -57,13 +59,16 @@ pub enum Body {
         /// The rules that are in force from this entry on.
         rules: u32,
     },
-    /// Advances the ledger's time after an outage. The skipped time doesn't count towards the expiry of nonces.
+    /// Advances the ledger's time after an outage. The skipped time doesn't count towards the expiry of
+    /// nonces.
     Jump {},
-    /// Has every node capture and sign its state ([`crate::checkpoint`]). To the ledger it is a tick that clears no book.
+    /// Has every node capture and sign its state ([`crate::checkpoint`]). To the ledger it is a tick that
+    /// clears no book.
     Checkpoint {},
     /// Adds a block without seals if [one is needed](crate::Ledger::needs_empty_block). It clears no book.
     EmptyBlock {},
-    /// Lets the small groups of epochs that are sealed from now on be archived as compact tables. It changes no result.
+    /// Lets the small groups of epochs that are sealed from now on be archived as compact tables. It changes
+    /// no result.
     CompactArchive {},
 }
 
@@ -108,7 +113,8 @@ impl Canonical for Entry {
             at: Canonical::decode(from)?,
             body: Canonical::decode(from)?,
         };
-        // The version byte must match the content, so that the encoding is unique and older builds recognise newer entries.
+        // The version byte must match the content, so that the encoding is unique and older builds recognise
+        // newer entries.
         if entry.version() == version {
             Ok(entry)
         } else {
@@ -144,8 +150,8 @@ impl Entry {
         self.to_bytes()
     }
 
-    /// The entry's version if this build doesn't support it; the caller must then stop. Versions are below 32; every build
-    /// refuses other bytes as malformed.
+    /// The entry's version if this build doesn't support it; the caller must then stop. Versions are below
+    /// 32; every build refuses other bytes as malformed.
     pub fn unknown_version(bytes: &[u8]) -> Option<u8> {
         bytes
             .first()

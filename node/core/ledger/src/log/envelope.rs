@@ -54,7 +54,8 @@ canonical_struct!(Envelope {
 });
 
 impl Envelope {
-    /// Signs an action for a cluster, and caches the signature as valid, so that this process need not verify it.
+    /// Signs an action for a cluster, and caches the signature as valid, so that this process need not verify
+    /// it.
     #[doc(hidden)]
     pub fn sign(
         key: &SigningKey,
@@ -94,7 +95,8 @@ impl Envelope {
         self.verify_with(cluster, self.action_digest())
     }
 
-    /// Like [`Envelope::verify`], for a caller that already has the [action's digest](Envelope::action_digest).
+    /// Like [`Envelope::verify`], for a caller that already has the
+    /// [action's digest](Envelope::action_digest).
     pub(crate) fn verify_with(&self, cluster: ClusterId, action: Digest) -> bool {
         let fields = cached_fields(cluster, self.nonce, self.not_after, action);
         self.signer.verify_cached(
@@ -104,8 +106,8 @@ impl Envelope {
         )
     }
 
-    /// The digest that distinguishes two actions with the same nonce. It covers only the action, so that a retry may carry a later
-    /// `not_after`.
+    /// The digest that distinguishes two actions with the same nonce. It covers only the action, so that a
+    /// retry may carry a later `not_after`.
     pub fn action_digest(&self) -> Digest {
         self.action.digest()
     }

@@ -1,4 +1,5 @@
-//! Consecutive epochs that one action seals. Small epochs cost less to seal than a signature costs to verify, so they share one.
+//! Consecutive epochs that one action seals. Small epochs cost less to seal than a signature costs to verify,
+//! so they share one.
 
 use crate::base::canonical::canonical_struct;
 use crate::base::units::Epoch;

@@ -1,5 +1,5 @@
-//! Events: the changes that an entry made, in execution order. The actors rebuild their own journals from them
-//! and never read the ledger's.
+//! Events: the changes that an entry made, in execution order. The actors rebuild their own journals from
+//! them and never read the ledger's.
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
@@ -85,8 +85,8 @@ pub enum Event {
         /// The roster's meters, in order.
         meters: Arc<[AssetId]>,
     },
-    /// A batch of a roster's settlements was booked: the statements `index.first` up to `index.(first + count − 1)`. Their contents
-    /// are those of the batch in the log.
+    /// A batch of a roster's settlements was booked: the statements `index.first` up to
+    /// `index.(first + count − 1)`. Their contents are those of the batch in the log.
     RosterBooked {
         epoch: Epoch,
         /// The entry's index.
@@ -99,8 +99,8 @@ pub enum Event {
     },
     /// `(asset, epoch)` was sealed. The approvals it used are spent.
     Sealed(Arc<Sealed>),
-    /// Emitted only by [`crate::Ledger::export`]: a contract's status and priority, if they differ between epochs. Follows the contract's
-    /// [`Event::ContractSet`].
+    /// Emitted only by [`crate::Ledger::export`]: a contract's status and priority, if they differ between
+    /// epochs. Follows the contract's [`Event::ContractSet`].
     CourseRestored {
         contract: ContractId,
         status: ByEpoch<Status>,
@@ -108,7 +108,8 @@ pub enum Event {
         end: Option<Epoch>,
         priority: ByEpoch<i64>,
     },
-    /// Emitted only by [`crate::Ledger::export`]: the rules of a sealed epoch, from rules 3 on. It follows the epoch's journal images.
+    /// Emitted only by [`crate::Ledger::export`]: the rules of a sealed epoch, from rules 3 on. It follows
+    /// the epoch's journal images.
     EpochRulesRestored { epoch: Epoch, rules: u32 },
     /// Emitted only by [`crate::Ledger::export`]: a contract's bookings at the time of the export.
     ContractRestored {
@@ -119,12 +120,13 @@ pub enum Event {
     },
     /// Emitted only by [`crate::Ledger::export`]: the sealed part of a journal at the time of the export.
     JournalRestored(Box<JournalImage>),
-    /// Emitted only by [`crate::Ledger::export`]: a statement that was open at the time of the export, or any statement of an epoch under
-    /// rules 2. These follow the sealed parts of their epoch, in booking order.
+    /// Emitted only by [`crate::Ledger::export`]: a statement that was open at the time of the export, or any
+    /// statement of an epoch under rules 2. These follow the sealed parts of their epoch, in booking order.
     OpenRestored {
         /// The statement, of any kind.
         statement: Statement,
-        /// Whether the statement is past the watermark of its `from` and of its `to`. Always false for the root.
+        /// Whether the statement is past the watermark of its `from` and of its `to`. Always false for the
+        /// root.
         open: [bool; 2],
     },
     /// A meter's direction no longer follows its rule.
@@ -140,13 +142,15 @@ pub enum Event {
         /// The initial reading of the new device.
         reading: Reading,
     },
-    /// The role `member` was revoked: from an epoch on, an asset's rules name the root instead of this upstream.
+    /// The role `member` was revoked: from an epoch on, an asset's rules name the root instead of this
+    /// upstream.
     LinkEnded {
         asset: AssetId,
         upstream: AssetId,
         valid_from: Epoch,
     },
-    /// The checksum of the preceding [`Event::RosterBooked`] batch. It detects errors that cancel out in the sums.
+    /// The checksum of the preceding [`Event::RosterBooked`] batch. It detects errors that cancel out in the
+    /// sums.
     RosterChecksum(BatchChecksum),
     /// A market's terms were replaced or removed from an epoch on.
     MarketSet {
@@ -182,7 +186,8 @@ impl Event {
     }
 }
 
-/// The result of a sealing, as reported by the ledger. Under rules 1, [`crate::model::seal::close`] recomputes it.
+/// The result of a sealing, as reported by the ledger. Under rules 1, [`crate::model::seal::close`]
+/// recomputes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sealed {
     /// The seal's content.

@@ -1,12 +1,13 @@
 //! Generations: the history of a cluster between two recoveries.
 //!
-//! A cluster is founded in generation 0. An admin who restores a backup, or continues from the last surviving node, signs a
-//! [`Recovery`], which starts the next generation. The log is kept up to the recovery's *cut*; what the old generation did after
-//! the cut is abandoned.
+//! A cluster is founded in generation 0. An admin who restores a backup, or continues from the last surviving
+//! node, signs a [`Recovery`], which starts the next generation. The log is kept up to the recovery's *cut*;
+//! what the old generation did after the cut is abandoned.
 //!
-//! From generation 1 on, the `state` of a block header is a commitment to the generation and the running digest
-//! ([`Lineage::commit`]), and a proof opens that commitment with a [`GenerationProof`]. Headers keep their fields, so a verifier that knows
-//! nothing of generations still accepts the proofs of a recovered cluster.
+//! From generation 1 on, the `state` of a block header is a commitment to the generation and the running
+//! digest ([`Lineage::commit`]), and a proof opens that commitment with a [`GenerationProof`]. Headers keep
+//! their fields, so a verifier that knows nothing of generations still accepts the proofs of a recovered
+//! cluster.
 
 use crate::base::canonical::{Canonical, canonical_struct};
 use crate::crypto::digest::{ClusterId, Digest, digest, digest_of};
@@ -18,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::log::voters::Member;
 
-/// How far a new generation's log indexes start after its cut. The abandoned history used the indexes right after the cut; skipping
-/// them keeps block numbers, statement ids and event ids unambiguous.
+/// How far a new generation's log indexes start after its cut. The abandoned history used the indexes right
+/// after the cut; skipping them keeps block numbers, statement ids and event ids unambiguous.
 pub const INDEX_GAP: u64 = 1_000_000_000;
 
 /// Further admins' signatures over the bytes of [`Recovery::digest`].
@@ -74,7 +75,8 @@ impl Recovery {
         digest("recovery", &unsigned.to_bytes())
     }
 
-    /// Whether the genesis alone authorizes the recovery: one of its admins signed it, and the cluster is not jointly founded.
+    /// Whether the genesis alone authorizes the recovery: one of its admins signed it, and the cluster is not
+    /// jointly founded.
     pub fn is_authorized(&self, genesis: &Genesis) -> bool {
         self.cluster == genesis.cluster()
             && !genesis.is_joint()
@@ -128,7 +130,8 @@ impl Lineage {
         u32::try_from(self.0.len()).unwrap_or(u32::MAX)
     }
 
-    /// The generation's id: zeros for generation 0, then the digest of the parent's id and the fields of the [`Link`].
+    /// The generation's id: zeros for generation 0, then the digest of the parent's id and the fields of the
+    /// [`Link`].
     pub fn id(&self) -> Digest {
         self.0.iter().fold(Digest::ZERO, |parent, link| {
             digest_of("generation", |out| {
@@ -185,7 +188,8 @@ impl Generations {
         Lineage(before.map(Recovery::link).collect())
     }
 
-    /// Returns the `state` for the header of a new block, and stores the running digest for its generation proof.
+    /// Returns the `state` for the header of a new block, and stores the running digest for its generation
+    /// proof.
     pub(crate) fn commit(&mut self, index: u64, state: Digest) -> Digest {
         if !self.recoveries.is_empty() {
             self.states.insert(index, state);

@@ -23,7 +23,8 @@ const KEEP_LOG_TAG: &[u8; 8] = b"gs:audit";
 /// A cluster's initial configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Genesis {
-    /// Random bytes that make the cluster's id unique. Up to 24 leading bytes encode settings; see [`Genesis::with_rules`].
+    /// Random bytes that make the cluster's id unique. Up to 24 leading bytes encode settings; see
+    /// [`Genesis::with_rules`].
     pub salt: [u8; 32],
     /// The time at which the genesis was created.
     pub created: Timestamp,
@@ -57,8 +58,8 @@ impl Genesis {
 
     /// Returns the genesis of a cluster that is to be founded under these rules.
     ///
-    /// They are written into the salt, of which 20 random bytes remain. So the cluster's id covers them, and the layout of a genesis stays
-    /// the one that released verifiers read.
+    /// They are written into the salt, of which 20 random bytes remain. So the cluster's id covers them, and
+    /// the layout of a genesis stays the one that released verifiers read.
     #[must_use]
     pub fn with_rules(mut self, rules: u32) -> Genesis {
         self.salt[..8].copy_from_slice(RULES_TAG);
@@ -66,8 +67,8 @@ impl Genesis {
         self
     }
 
-    /// The initial rules version, if the salt encodes one. The first log entry ([`crate::Body::founding`]) is authoritative: a build that
-    /// ignores the salt founds the cluster under rules 1.
+    /// The initial rules version, if the salt encodes one. The first log entry ([`crate::Body::founding`]) is
+    /// authoritative: a build that ignores the salt founds the cluster under rules 1.
     pub fn rules(&self) -> Option<u32> {
         let number = self.salt.strip_prefix(RULES_TAG)?.first_chunk()?;
         Some(u32::from_be_bytes(*number))
@@ -81,13 +82,14 @@ impl Genesis {
         genesis
     }
 
-    /// Whether several parties founded the cluster together. Then its admins act by majority and book nothing, reads need a token,
-    /// peers use TLS, and the sealing policy is in the log.
+    /// Whether several parties founded the cluster together. Then its admins act by majority and book
+    /// nothing, reads need a token, peers use TLS, and the sealing policy is in the log.
     pub fn is_joint(&self) -> bool {
         self.salt.starts_with(RULES_TAG) && self.salt[12..20] == *JOINT_TAG
     }
 
-    /// Sets whether the cluster keeps its whole log for audits. Call it after [`Genesis::with_rules`] or [`Genesis::jointly`].
+    /// Sets whether the cluster keeps its whole log for audits. Call it after [`Genesis::with_rules`] or
+    /// [`Genesis::jointly`].
     #[must_use]
     pub fn keeping_log(mut self, keep: bool) -> Genesis {
         match (self.is_joint(), keep) {
@@ -98,7 +100,8 @@ impl Genesis {
         self
     }
 
-    /// Whether every node keeps the whole log. The genesis decides, since a snapshot from a node without the log would erase it.
+    /// Whether every node keeps the whole log. The genesis decides, since a snapshot from a node without the
+    /// log would erase it.
     pub fn keeps_log(&self) -> bool {
         if self.is_joint() {
             self.salt[20..24] != *NO_LOG_TAG

@@ -1,5 +1,5 @@
-//! Outcomes: the results of actions. They are stored for retries, so they are compact: an outcome refers to seals and
-//! statements, which are immutable, and doesn't copy them.
+//! Outcomes: the results of actions. They are stored for retries, so they are compact: an outcome refers to
+//! seals and statements, which are immutable, and doesn't copy them.
 
 use crate::base::canonical::{canonical_enum, canonical_struct};
 use crate::base::units::Epoch;
@@ -39,7 +39,8 @@ pub enum Outcome {
         /// The listed contracts after the change, in order.
         contracts: Vec<Contract>,
     },
-    /// Settlements were booked: the statements `index.first` up to `index.(first + count − 1)`, one per settlement.
+    /// Settlements were booked: the statements `index.first` up to `index.(first + count − 1)`, one per
+    /// settlement.
     Settled {
         index: u64,
         /// The position of the first statement.
@@ -146,7 +147,8 @@ pub enum Outcome {
         action: Digest,
         missing: Missing,
     },
-    /// A change of terms applies from a later epoch than usual. It stays pending, and the missing signatures bring it forward.
+    /// A change of terms applies from a later epoch than usual. It stays pending, and the missing signatures
+    /// bring it forward.
     Deferred {
         index: u64,
         /// The action's digest.
@@ -247,7 +249,8 @@ impl From<Refusal> for Outcome {
 pub struct Missing {
     /// Assets whose operators have yet to sign, in id order; an outcome lists at most [`Missing::LISTED`].
     pub parties: Vec<AssetId>,
-    /// The number of further admin signatures that would suffice instead; 0 if admins can't complete the action.
+    /// The number of further admin signatures that would suffice instead; 0 if admins can't complete the
+    /// action.
     pub admins: u32,
 }
 

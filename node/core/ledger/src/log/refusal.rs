@@ -218,7 +218,8 @@ pub enum Refusal {
     /// The action requires a later rules version.
     #[error("this needs rules {needed}; an admin adopts them with `cluster.adoptRules`")]
     RulesTooOld { needed: u32 },
-    /// The allocation rejected the epoch's terms. No valid action causes this, so the ledger is damaged and nodes raise an alarm.
+    /// The allocation rejected the epoch's terms. No valid action causes this, so the ledger is damaged and
+    /// nodes raise an alarm.
     #[error("the allocation of epoch {epoch} failed, so nothing was sealed: {fault}")]
     DealFailed {
         epoch: Epoch,
@@ -228,7 +229,8 @@ pub enum Refusal {
     /// The last voter can't be removed.
     #[error("node {node} is the last voter")]
     LastVoter { node: NodeId },
-    /// An item of an asset or contract batch was refused, and with it the batch. It has the code of the item's refusal.
+    /// An item of an asset or contract batch was refused, and with it the batch. It has the code of the
+    /// item's refusal.
     #[error("item {item} of the batch: {refusal}")]
     InBatch {
         /// The position of the first refused item, from 0.
@@ -286,7 +288,8 @@ pub enum Refusal {
         "a key may have 256 pending actions with 16 MiB in all; withdraw some, or wait for the other signatures"
     )]
     TooManyPending {},
-    /// The endorsed admins are not the current ones, or the voters are neither the current ones nor those of any block.
+    /// The endorsed admins are not the current ones, or the voters are neither the current ones nor those of
+    /// any block.
     #[error("these voters are not in force and never were at a block, or these are not the current admins")]
     NotInForce {},
     /// A proposal can no longer be confirmed.

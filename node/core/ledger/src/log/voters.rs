@@ -1,7 +1,7 @@
 //! Voters: the nodes whose signatures certify a block, and the quorum.
 //!
-//! Raft supplies the voters ([`crate::Ledger::apply_membership`]) and the ledger their keys. During a membership change there
-//! are two configurations, and each needs its own quorum.
+//! Raft supplies the voters ([`crate::Ledger::apply_membership`]) and the ledger their keys. During a
+//! membership change there are two configurations, and each needs its own quorum.
 
 use crate::base::canonical::{Canonical, canonical_struct};
 use crate::crypto::digest::{Digest, digest};
@@ -49,7 +49,8 @@ impl Voters {
         self.0.iter().flatten().any(|voter| voter.node == node)
     }
 
-    /// Whether these signers are a quorum of every configuration. False if there is no configuration or an empty one.
+    /// Whether these signers are a quorum of every configuration. False if there is no configuration or an
+    /// empty one.
     pub fn certified_by(&self, signers: &BTreeSet<NodeId>) -> bool {
         !self.0.is_empty()
             && self.0.iter().all(|config| {
@@ -74,15 +75,15 @@ impl Canonical for Voters {
     }
 }
 
-/// The certification quorum of `n` voters: `⌊(n + b) / 2⌋ + 1` with `b = ⌊(n − 1) / 3⌋`, so that two quorums have an honest voter
-/// in common even if `b` sign anything.
+/// The certification quorum of `n` voters: `⌊(n + b) / 2⌋ + 1` with `b = ⌊(n − 1) / 3⌋`, so that two quorums
+/// have an honest voter in common even if `b` sign anything.
 pub fn quorum(n: usize) -> usize {
     let faulty = n.saturating_sub(1) / 3;
     (n + faulty) / 2 + 1
 }
 
-/// The desired membership, towards which the leader moves Raft's. Certificates use the membership that Raft has reached
-/// ([`Voters`]).
+/// The desired membership, towards which the leader moves Raft's. Certificates use the membership that Raft
+/// has reached ([`Voters`]).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Members {
     /// The nodes that joined after the genesis, with the address at which their peers reach them.
@@ -198,8 +199,9 @@ impl Membership {
         Ok(())
     }
 
-    /// Makes these the only members and voters. All others are removed, and keys that are no longer used are revoked. An id that was
-    /// removed before may return with a new key: its old disk belongs to an earlier generation and is refused.
+    /// Makes these the only members and voters. All others are removed, and keys that are no longer used are
+    /// revoked. An id that was removed before may return with a new key: its old disk belongs to an earlier
+    /// generation and is refused.
     pub(crate) fn replace(
         &mut self,
         members: &[Member],

@@ -1,6 +1,8 @@
-//! Markets (docs/reference/rules.md, "Markets"): terms, orders, and the clearing of one book as a pure function.
+//! Markets (docs/reference/rules.md, "Markets"): terms, orders, and the clearing of one book as a pure
+//! function.
 //!
-//! Energy is in watt-hours, prices are in millionths of the currency per kWh, and payments in millionths, positive if the member pays.
+//! Energy is in watt-hours, prices are in millionths of the currency per kWh, and payments in millionths,
+//! positive if the member pays.
 
 mod clearing;
 mod orders;

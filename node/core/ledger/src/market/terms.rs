@@ -1,4 +1,5 @@
-//! A market's terms. A gate can't be refused, so their bounds exclude every book that the auction would reject.
+//! A market's terms. A gate can't be refused, so their bounds exclude every book that the auction would
+//! reject.
 
 use super::orders::{Fill, MAX_LIST_ORDERS, OrderList, Side};
 use super::refusal::MarketRefusal;
@@ -152,7 +153,8 @@ impl MarketTerms {
         Timestamp::ZERO.plus(u64::try_from(start.saturating_sub(lead)).unwrap_or(u64::MAX))
     }
 
-    /// The unbacked energy of a fill, and the member's payment for it. `None` unless `backed` is a part of the fill.
+    /// The unbacked energy of a fill, and the member's payment for it. `None` unless `backed` is a part of
+    /// the fill.
     pub fn imbalance(&self, fill: &Fill, backed: i64) -> Option<(i64, i64)> {
         let filled = fill.bought.checked_add(fill.sold)?;
         let energy = (0..=filled).contains(&backed).then(|| filled - backed)?;

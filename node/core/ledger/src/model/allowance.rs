@@ -45,7 +45,8 @@ pub struct Allowance {
     pub last: Epoch,
     /// The maximum number of totals.
     pub count: u64,
-    /// The replaced sums, as stated by the metering party. The ledger doesn't check them, because the epochs may be archived.
+    /// The replaced sums, as stated by the metering party. The ledger doesn't check them, because the epochs
+    /// may be archived.
     pub old: Sums,
     /// The maximum sums of the new totals.
     pub new: Sums,
@@ -73,7 +74,8 @@ impl Allowance {
         }
     }
 
-    /// Extends the allowance by a total that changes from `old` to `new` watt-hours. Negative values are feed-in.
+    /// Extends the allowance by a total that changes from `old` to `new` watt-hours. Negative values are
+    /// feed-in.
     pub fn include(&mut self, epoch: Epoch, old: i64, new: i64) {
         self.first = self.first.min(epoch);
         self.last = self.last.max(epoch);

@@ -1,4 +1,5 @@
-//! Assets: anything that energy is booked to. An asset is created when it is first named, and is never removed.
+//! Assets: anything that energy is booked to. An asset is created when it is first named, and is never
+//! removed.
 //!
 //! Internally an asset is a handle, an integer assigned in order of creation. The root is 0.
 
@@ -223,7 +224,8 @@ impl Assets {
         (self.records.clone(), self.links.clone())
     }
 
-    /// Restores an asset from a snapshot. Returns `false` if its id is a duplicate, or if the first asset isn't the root.
+    /// Restores an asset from a snapshot. Returns `false` if its id is a duplicate, or if the first asset
+    /// isn't the root.
     pub(crate) fn restore(&mut self, asset: Asset) -> bool {
         if asset.id == *ROOT {
             let untouched = self.records.len() == 1;

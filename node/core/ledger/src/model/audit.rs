@@ -1,7 +1,7 @@
 //! Audit rules: which auditors must approve an asset's seals, and how many of them.
 //!
-//! An approval applies to the *next* seal of `(asset, epoch)`, which consumes it, so a correction needs new approvals. Only
-//! auditors that the rule names at the time of sealing count.
+//! An approval applies to the *next* seal of `(asset, epoch)`, which consumes it, so a correction needs new
+//! approvals. Only auditors that the rule names at the time of sealing count.
 
 use crate::base::canonical::canonical_struct;
 use crate::crypto::key::PublicKey;

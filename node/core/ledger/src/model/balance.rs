@@ -79,7 +79,8 @@ impl Balance {
         self.outflow.add(other.outflow.energy, other.outflow.co2);
     }
 
-    /// The residual (step 2): the energy that passed through and must be balanced with an upstream, with its CO2.
+    /// The residual (step 2): the energy that passed through and must be balanced with an upstream, with its
+    /// CO2.
     pub fn residual(&self) -> Flow {
         Flow {
             energy: self.inflow.energy - self.outflow.energy,

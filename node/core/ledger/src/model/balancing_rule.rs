@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 /// An asset's two upstreams; a missing one is the root.
 ///
-/// An explicit root differs from a missing upstream when a settlement is booked ([`crate::model::settlement`]): a meter with `to: root`
-/// produces, a meter without a rule consumes.
+/// An explicit root differs from a missing upstream when a settlement is booked
+/// ([`crate::model::settlement`]): a meter with `to: root` produces, a meter without a rule consumes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {
     /// The upstream that covers a deficit.

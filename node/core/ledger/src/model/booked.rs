@@ -5,7 +5,8 @@ use crate::base::units::Epoch;
 use smallvec::SmallVec;
 use std::collections::BTreeMap;
 
-/// Watt-hours by epoch, in a sorted list. Where contracts are many, each has one or two entries, and a tree would take 300 bytes.
+/// Watt-hours by epoch, in a sorted list. Where contracts are many, each has one or two entries, and a tree
+/// would take 300 bytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Booked(SmallVec<[(Epoch, i128); 1]>);
 

@@ -1,8 +1,10 @@
-//! Tracks which of a meter's values are estimates. Clients mark their totals, and the ledger marks readings after a long gap.
+//! Tracks which of a meter's values are estimates. Clients mark their totals, and the ledger marks readings
+//! after a long gap.
 //!
-//! An estimate is booked under its usual label, so that any client can correct it. A *mark* follows it: a total of 0 labelled `estimated#1
-//! LABEL`. The value is an estimate while it is unchanged since that mark, and until a mark `measured#2 LABEL`. Marks are numbered because
-//! the ledger books a 0 only once per label. The number 0 is reserved for gaps between register readings.
+//! An estimate is booked under its usual label, so that any client can correct it. A *mark* follows it: a
+//! total of 0 labelled `estimated#1 LABEL`. The value is an estimate while it is unchanged since that mark,
+//! and until a mark `measured#2 LABEL`. Marks are numbered because the ledger books a 0 only once per label.
+//! The number 0 is reserved for gaps between register readings.
 
 use crate::model::asset::AssetId;
 use crate::model::statement::Statement;
@@ -21,7 +23,8 @@ pub struct Estimates {
 }
 
 impl Estimates {
-    /// Reads the meter's own journal, in booking order. An upstream's journal lacks the marks if the meter was moved there later.
+    /// Reads the meter's own journal, in booking order. An upstream's journal lacks the marks if the meter
+    /// was moved there later.
     pub fn of<'a>(meter: &AssetId, journal: impl IntoIterator<Item = &'a Statement>) -> Estimates {
         let mut estimates = Estimates::default();
         for statement in journal {
@@ -59,7 +62,8 @@ impl Estimates {
         marked.any(|(known, since)| *since == 0 && known == shortened(label))
     }
 
-    /// Declares the current value under a label to be an estimate or not. Returns the label of the mark to book, if one is needed.
+    /// Declares the current value under a label to be an estimate or not. Returns the label of the mark to
+    /// book, if one is needed.
     pub fn mark(&mut self, label: &str, is_estimate: bool) -> Option<String> {
         if self.has(label) == is_estimate {
             return None;
@@ -80,8 +84,8 @@ pub fn is_mark(label: &str, energy: i64) -> bool {
     energy == 0 && parse(label).is_some()
 }
 
-/// The mark of an epoch that lies in a gap between the readings of the register with this label. The epoch has either an estimated share
-/// of the gap's energy, or a value from another source.
+/// The mark of an epoch that lies in a gap between the readings of the register with this label. The epoch
+/// has either an estimated share of the gap's energy, or a value from another source.
 #[doc(hidden)]
 pub fn gap_mark(label: &str, is_estimate: bool) -> String {
     let word = if is_estimate { ESTIMATED } else { MEASURED };

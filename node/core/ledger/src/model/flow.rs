@@ -5,7 +5,8 @@ use crate::base::units::Wh;
 use crate::model::settlement::Settlement;
 
 string_enum!(
-    /// The direction that a marked total measures. Its sign can't tell that, because it may be 0 or a difference.
+    /// The direction that a marked total measures. Its sign can't tell that, because it may be 0 or a
+    /// difference.
     Flow: "flow" {
         /// Energy that the meter drew.
         Drawn = "drawn",

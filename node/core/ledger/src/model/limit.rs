@@ -7,7 +7,8 @@ use std::ops::RangeInclusive;
 const HORIZON_MS: u64 = 31 * 24 * 60 * 60 * 1000;
 
 string_enum!(
-    /// A limit that the admins can set for all keys or for one. Its encoding is its name, so variants are in the order of their names.
+    /// A limit that the admins can set for all keys or for one. Its encoding is its name, so variants are in
+    /// the order of their names.
     #[non_exhaustive]
     Limit: "limit" {
         /// The sustained rate of encoded actions. Nodes enforce it before proposing.

@@ -1,4 +1,5 @@
-//! The merit order: the order in which an asset's contracts are served, and how much each takes under rules 1.
+//! The merit order: the order in which an asset's contracts are served, and how much each takes under
+//! rules 1.
 //!
 //! These are pure functions, shared by the ledger and the actors.
 
@@ -51,8 +52,8 @@ pub fn rank(contract: &Contract) -> (i64, &ContractId) {
     (contract.priority, &contract.terms.id)
 }
 
-/// The contract's remaining capacity: the minimum of `energy` and `load_max`, less what it booked in this epoch, and of
-/// `energy_total − balanced`; at least 0.
+/// The contract's remaining capacity: the minimum of `energy` and `load_max`, less what it booked in this
+/// epoch, and of `energy_total − balanced`; at least 0.
 pub fn cap(terms: &Terms, booked_in_epoch: i128, balanced: i128) -> i128 {
     let per_epoch = terms
         .load_max
@@ -65,7 +66,8 @@ pub fn cap(terms: &Terms, booked_in_epoch: i128, balanced: i128) -> i128 {
     per_epoch.min(in_life).max(0)
 }
 
-/// Computes the contract's quantity. `position` is the owner's (step 4), less the quantities of earlier contracts.
+/// Computes the contract's quantity. `position` is the owner's (step 4), less the quantities of earlier
+/// contracts.
 pub fn take(
     terms: &Terms,
     booked_in_epoch: i128,

@@ -1,5 +1,5 @@
-//! Cumulative meter readings. A meter's first reading is only recorded. Each later one books the difference, spread evenly
-//! over the epochs in between, and the amounts add up to that difference exactly.
+//! Cumulative meter readings. A meter's first reading is only recorded. Each later one books the difference,
+//! spread evenly over the epochs in between, and the amounts add up to that difference exactly.
 
 use crate::base::canonical::canonical_struct;
 use crate::base::units::{Epoch, GramsCo2, Timestamp, Wh};
@@ -9,7 +9,8 @@ use crate::model::statement::{LABELS_OF_READINGS, MARKS_OF_READINGS};
 use crate::model::tariff;
 use std::collections::BTreeMap;
 
-/// The maximum number of epochs between two readings, as each gets a statement. Longer gaps need intermediate readings.
+/// The maximum number of epochs between two readings, as each gets a statement. Longer gaps need intermediate
+/// readings.
 pub const MOST_EPOCHS: u64 = 10_000;
 /// How far a reading may be ahead of ledger time, in milliseconds. Allows for clock and time zone errors.
 pub const AHEAD_MS: u64 = 24 * 60 * 60 * 1000;
@@ -120,8 +121,8 @@ impl Reading {
         tariff::split(flowed, self.time.get(), time.get())
     }
 
-    /// Converts the energy up to a new reading into settlements, spread evenly over the epochs in between and split by tariff. `rule_in`
-    /// returns whether the meter's rule has a `from` and a `to` in an epoch.
+    /// Converts the energy up to a new reading into settlements, spread evenly over the epochs in between and
+    /// split by tariff. `rule_in` returns whether the meter's rule has a `from` and a `to` in an epoch.
     pub fn settlements(
         &self,
         meter: &AssetId,
@@ -141,7 +142,8 @@ impl Reading {
                 drawn += energy;
                 co2 = tariff::co2(drawn);
             }
-            // A register counts drawn energy unless the rule has only `to`. With both upstreams a positive amount is feed-in, so negate it.
+            // A register counts drawn energy unless the rule has only `to`. With both upstreams a positive
+            // amount is feed-in, so negate it.
             let consumption = if rule == [true, true] { -energy } else { energy };
             Settlement {
                 meter: meter.clone(),
@@ -168,8 +170,8 @@ pub fn estimate_mark(part: &Settlement) -> Settlement {
     }
 }
 
-/// Interpolates a register between the `last` reading and the `next`. `None` unless `time` is between them, and a ledger would accept
-/// their difference at the time `now`.
+/// Interpolates a register between the `last` reading and the `next`. `None` unless `time` is between them,
+/// and a ledger would accept their difference at the time `now`.
 #[doc(hidden)]
 pub fn interpolate(
     last: (Timestamp, Wh),
@@ -196,7 +198,8 @@ fn spread(flowed: [i128; 2], from: u64, to: u64, epoch_ms: u64) -> BTreeMap<(Epo
         let (tariff, ends) = tariff::at(time);
         let next = ((time / epoch_ms + 1) * epoch_ms).min(ends).min(to);
         passed[tariff] += i128::from(next - time);
-        // Take the cumulative share of the elapsed time minus the earlier parts, so that the parts add up exactly.
+        // Take the cumulative share of the elapsed time minus the earlier parts, so that the parts add up
+        // exactly.
         let part = flowed[tariff] * passed[tariff] / lasts[tariff] - given[tariff];
         given[tariff] += part;
         let epoch = Epoch::new(time / epoch_ms).unwrap_or_default();

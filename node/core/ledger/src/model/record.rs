@@ -1,4 +1,5 @@
-//! Records: a community's terms, prices and billing runs. The ledger orders and stores them, but doesn't read their content.
+//! Records: a community's terms, prices and billing runs. The ledger orders and stores them, but doesn't read
+//! their content.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_enum, canonical_struct};
 use crate::base::units::Epoch;

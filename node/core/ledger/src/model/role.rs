@@ -7,7 +7,8 @@ use crate::crypto::key::PublicKey;
 string_enum!(
     /// A set of rights on the assets of a [`Scope`].
     Role: "role" {
-        /// May create and read assets, set their rules and merit order, make their contracts and seal their ended epochs.
+        /// May create and read assets, set their rules and merit order, make their contracts and seal their
+        /// ended epochs.
         Operator = "operator",
         /// May book and read the assets' meter values.
         Metering = "metering",
@@ -36,7 +37,8 @@ impl Role {
     }
 }
 
-/// The assets that a grant applies to. It matches by id, never by the hierarchy of upstreams, which operators can change.
+/// The assets that a grant applies to. It matches by id, never by the hierarchy of upstreams, which operators
+/// can change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub enum Scope {

@@ -1,14 +1,16 @@
-//! Rosters: registered lists of meters, so that a batch of settlements can refer to each meter by its position.
+//! Rosters: registered lists of meters, so that a batch of settlements can refer to each meter by its
+//! position.
 //!
-//! A roster's id is the digest of its list (`SHA-256("gridseal/roster/v1\0" ‖ list of meters)`), so the signature of a batch
-//! covers the exact meters, whichever node the client learned the roster from. Rosters are immutable. Registering one creates no
-//! assets; a meter becomes an asset with its first settlement.
+//! A roster's id is the digest of its list (`SHA-256("gridseal/roster/v1\0" ‖ list of meters)`), so the
+//! signature of a batch covers the exact meters, whichever node the client learned the roster from. Rosters
+//! are immutable. Registering one creates no assets; a meter becomes an asset with its first settlement.
 //!
 //! # Layout of a batch
 //!
-//! `roster` (32 bytes), `epoch` (8), `label` (string), the number of rows (4), and 20 bytes per row: the meter's zero-based position
-//! (4), `consumption` in Wh (8) and `co2eq` in g (8), big-endian, two's complement. A batch is atomic, and equivalent to the
-//! same settlements one by one ([`crate::model::settlement`]).
+//! `roster` (32 bytes), `epoch` (8), `label` (string), the number of rows (4), and 20 bytes per row: the
+//! meter's zero-based position (4), `consumption` in Wh (8) and `co2eq` in g (8), big-endian, two's
+//! complement. A batch is atomic, and equivalent to the same settlements one by one
+//! ([`crate::model::settlement`]).
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
 use crate::base::units::Epoch;
@@ -60,13 +62,14 @@ pub struct Row {
     pub co2eq: i64,
 }
 
-/// An order-dependent checksum of the statements booked for a batch. It detects accidental differences between two computations on
-/// one node; it is neither cryptographic nor stored.
+/// An order-dependent checksum of the statements booked for a batch. It detects accidental differences
+/// between two computations on one node; it is neither cryptographic nor stored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BatchChecksum(u64);
 
 impl BatchChecksum {
-    /// Adds a statement: its meter's index in the roster and side, its energy in watt-hours, and its CO2 in grams.
+    /// Adds a statement: its meter's index in the roster and side, its energy in watt-hours, and its CO2 in
+    /// grams.
     #[inline]
     pub fn add(&mut self, place: u32, side: MeterSide, energy: i64, co2: i64) {
         // Odd, so that each step is a bijection and one wrong word always changes the result.

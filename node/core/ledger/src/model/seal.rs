@@ -1,7 +1,7 @@
 //! Seals: the immutable balance of `(asset, epoch)` over a prefix of its journal.
 //!
-//! [`close`] implements the six steps of sealing under rules 1 as a pure function that returns the statements to book. The
-//! ledger and the actors each call it on their own state.
+//! [`close`] implements the six steps of sealing under rules 1 as a pure function that returns the statements
+//! to book. The ledger and the actors each call it on their own state.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct};
 use crate::base::units::{Epoch, GramsCo2, MicroCurrency, OutOfRange, Wh};
@@ -23,7 +23,8 @@ pub struct Served {
     pub contract: ContractId,
     /// The energy booked, in watt-hours.
     pub energy: Wh,
-    /// Under rules 2: the contract's total in the epoch, whereas `energy` is the amount booked since the previous version.
+    /// Under rules 2: the contract's total in the epoch, whereas `energy` is the amount booked since the
+    /// previous version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total: Option<Wh>,
     /// The reason, if the contract delivers nothing.
@@ -33,9 +34,10 @@ pub struct Served {
 
 /// The content of a seal: everything that its digest covers.
 ///
-/// The digest is `SHA-256("gridseal/seal/v1\0" ‖ canonical bytes)`, with the fields encoded in declaration order. The JSON form has
-/// the same fields and names. Under rules 2 the prefix has `v2`, and the bytes include the fields of rules 2. In storage, such seals
-/// are preceded by 32 zeros, which are never a cluster id.
+/// The digest is `SHA-256("gridseal/seal/v1\0" ‖ canonical bytes)`, with the fields encoded in declaration
+/// order. The JSON form has the same fields and names. Under rules 2 the prefix has `v2`, and the bytes
+/// include the fields of rules 2. In storage, such seals are preceded by 32 zeros, which are never a cluster
+/// id.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
@@ -235,8 +237,8 @@ pub struct Opening<'a> {
     pub open: Balance,
     /// The Merkle frontier over the whole journal so far, sealed and open.
     pub frontier: Frontier,
-    /// The asset's own contracts that are active and valid in the epoch, in merit order, each with what it booked in
-    /// this epoch already.
+    /// The asset's own contracts that are active and valid in the epoch, in merit order, each with what it
+    /// booked in this epoch already.
     pub contracts: Vec<(&'a Contract, i128)>,
     /// The auditors who approved, sorted.
     pub approvals: Vec<PublicKey>,
@@ -426,7 +428,8 @@ struct Draft<'a> {
 }
 
 impl Draft<'_> {
-    /// Creates a statement. All statements of a sealing involve its asset, so each is added to that asset's journal.
+    /// Creates a statement. All statements of a sealing involve its asset, so each is added to that asset's
+    /// journal.
     fn book(
         &mut self,
         from: &AssetId,

@@ -1,4 +1,5 @@
-//! The sealing policy: when nodes seal epochs with their own keys, and for how long a metering party may correct values alone.
+//! The sealing policy: when nodes seal epochs with their own keys, and for how long a metering party may
+//! correct values alone.
 
 use crate::base::canonical::canonical_struct;
 use crate::base::units::Epoch;
@@ -23,7 +24,8 @@ canonical_struct!(SealPolicy {
 });
 
 impl SealPolicy {
-    /// The first policy of a jointly founded cluster: automatic sealing after an hour, and corrections for 90 days.
+    /// The first policy of a jointly founded cluster: automatic sealing after an hour, and corrections for 90
+    /// days.
     pub fn initial(epoch_ms: u64) -> SealPolicy {
         let epochs = |ms: u64| ms.div_ceil(epoch_ms.max(1));
         SealPolicy {

@@ -66,8 +66,8 @@ pub(crate) fn sides(links: Links, meter: Handle, consumption: i64) -> (MeterSide
 
 /// The meter's side of a settlement, and the asset on the other side.
 ///
-/// With `to` the meter delivers to it, else with `from` it draws from it, else it draws from the root. A negative
-/// amount swaps the sides.
+/// With `to` the meter delivers to it, else with `from` it draws from it, else it draws from the root. A
+/// negative amount swaps the sides.
 pub fn flow(rule: &Rule, consumption: Wh) -> (MeterSide, AssetId) {
     let (side, partner) = match (&rule.to, &rule.from) {
         (Some(to), _) => (MeterSide::From, to.clone()),

@@ -28,7 +28,8 @@ pub static LABELS_OF_READINGS: [Label; 2] = [
     Label(smol_str::SmolStr::new_static("virtual_2")),
 ];
 
-/// The [marks](crate::model::estimate) of estimates under [`LABELS_OF_READINGS`]. Clients number theirs from 1.
+/// The [marks](crate::model::estimate) of estimates under [`LABELS_OF_READINGS`]. Clients number theirs
+/// from 1.
 pub(crate) static MARKS_OF_READINGS: [Label; 2] = [
     Label(smol_str::SmolStr::new_static("estimated#0 virtual_1")),
     Label(smol_str::SmolStr::new_static("estimated#0 virtual_2")),
@@ -103,7 +104,8 @@ pub enum Kind {
     Closing {
         /// The side of the asset whose closing booked the statement.
         by: MeterSide,
-        /// Whether the residual offsets the asset's own metered flow instead of passing on the flows of other assets.
+        /// Whether the residual offsets the asset's own metered flow instead of passing on the flows of other
+        /// assets.
         net: bool,
     },
     /// A trade between the contract's parties (step 5 of sealing).
@@ -260,7 +262,8 @@ impl Statement {
     }
 }
 
-/// A statement's fields by reference, so that a compact statement can be hashed without building a [`Statement`].
+/// A statement's fields by reference, so that a compact statement can be hashed without building a
+/// [`Statement`].
 struct StatementFields<'a> {
     id: StatementId,
     from: &'a AssetId,
@@ -278,8 +281,8 @@ struct StatementFields<'a> {
 }
 
 impl StatementFields<'_> {
-    /// `index, position, from, to, epoch, energy, co2eq, kind, label, meter?, contract?, value?`; `back ` precedes the kind of a
-    /// reversal.
+    /// `index, position, from, to, epoch, energy, co2eq, kind, label, meter?, contract?, value?`; `back `
+    /// precedes the kind of a reversal.
     fn encode(&self, out: &mut Encoder) {
         self.id.encode(out);
         self.from.encode(out);

@@ -1,6 +1,8 @@
-//! The fixed tariff that splits readings into day (06:00 to 22:00 UTC) and night. EAF fetches a tariff signal instead.
+//! The fixed tariff that splits readings into day (06:00 to 22:00 UTC) and night. EAF fetches a tariff signal
+//! instead.
 //!
-//! Energy is spread evenly between two readings. Its CO2 is 380 g/kWh, about the average of the European grid.
+//! Energy is spread evenly between two readings. Its CO2 is 380 g/kWh, about the average of the European
+//! grid.
 
 use crate::base::units::round_div;
 

@@ -21,7 +21,8 @@ impl Ledger {
         Some(ArchivedEpoch::new(epoch, Arc::clone(book)))
     }
 
-    /// The index of the last entry that booked or sealed in an epoch, or 0. `None` if that requires reading the archive.
+    /// The index of the last entry that booked or sealed in an epoch, or 0. `None` if that requires reading
+    /// the archive.
     pub fn last_change(&self, epoch: Epoch) -> Option<u64> {
         let Some(archived) = self.archive.epochs.get(&epoch) else {
             let Some(book) = self.epochs.get(&epoch) else {
@@ -57,13 +58,14 @@ impl Ledger {
     }
 }
 
-/// Reads a block's seal digests from an epoch's [`rest`](crate::state::archive::ArchivedEpoch::rest), which contains them only if the block
-/// also has clearings, or seals of other epochs.
+/// Reads a block's seal digests from an epoch's [`rest`](crate::state::archive::ArchivedEpoch::rest), which
+/// contains them only if the block also has clearings, or seals of other epochs.
 pub fn shared_leaves(rest: &[u8], block: u64) -> Option<Vec<Digest>> {
     decode_leaves(&mut Decoder::new(rest))?.remove(&block)
 }
 
-/// Reads the clearings from an epoch's [`rest`](crate::state::archive::ArchivedEpoch::rest); `None` if it is malformed.
+/// Reads the clearings from an epoch's [`rest`](crate::state::archive::ArchivedEpoch::rest); `None` if it is
+/// malformed.
 pub fn clearings(rest: &[u8]) -> Option<Vec<ClearingRecord>> {
     let mut from = Decoder::new(rest);
     decode_leaves(&mut from)?;

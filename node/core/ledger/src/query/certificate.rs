@@ -1,23 +1,26 @@
 //! Certificates: offline proofs that a seal or a clearing is final.
 //!
-//! A [`Proof`] contains the seal, its Merkle path to its block's root, the block's header, the following headers up to the first
-//! one with a quorum (none if the block has one), the signatures as a JWS, and the voters. [`verify`] needs only that and the
-//! verifier's own list of node keys.
+//! A [`Proof`] contains the seal, its Merkle path to its block's root, the block's header, the following
+//! headers up to the first one with a quorum (none if the block has one), the signatures as a JWS, and the
+//! voters. [`verify`] needs only that and the verifier's own list of node keys.
 //!
 //! # Recomputing the seal's digest from its JSON
 //!
-//! The members of `seal` are encoded as in [`crate::base::canonical`], in the order `cluster, asset, epoch, version, watermark, previous, root,
-//! upstream_from, upstream_to, residual, position, energy_in, energy_out, co2_in, co2_out, contracts, approvals`:
-//! digests and keys as their bytes, ids as strings, numbers as integers, `contracts` as a list of `contract, energy,
-//! reason?`, `approvals` as a list of keys. SHA-256 over `gridseal/seal/v1\0` and these bytes is the leaf.
+//! The members of `seal` are encoded as in [`crate::base::canonical`], in the order `cluster, asset, epoch,
+//! version, watermark, previous, root, upstream_from, upstream_to, residual, position, energy_in, energy_out,
+//! co2_in, co2_out, contracts, approvals`: digests and keys as their bytes, ids as strings, numbers as
+//! integers, `contracts` as a list of `contract, energy, reason?`, `approvals` as a list of keys. SHA-256
+//! over `gridseal/seal/v1\0` and these bytes is the leaf.
 //!
 //! # Which signatures count
 //!
-//! A signature counts if it has exactly the protected header of [`crate::crypto::jws::protected`], the verifier lists its key, and
-//! its node votes with that key at the certified header's index. This is checked per configuration, because a forged
-//! configuration could give the same nodes other keys. The voters must hash to the header's `voters`, and the verifier's list must
-//! equal them exactly (in a joint configuration, one of the two sets). The header itself names the voters, so accepting a superset
-//! would let any listed node forge a header in which it is the only voter. Verifying an old seal therefore needs the list of its time.
+//! A signature counts if it has exactly the protected header of [`crate::crypto::jws::protected`], the
+//! verifier lists its key, and its node votes with that key at the certified header's index. This is checked
+//! per configuration, because a forged configuration could give the same nodes other keys. The voters must
+//! hash to the header's `voters`, and the verifier's list must equal them exactly (in a joint configuration,
+//! one of the two sets). The header itself names the voters, so accepting a superset would let any listed
+//! node forge a header in which it is the only voter. Verifying an old seal therefore needs the list of its
+//! time.
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
@@ -192,7 +195,8 @@ pub enum VerifyError {
 /// Verifies a proof against the verifier's own list of node keys. Performs no I/O.
 ///
 /// # Errors
-/// Returns the first [`VerifyError`], checking in the order content, path, chain, payload, voters, signatures, quorum.
+/// Returns the first [`VerifyError`], checking in the order content, path, chain, payload, voters,
+/// signatures, quorum.
 pub fn verify(proof: &Proof, trusted: &[(NodeId, PublicKey)]) -> Result<Verdict, VerifyError> {
     let inclusion = Inclusion {
         path: &proof.path,
@@ -370,8 +374,8 @@ fn signers(proof: &Inclusion<'_>, payload: &str) -> Result<BTreeMap<NodeId, Publ
 }
 
 impl Ledger {
-    /// The proof of a seal (of the newest version if none is given), with all signatures so far; it verifies once the
-    /// block is certified. `None` if there is no such seal.
+    /// The proof of a seal (of the newest version if none is given), with all signatures so far; it verifies
+    /// once the block is certified. `None` if there is no such seal.
     pub fn proof(&self, asset: &AssetId, epoch: Epoch, version: Option<u32>) -> Option<Proof> {
         let record = self.seal_record(asset, epoch, version)?;
         let Location {

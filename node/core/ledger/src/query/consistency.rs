@@ -1,8 +1,9 @@
 //! Checks that several proofs belong to one history (docs/reference/rules.md, "Digests, blocks and
 //! certificates").
 //!
-//! [`crate::query::certificate::verify`] shows that a quorum signed one seal. It can't show that the same nodes signed nothing else, for
-//! example after their disks were rolled back. [`History`] compares proofs that each verify, and reports those that can't all be final.
+//! [`crate::query::certificate::verify`] shows that a quorum signed one seal. It can't show that the same
+//! nodes signed nothing else, for example after their disks were rolled back. [`History`] compares proofs
+//! that each verify, and reports those that can't all be final.
 
 use crate::base::id::NodeId;
 use crate::base::units::Epoch;

@@ -1,7 +1,8 @@
 //! Exports: the state as a stream of events, from which the actors rebuild their shadow ledger.
 //!
-//! Actors that start from an export have the same state as actors that saw every event. An export shares its data with the
-//! ledger and yields events lazily, because the events of ten million open statements would take gigabytes.
+//! Actors that start from an export have the same state as actors that saw every event. An export shares its
+//! data with the ledger and yields events lazily, because the events of ten million open statements would
+//! take gigabytes.
 
 use crate::base::chunks::Chunks;
 use crate::base::shared::Shared;
@@ -84,7 +85,8 @@ impl Ledger {
 }
 
 impl Export {
-    /// Moves each epoch that has seals into an export of its own, like that of [`Ledger::export_epoch`], so that it can be read on demand.
+    /// Moves each epoch that has seals into an export of its own, like that of [`Ledger::export_epoch`], so
+    /// that it can be read on demand.
     pub fn split_off_sealed(&mut self) -> Vec<(Epoch, Export)> {
         let sealed = self.books.extract_if(.., |(_, book)| book.sealed > 0);
         let export = |(epoch, book)| {
@@ -105,10 +107,11 @@ impl Export {
         sealed.map(export).collect()
     }
 
-    /// Yields the rules version, assets, rosters, balancing and audit rules, contracts with their bookings, and markets. Then, for each epoch, it
-    /// yields the journal images and approvals by asset, and the open statements in booking order. Under rules 1, sealed statements are
-    /// omitted, because a journal's image carries their balance and frontier. The root's journals are omitted too, because the root is
-    /// never sealed and is never a contract partner.
+    /// Yields the rules version, assets, rosters, balancing and audit rules, contracts with their bookings,
+    /// and markets. Then, for each epoch, it yields the journal images and approvals by asset, and the open
+    /// statements in booking order. Under rules 1, sealed statements are omitted, because a journal's image
+    /// carries their balance and frontier. The root's journals are omitted too, because the root is never
+    /// sealed and is never a contract partner.
     pub fn events(&self) -> impl Iterator<Item = Event> + '_ {
         let rules = self.in_force.rules.number();
         let adopted = (rules > 1 && self.only.is_none()).then_some(Event::RulesAdopted { rules });

@@ -1,4 +1,5 @@
-//! Reads markets, orders and clearings. Like seals, a cleared book is readable while its epoch is in memory or cached.
+//! Reads markets, orders and clearings. Like seals, a cleared book is readable while its epoch is in memory
+//! or cached.
 
 use crate::base::units::{Epoch, Timestamp};
 use crate::market::{BookState, ClearingRecord, Placed, Position};
@@ -90,7 +91,8 @@ impl Ledger {
         self.book(epoch)?.clearings.get(market)
     }
 
-    /// The watt-hours of a member's fill that a version of its seal backs, by default the newest. `None` without that seal.
+    /// The watt-hours of a member's fill that a version of its seal backs, by default the newest. `None`
+    /// without that seal.
     pub fn backed(&self, asset: &AssetId, epoch: Epoch, version: Option<u32>) -> Option<i64> {
         let watermark = usize::try_from(self.seal_record(asset, epoch, version)?.seal.watermark).ok()?;
         let (book, journal) = self.journal_of(self.assets.handle(asset.as_str())?, epoch)?;
@@ -103,7 +105,8 @@ impl Ledger {
         energy.try_into().ok()
     }
 
-    /// The epochs of a range in which a member or a market may have fills. It needs no archived data, and misses none.
+    /// The epochs of a range in which a member or a market may have fills. It needs no archived data, and
+    /// misses none.
     pub fn fill_epochs(&self, asset: &AssetId, epochs: Range<u64>) -> BTreeSet<Epoch> {
         let mut found = BTreeSet::new();
         for (id, market) in self.markets() {

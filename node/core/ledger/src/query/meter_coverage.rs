@@ -23,7 +23,8 @@ enum Coverage {
 }
 
 impl Ledger {
-    /// Whether each of the assets is or is above a meter with a value among these rows of an epoch, and no known meter there lacks one.
+    /// Whether each of the assets is or is above a meter with a value among these rows of an epoch, and no
+    /// known meter there lacks one.
     pub fn have_values<'a>(
         &self,
         assets: impl Iterator<Item = &'a AssetId>,
@@ -34,8 +35,9 @@ impl Ledger {
             .is_empty()
     }
 
-    /// Like [`Ledger::missing_meters`] for several members at a log entry, according to rows that may come from the archive.
-    /// Without `names_partners`, a member is named in place of the other sides of its contracts.
+    /// Like [`Ledger::missing_meters`] for several members at a log entry, according to rows that may come
+    /// from the archive. Without `names_partners`, a member is named in place of the other sides of its
+    /// contracts.
     #[doc(hidden)]
     pub fn missing_meters_in<'a>(
         &self,
@@ -56,7 +58,8 @@ impl Ledger {
             if row.index <= entry && (meter as usize) < self.assets.records().len() {
                 with_value.entry(meter);
             } else if self.in_force.rules >= Rules::Five && self.readings.contains_key(&meter) {
-                // The ledger keeps only the last reading. This row shows that the readings had not covered the epoch at the entry.
+                // The ledger keeps only the last reading. This row shows that the readings had not covered
+                // the epoch at the entry.
                 read_later.entry(meter);
             }
         }
@@ -70,11 +73,12 @@ impl Ledger {
         })
     }
 
-    /// The first 16 meters, by id, at or below a member that have a value for an earlier epoch, but no complete one for this one. A member
-    /// without any meter that has reported is named itself. The epoch must be in memory or cached.
+    /// The first 16 meters, by id, at or below a member that have a value for an earlier epoch, but no
+    /// complete one for this one. A member without any meter that has reported is named itself. The epoch
+    /// must be in memory or cached.
     ///
-    /// Such a gap on the other side of a non-firm contract counts too. That side is named if the contract is the member's own.
-    /// Otherwise the member is, so that the contract stays private.
+    /// Such a gap on the other side of a non-firm contract counts too. That side is named if the contract is
+    /// the member's own. Otherwise the member is, so that the contract stays private.
     #[doc(hidden)]
     pub fn missing_meters(&self, member: &AssetId, epoch: Epoch) -> Vec<AssetId> {
         self.lacking(std::iter::once(member), epoch, true, |asset| {

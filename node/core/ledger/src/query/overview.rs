@@ -1,6 +1,7 @@
 //! The overview of an epoch: how much of it is sealed, and who delivered to whom.
 //!
-//! The result is bounded: the largest assets are named and the rest are aggregated. A client drills down by naming a group.
+//! The result is bounded: the largest assets are named and the rest are aggregated. A client drills down by
+//! naming a group.
 
 use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
@@ -83,7 +84,8 @@ impl Flows {
 }
 
 impl Ledger {
-    /// The newest epochs before `before` (or all) in which anything was booked, newest first, at most `limit`.
+    /// The newest epochs before `before` (or all) in which anything was booked, newest first, at most
+    /// `limit`.
     pub fn epoch_states(&self, before: Option<Epoch>, limit: usize) -> Vec<EpochState> {
         let epochs = self.epochs().rev();
         let wanted = epochs.filter(|epoch| before.is_none_or(|before| *epoch < before));
@@ -108,8 +110,8 @@ impl Ledger {
         EpochState { epoch, figures }
     }
 
-    /// Up to `limit` open assets of an epoch, each with whether it already has a seal (so that its open statements are late) and the
-    /// refusal that sealing it would get. The root is never sealed.
+    /// Up to `limit` open assets of an epoch, each with whether it already has a seal (so that its open
+    /// statements are late) and the refusal that sealing it would get. The root is never sealed.
     pub fn open_and_why(&self, epoch: Epoch, limit: usize) -> Vec<(AssetId, bool, Option<Refusal>)> {
         let Some(book) = self.epochs.get(&epoch) else {
             return Vec::new();
@@ -127,7 +129,8 @@ impl Ledger {
         held.collect()
     }
 
-    /// The ended epochs of assets whose next seal lacks approvals, oldest first. With an auditor, only those it has yet to approve.
+    /// The ended epochs of assets whose next seal lacks approvals, oldest first. With an auditor, only those
+    /// it has yet to approve.
     pub fn awaiting_approval(
         &self,
         auditor: Option<crate::PublicKey>,
@@ -154,7 +157,8 @@ impl Ledger {
         })
     }
 
-    /// The `limit` largest contract deliveries of an epoch in watt-hours, descending, and the number of delivering contracts.
+    /// The `limit` largest contract deliveries of an epoch in watt-hours, descending, and the number of
+    /// delivering contracts.
     pub fn deliveries(&self, epoch: Epoch, limit: usize) -> (Vec<(ContractId, i128)>, usize) {
         let mut delivered = BTreeMap::<u32, i128>::new();
         let book = self.book(epoch);
@@ -194,7 +198,8 @@ impl Ledger {
         self.exchanged_with(epoch, handle, nets.iter().map(|(other, net)| (other, *net)))
     }
 
-    /// Like `exchanged`, computed from the net energy received from each other asset. Assets are given by number.
+    /// Like `exchanged`, computed from the net energy received from each other asset. Assets are given by
+    /// number.
     pub fn exchanged_with(
         &self,
         epoch: Epoch,

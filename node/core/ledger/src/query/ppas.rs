@@ -53,7 +53,8 @@ impl Ledger {
         resident.find(|epoch| assets.iter().any(|asset| self.is_unsealed(asset, *epoch)))
     }
 
-    /// Two PPAs of the same seller and buyer whose lifetimes overlap, the older first. At least one of them is among `new`.
+    /// Two PPAs of the same seller and buyer whose lifetimes overlap, the older first. At least one of them
+    /// is among `new`.
     pub fn overlap(&self, new: &BTreeSet<ContractId>) -> Option<[Ppa<'_>; 2]> {
         let records = new.iter().filter_map(|id| self.contracts.named(id));
         let mut by_seller_and_buyer: BTreeMap<_, Vec<Ppa<'_>>> =

@@ -36,7 +36,8 @@ pub struct BalanceView {
     pub is_sealed: bool,
 }
 
-/// The figures that EAF shows for a balance: up to the version's watermark if sealed, or over all statements if open.
+/// The figures that EAF shows for a balance: up to the version's watermark if sealed, or over all statements
+/// if open.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EafFigures {
     /// The total incoming energy, in watt-hours.
@@ -110,7 +111,8 @@ impl Ledger {
         assets.into_iter().map(|(_, asset)| asset).collect()
     }
 
-    /// Looks up a contract by id. Of a PPA's later version, only the terms are current; see [`Ledger::contract_in`].
+    /// Looks up a contract by id. Of a PPA's later version, only the terms are current; see
+    /// [`Ledger::contract_in`].
     pub fn contract(&self, id: &ContractId) -> Option<&Contract> {
         self.contracts
             .number(id.as_str())
@@ -175,7 +177,8 @@ impl Ledger {
         self.journal_page(asset, epoch, 0, usize::MAX)
     }
 
-    /// A journal with at most `limit` statements from `offset`. Only those are built, since the reader holds the ledger's lock.
+    /// A journal with at most `limit` statements from `offset`. Only those are built, since the reader holds
+    /// the ledger's lock.
     pub fn journal_page(
         &self,
         asset: &AssetId,
@@ -208,7 +211,8 @@ impl Ledger {
         Some(self.statement_of(epoch, book, &stored))
     }
 
-    /// The statements `index.first` up to `index.(first + count − 1)` of an epoch, as reported by [`crate::Event::RosterBooked`].
+    /// The statements `index.first` up to `index.(first + count − 1)` of an epoch, as reported by
+    /// [`crate::Event::RosterBooked`].
     pub fn booked(
         &self,
         epoch: Epoch,
@@ -404,14 +408,15 @@ impl Ledger {
         assets
     }
 
-    /// Whether an asset has statements past its watermark in an epoch that is in memory. In archived epochs only the root does.
+    /// Whether an asset has statements past its watermark in an epoch that is in memory. In archived epochs
+    /// only the root does.
     pub fn is_open(&self, asset: &AssetId, epoch: Epoch) -> bool {
         let handle = self.assets.handle(asset.as_str());
         handle.is_some_and(|handle| self.has_open(handle, epoch))
     }
 
-    /// Up to `limit` late statements (past a seal's watermark), each with the asset for which it is late, optionally filtered by
-    /// asset and epoch. Sorted by epoch, id and booking order.
+    /// Up to `limit` late statements (past a seal's watermark), each with the asset for which it is late,
+    /// optionally filtered by asset and epoch. Sorted by epoch, id and booking order.
     pub fn late(
         &self,
         asset: Option<&AssetId>,
@@ -500,7 +505,8 @@ impl Ledger {
             .take(limit)
     }
 
-    /// The index and the number of leaves of each block from `from` on. Unlike [`Ledger::blocks`], it keeps old blocks packed.
+    /// The index and the number of leaves of each block from `from` on. Unlike [`Ledger::blocks`], it keeps
+    /// old blocks packed.
     pub fn block_sizes(&self, from: u64) -> impl Iterator<Item = (u64, u32)> {
         let blocks = self.chain.blocks.range(from..);
         blocks.map(|(index, block)| (*index, block.peek().header.count))

@@ -1,7 +1,7 @@
 //! The sets of voters and admins that a verifier can trust, given only the genesis.
 //!
-//! A set is trusted if it is the genesis's, or if the quorum of a trusted set of voters or the threshold of a trusted set of admins
-//! [endorsed](Action::Endorse) it. Signing a recovery endorses its members
+//! A set is trusted if it is the genesis's, or if the quorum of a trusted set of voters or the threshold of a
+//! trusted set of admins [endorsed](Action::Endorse) it. Signing a recovery endorses its members
 //! (docs/reference/rules.md, "Endorsements").
 
 use crate::crypto::digest::ClusterId;
@@ -51,7 +51,8 @@ pub fn endorsed(envelope: &Envelope) -> Option<(&[Voter], &Keys)> {
     }
 }
 
-/// The keys that signed a recovery of this cluster; `None` if it is invalid. They count as endorsing its members.
+/// The keys that signed a recovery of this cluster; `None` if it is invalid. They count as endorsing its
+/// members.
 fn recovery_signers(recovery: &Recovery, cluster: ClusterId) -> Option<Keys> {
     let is_signed = recovery.admin.verify(&recovery.digest().0, &recovery.signature);
     (recovery.cluster == cluster && is_signed).then(|| [recovery.admin].into())
@@ -82,8 +83,9 @@ impl Trust {
         founders.follow(genesis, links)
     }
 
-    /// The sets that checkpoints trust. They differ in a cluster that was founded with one voter, which alone could certify any state:
-    /// it counts only up to the endorsement that links three voters. So the endorsements must be in the ledger's order.
+    /// The sets that checkpoints trust. They differ in a cluster that was founded with one voter, which alone
+    /// could certify any state: it counts only up to the endorsement that links three voters. So the
+    /// endorsements must be in the ledger's order.
     ///
     /// # Errors
     /// Returns the first invalid link.

@@ -1,4 +1,5 @@
-//! Access control: admins, gateways and grants, the actions that await signatures, and both sides' signatures of contracts.
+//! Access control: admins, gateways and grants, the actions that await signatures, and both sides' signatures
+//! of contracts.
 
 use crate::base::canonical::{Canonical, canonical_struct};
 use crate::base::units::Timestamp;
@@ -107,7 +108,8 @@ impl Access {
         self.endorsements.len()
     }
 
-    /// Whether the key may act on every asset without a grant: a gateway, or an admin of a cluster that one party founded.
+    /// Whether the key may act on every asset without a grant: a gateway, or an admin of a cluster that one
+    /// party founded.
     pub fn is_unrestricted(&self, key: &PublicKey) -> bool {
         !self.joint && (self.gateways.contains(key) || self.admins.contains(key))
     }
@@ -202,7 +204,8 @@ impl Pending {
         self.signatures.keys()
     }
 
-    /// Rebuilds a signer's envelope. A cosigner's envelope verifies only if its action is replaced by the [`Action::Cosign`].
+    /// Rebuilds a signer's envelope. A cosigner's envelope verifies only if its action is replaced by the
+    /// [`Action::Cosign`].
     pub fn envelope(&self, signer: &PublicKey) -> Option<Envelope> {
         let ((nonce, not_after), signature) = *self.signatures.get(signer)?;
         Some(Envelope {

@@ -77,7 +77,8 @@ pub(crate) struct AllocationCache {
     pub(crate) newest: Option<(Epoch, Arc<EpochAllocation>)>,
     /// The allocation of the epoch that is [being prepared](crate::Ledger::next_preparation) for sealing.
     pub(crate) prepared: Option<(Epoch, EpochAllocation)>,
-    /// The work budget for the next preparation: the values booked since terms changed, or a preparation began or was used.
+    /// The work budget for the next preparation: the values booked since terms changed, or a preparation
+    /// began or was used.
     pub(crate) credit: usize,
     /// The components of the most recent allocation, for epochs with the same terms.
     pub(crate) components: Arc<Components>,
@@ -144,8 +145,8 @@ impl AllocationCache {
         self.settled.insert(epoch, allocation.delivered().collect());
     }
 
-    /// The owners whose deliveries have changed since their last seal, and all members with fills. Any other asset needs an adjustment only if
-    /// something was booked to it. `None` if that is unknown.
+    /// The owners whose deliveries have changed since their last seal, and all members with fills. Any other
+    /// asset needs an adjustment only if something was booked to it. `None` if that is unknown.
     pub(crate) fn unsettled(&self, epoch: Epoch, allocation: &EpochAllocation) -> Option<BTreeSet<Handle>> {
         let settled = self.settled.get(&epoch)?;
         let now = allocation.delivered().zip(allocation.owners());

@@ -23,11 +23,13 @@ pub struct Row {
     pub energy: i64,
     /// The CO2, in grams.
     pub co2eq: i64,
-    /// The kind code: 0 metered feed-in; 1 metered consumption; 2 residual; 3 contract; 4 counter. Rules 2 add 5 to 8 for residuals (`.end`,
-    /// then `.net`, with the closed asset delivering or receiving), and 9 and 10 for contracts whose value is one more or one less than that
-    /// of their energy. 11 and 12 are a member's deliveries to and from a market. A reversal adds 16.
+    /// The kind code: 0 metered feed-in; 1 metered consumption; 2 residual; 3 contract; 4 counter. Rules 2
+    /// add 5 to 8 for residuals (`.end`, then `.net`, with the closed asset delivering or receiving), and 9
+    /// and 10 for contracts whose value is one more or one less than that of their energy. 11 and 12 are a
+    /// member's deliveries to and from a market. A reversal adds 16.
     pub kind: u8,
-    /// The number of the contract, or of the label: the epoch's labels are numbered in the order in which they were first booked.
+    /// The number of the contract, or of the label: the epoch's labels are numbered in the order in which
+    /// they were first booked.
     pub subject: u32,
 }
 
@@ -63,7 +65,8 @@ impl Row {
         }
     }
 
-    /// Converts a reversal to negative amounts in the original direction, so that rows can be summed. It is its own inverse.
+    /// Converts a reversal to negative amounts in the original direction, so that rows can be summed. It is
+    /// its own inverse.
     #[must_use]
     pub fn signed(self) -> Row {
         match self.kind & BACK {
@@ -110,7 +113,8 @@ impl Row {
         i64::try_from(merit_order::value(terms, energy.into()) + odd).ok()
     }
 
-    /// Converts the row to a stored statement, if it is valid for the ledger's bounds and the epoch's number of labels.
+    /// Converts the row to a stored statement, if it is valid for the ledger's bounds and the epoch's number
+    /// of labels.
     pub(crate) fn stored(&self, bounds: Bounds, labels: usize) -> Option<Stored> {
         let kind = self.kind & !BACK;
         let back = self.kind & BACK != 0;

@@ -1,4 +1,5 @@
-//! An index of the non-firm contracts by either side. It is derived data, and is built only once a market takes orders.
+//! An index of the non-firm contracts by either side. It is derived data, and is built only once a market
+//! takes orders.
 
 use crate::base::units::Epoch;
 use crate::model::asset::Handle;

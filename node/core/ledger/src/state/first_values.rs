@@ -1,7 +1,8 @@
-//! The earliest epoch for which each asset has reported a value since rules 5 came into force. No outcome depends on this.
+//! The earliest epoch for which each asset has reported a value since rules 5 came into force. No outcome
+//! depends on this.
 //!
-//! Bills need it to tell a meter with a gap from an asset that has no meter, without searching the archive. Adopting rules 5 enters
-//! the meters of that time with the first epoch that is still to be sealed.
+//! Bills need it to tell a meter with a gap from an asset that has no meter, without searching the archive.
+//! Adopting rules 5 enters the meters of that time with the first epoch that is still to be sealed.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::shared::Shared;

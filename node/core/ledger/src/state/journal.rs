@@ -1,7 +1,8 @@
 //! Journals: the statements of `(asset, epoch)` in booking order.
 //!
-//! A statement is stored once, in its epoch's book ([`crate::state::stored`]), and the journals of its two sides refer to it by
-//! number. Journals are append-only. The sealed prefix (the watermark) only grows, and statements beyond it are *late*.
+//! A statement is stored once, in its epoch's book ([`crate::state::stored`]), and the journals of its two
+//! sides refer to it by number. Journals are append-only. The sealed prefix (the watermark) only grows, and
+//! statements beyond it are *late*.
 
 use crate::base::chunks::Chunks;
 use crate::base::multimap::{List, MultiMap};
@@ -72,7 +73,8 @@ pub(crate) struct Tally {
 const HASHED_AT_ONCE: usize = 3;
 /// Up to this many statements per asset are hashed in batches, while their epoch is prepared or sealed.
 pub(crate) const HASHED_PER_ASSET: usize = 4;
-/// A journal of this length is hashed as it grows even in such an epoch, so that sealing it alone stays quick.
+/// A journal of this length is hashed as it grows even in such an epoch, so that sealing it alone stays
+/// quick.
 const VERY_LONG: usize = 1024;
 
 /// The sealed part of a journal.
@@ -80,7 +82,8 @@ const VERY_LONG: usize = 1024;
 pub(crate) struct Prefix {
     /// The number of sealed statements, at least 1.
     pub(crate) watermark: usize,
-    /// The sealed balance of a long journal. For a short one it is summed on demand, which saves 128 bytes per seal.
+    /// The sealed balance of a long journal. For a short one it is summed on demand, which saves 128 bytes
+    /// per seal.
     balance: Option<Box<Balance>>,
     /// The Merkle frontier over the sealed statements.
     pub(crate) frontier: Frontier,
@@ -301,7 +304,8 @@ impl Book {
         }
     }
 
-    /// Like `push`, without hashing, for statements that are sealed or about to be. Returns the statement's number.
+    /// Like `push`, without hashing, for statements that are sealed or about to be. Returns the statement's
+    /// number.
     pub(crate) fn put(&mut self, stored: Stored) -> u32 {
         let number = self.statements.push(&stored);
         for asset in [stored.from, stored.to] {

@@ -1,8 +1,9 @@
 //! Duplicate detection: the outcome of each request, stored for as long as a retry can arrive.
 //!
-//! A retry with the same `(signer, nonce)` and action returns the first outcome and has no effect; with another action it is
-//! refused. An entry expires with its `not_after`, after which the envelope itself is refused. A retry signed with a later
-//! `not_after` extends the entry. Time skipped by a [`crate::Body::Jump`] doesn't count, because no client could retry during the outage.
+//! A retry with the same `(signer, nonce)` and action returns the first outcome and has no effect; with
+//! another action it is refused. An entry expires with its `not_after`, after which the envelope itself is
+//! refused. A retry signed with a later `not_after` extends the entry. Time skipped by a
+//! [`crate::Body::Jump`] doesn't count, because no client could retry during the outage.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::units::Timestamp;
@@ -122,7 +123,8 @@ impl NonceTable {
     }
 }
 
-/// A table's canonical bytes, except for the outcomes that list seals. Those are encoded later, while the ledger isn't locked.
+/// A table's canonical bytes, except for the outcomes that list seals. Those are encoded later, while the
+/// ledger isn't locked.
 #[derive(Debug)]
 pub(crate) struct CapturedNonces {
     bytes: Vec<u8>,

@@ -1,8 +1,10 @@
-//! The books that are in memory, with indexes that spare the work after each block a scan of them. During an import or a correction,
-//! a whole year of epochs may be waiting here, and small days stay for as long as their values may be corrected.
+//! The books that are in memory, with indexes that spare the work after each block a scan of them. During an
+//! import or a correction, a whole year of epochs may be waiting here, and small days stay for as long as
+//! their values may be corrected.
 //!
-//! Every change goes through [`ResidentBooks::entry`]. Callers change one book many times in a row, so it is indexed only when they
-//! turn to another, or call [`ResidentBooks::update_indexes`]. The indexes are current between log entries.
+//! Every change goes through [`ResidentBooks::entry`]. Callers change one book many times in a row, so it is
+//! indexed only when they turn to another, or call [`ResidentBooks::update_indexes`]. The indexes are current
+//! between log entries.
 
 use crate::base::epoch_map::EpochMap;
 use crate::base::epoch_set::{EpochSet, only};

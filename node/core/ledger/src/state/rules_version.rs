@@ -1,8 +1,9 @@
 //! The versions of the rules and their differences. Only `apply/rules_version.rs` (which sealing to use) and
 //! `state/ledger/terms.rs` (which actions and terms exist) also depend on the version.
 //!
-//! A cluster starts with the rules named in its first entry, by default rules 1. An adopted version applies to every epoch
-//! without a seal. An epoch keeps the rules of its first seal, so old logs replay to the same bytes.
+//! A cluster starts with the rules named in its first entry, by default rules 1. An adopted version applies
+//! to every epoch without a seal. An epoch keeps the rules of its first seal, so old logs replay to the same
+//! bytes.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::units::Epoch;
@@ -24,14 +25,17 @@ pub(crate) enum Rules {
     /// Deliveries are computed per asset, when it is sealed. Terms apply to all epochs.
     #[default]
     One,
-    /// Deliveries are allocated for the epoch as a whole; sealing an asset books its adjustments. Terms belong to epochs.
+    /// Deliveries are allocated for the epoch as a whole; sealing an asset books its adjustments. Terms
+    /// belong to epochs.
     Two,
-    /// Like rules 2, but priorities hold across owners, and confirmed contracts are protected against one-sided changes.
+    /// Like rules 2, but priorities hold across owners, and confirmed contracts are protected against
+    /// one-sided changes.
     Three,
-    /// Like rules 3, but keys with roles have a horizon and budgets, and there are markets. Seals without fills are the same, so
-    /// epochs of rules 3 count as these.
+    /// Like rules 3, but keys with roles have a horizon and budgets, and there are markets. Seals without
+    /// fills are the same, so epochs of rules 3 count as these.
     Four,
-    /// Like rules 4, but energy that a contract delivered backs a fill, and orders are protected against changes above their member.
+    /// Like rules 4, but energy that a contract delivered backs a fill, and orders are protected against
+    /// changes above their member.
     Five,
 }
 
@@ -60,7 +64,8 @@ impl Rules {
         }
     }
 
-    /// Whether closing an asset again considers all bookings of the epoch, not only those since the last seal.
+    /// Whether closing an asset again considers all bookings of the epoch, not only those since the last
+    /// seal.
     pub(crate) fn looks_back(self) -> bool {
         self >= Rules::Two
     }

@@ -19,7 +19,8 @@ pub(crate) type Allowances = BTreeMap<(AssetId, Epoch), (Allowance, Timestamp)>;
 pub(crate) struct Safeguards {
     /// The last moment at which each proposal can be confirmed. One that is missing has lapsed.
     pub(crate) proposals: BTreeMap<ContractId, Timestamp>,
-    /// The pending actions that were executed with a later date, and that date. An entry counts only while its action is pending.
+    /// The pending actions that were executed with a later date, and that date. An entry counts only while
+    /// its action is pending.
     pub(crate) deferred: BTreeMap<Digest, Epoch>,
     /// The meters whose direction no longer follows their rule.
     pub(crate) directions: BTreeMap<Handle, MeterDirection>,

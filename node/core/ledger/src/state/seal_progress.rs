@@ -1,4 +1,5 @@
-//! Tracks the epochs whose seals match their terms, and the assets that could not be sealed. No outcome depends on this.
+//! Tracks the epochs whose seals match their terms, and the assets that could not be sealed. No outcome
+//! depends on this.
 //!
 //! Bookings aren't tracked: they leave a journal open, and only the sealing of that journal is recorded.
 
@@ -13,7 +14,8 @@ use std::ops::Range;
 /// The maximum number of held assets that are remembered per epoch.
 const MAX_HELD: usize = 16;
 
-/// The sealing progress. Only `complete` follows from the log alone. The other fields are local to this process.
+/// The sealing progress. Only `complete` follows from the log alone. The other fields are local to this
+/// process.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SealProgress {
     /// The epochs that were sealed as a whole under their current terms, with no asset held.
@@ -48,15 +50,15 @@ impl SealProgress {
         self.terms_index = index;
     }
 
-    /// Moves `complete` and `unaffected` to `checked`. Snapshots of earlier rules lack the first, so nodes agree on it only from the
-    /// adoption on.
+    /// Moves `complete` and `unaffected` to `checked`. Snapshots of earlier rules lack the first, so nodes
+    /// agree on it only from the adoption on.
     pub(crate) fn rules_adopted(&mut self) {
         self.checked.add(&std::mem::take(&mut self.complete));
         self.checked.add(&std::mem::take(&mut self.unaffected));
     }
 
-    /// Records that the entry at `index` changed the terms of these epochs. `assets` are both sides of a contract, or an asset with a
-    /// new rule and its former upstreams.
+    /// Records that the entry at `index` changed the terms of these epochs. `assets` are both sides of a
+    /// contract, or an asset with a new rule and its former upstreams.
     pub(crate) fn terms_changed(&mut self, index: u64, epochs: Range<u64>, assets: &[Handle]) {
         self.terms_index = index;
         self.unaffected.add(&self.complete.part(epochs.clone()));
@@ -81,7 +83,8 @@ impl SealProgress {
         }
     }
 
-    /// Records that part of an epoch was sealed, except the `held` assets. This may change other contracts' deliveries.
+    /// Records that part of an epoch was sealed, except the `held` assets. This may change other contracts'
+    /// deliveries.
     pub(crate) fn sealed_part(&mut self, epoch: Epoch, is_in_part: impl Fn(&AssetId) -> bool, held: &[Held]) {
         self.invalidate(only(epoch));
         let mut known = self.held.remove(&epoch).unwrap_or_default();

@@ -1,17 +1,20 @@
 //! Snapshots: the whole state at one log index, as bytes.
 //!
-//! A restored ledger behaves exactly like the original, retries included, so a snapshot plus the rest of the log equals the whole log.
+//! A restored ledger behaves exactly like the original, retries included, so a snapshot plus the rest of the
+//! log equals the whole log.
 //!
 //! # Layout
 //!
-//! A version byte, [`crate::base::canonical`] fields, and their CRC-32C; before version 12, their SHA-256 (domain `snapshot`).
-//! A statement is: index (8 bytes),
-//! position, from, to (4 each, assets by handle), energy, co2 (8 each), kind (1 byte: 0 metered feed-in, 1 metered draw, 2 residual,
-//! 3 contract, 4 counter) and the number of its label or contract (4). Derived data (journal entries, balances, indexes) is rebuilt,
-//! except Merkle frontiers, which would require hashing every sealed statement. Archived epochs ([`crate::state::archive`]) are
-//! referred to by their files. Compression and encryption are left to the storage layer.
+//! A version byte, [`crate::base::canonical`] fields, and their CRC-32C; before version 12, their SHA-256
+//! (domain `snapshot`). A statement is: index (8 bytes), position, from, to (4 each, assets by handle),
+//! energy, co2 (8 each), kind (1 byte: 0 metered feed-in, 1 metered draw, 2 residual, 3 contract, 4 counter)
+//! and the number of its label or contract (4). Derived data (journal entries, balances, indexes) is rebuilt,
+//! except Merkle frontiers, which would require hashing every sealed statement. Archived epochs
+//! ([`crate::state::archive`]) are referred to by their files. Compression and encryption are left to the
+//! storage layer.
 //!
-//! With rules 3 in force, the ranges of completely sealed epochs follow the data of rules 2. Older builds refuse those rules first.
+//! With rules 3 in force, the ranges of completely sealed epochs follow the data of rules 2. Older builds
+//! refuse those rules first.
 //!
 //! | version | difference |
 //! | --- | --- |
@@ -149,7 +152,8 @@ impl Captured {
         out.finish();
     }
 
-    /// Encodes assets, contracts and rosters. `booked` adds the contracts' energy in the epochs that are in memory.
+    /// Encodes assets, contracts and rosters. `booked` adds the contracts' energy in the epochs that are in
+    /// memory.
     pub(crate) fn encode_tables(&self, booked: bool, out: &mut ChunkedEncoder<'_>) {
         let (assets, links) = &self.assets;
         out.next().count(assets.len());
@@ -179,8 +183,8 @@ const PIECE: usize = 1 << 20;
 /// The size of a chunk that is only hashed. Its buffer is reused, and fits into the CPU's first cache.
 const HASHED_PIECE: usize = 8 << 10;
 
-/// Encodes into chunks that are never reallocated once they are large. Snapshots are encoded at low priority, and an
-/// allocator that moves tens of megabytes holds a lock that other threads would wait for.
+/// Encodes into chunks that are never reallocated once they are large. Snapshots are encoded at low priority,
+/// and an allocator that moves tens of megabytes holds a lock that other threads would wait for.
 pub(crate) struct ChunkedEncoder<'a> {
     sink: Sink<'a>,
     open: Encoder,
@@ -279,7 +283,8 @@ pub(crate) fn inconsistent(what: &'static str) -> SnapshotError {
 /// The domain of [`book_digest`], which hashes a book's bytes in a snapshot of version 11.
 pub(crate) const BOOK_DOMAIN: &str = "checkpoint-epoch";
 
-/// The digest that stands for a book in a [checkpoint](crate::checkpoint). Certificates sign it, so its bytes must never change.
+/// The digest that stands for a book in a [checkpoint](crate::checkpoint). Certificates sign it, so its bytes
+/// must never change.
 pub(crate) fn book_digest(book: &Book) -> Digest {
     ChunkedEncoder::digest(BOOK_DOMAIN, |out| encode_hashed_book(book, out))
 }

@@ -1,4 +1,5 @@
-//! The compact form of statements, 32 bytes each. Names are numbers, and the epoch and a contract's value are derived.
+//! The compact form of statements, 32 bytes each. Names are numbers, and the epoch and a contract's value are
+//! derived.
 //!
 //! The log index is stored once per run of statements from the same entry.
 
@@ -49,12 +50,14 @@ pub(crate) enum Tag {
         label: u32,
     },
     Residual,
-    /// A residual under rules 2, with the side of the asset whose closing booked it, and whether it offsets the asset's own metered flow.
+    /// A residual under rules 2, with the side of the asset whose closing booked it, and whether it offsets
+    /// the asset's own metered flow.
     Closing {
         by: MeterSide,
         net: bool,
     },
-    /// A trade. `odd` is the rounding adjustment that makes the rounded values add up to the value of the total energy.
+    /// A trade. `odd` is the rounding adjustment that makes the rounded values add up to the value of the
+    /// total energy.
     Contract {
         contract: u32,
         odd: i8,
@@ -68,9 +71,10 @@ pub(crate) enum Tag {
 }
 
 impl Tag {
-    /// The kind code and subject number: 0 metered feed-in; 1 metered consumption; 2 residual; 3 contract; 4 counter. Rules 2 add 5 to 8 for
-    /// residuals (`.end`, then `.net`, with the closed asset delivering or receiving), and 9 and 10 for contracts whose value is one more or
-    /// one less than that of their energy. 11 and 12 are a member's deliveries to and from a market.
+    /// The kind code and subject number: 0 metered feed-in; 1 metered consumption; 2 residual; 3 contract; 4
+    /// counter. Rules 2 add 5 to 8 for residuals (`.end`, then `.net`, with the closed asset delivering or
+    /// receiving), and 9 and 10 for contracts whose value is one more or one less than that of their energy.
+    /// 11 and 12 are a member's deliveries to and from a market.
     pub(crate) fn numbers(self) -> (u8, u32) {
         match self {
             Tag::Metered {
@@ -195,7 +199,8 @@ impl Statements {
         self.get_near(number, &mut (self.entries.len() - 1))
     }
 
-    /// Like [`Statements::get`], without a search if the statement belongs to `entry`. Sets `entry` to the statement's.
+    /// Like [`Statements::get`], without a search if the statement belongs to `entry`. Sets `entry` to the
+    /// statement's.
     #[inline(always)]
     fn get_near(&self, number: u32, entry: &mut usize) -> Stored {
         let packed = self.packed.at(number as usize);

@@ -1,7 +1,7 @@
 //! The form in which the nonce table keeps outcomes.
 //!
-//! The outcome of sealing an epoch lists every seal, and an import seals millions within a nonce's lifetime. Most of these lists
-//! differ only in the epoch, so they are stored once.
+//! The outcome of sealing an epoch lists every seal, and an import seals millions within a nonce's lifetime.
+//! Most of these lists differ only in the epoch, so they are stored once.
 
 use crate::base::canonical::{Canonical, Encoder};
 use crate::base::units::Epoch;
@@ -18,7 +18,8 @@ const EPOCH_SEALED: u8 = 7;
 #[derive(Clone, Debug)]
 pub(crate) struct StoredOutcome {
     outcome: Outcome,
-    /// If the list in `outcome` belongs to another epoch: the actual epoch, and the lazily rebuilt original outcome.
+    /// If the list in `outcome` belongs to another epoch: the actual epoch, and the lazily rebuilt original
+    /// outcome.
     shared: Option<Box<(Epoch, OnceLock<Outcome>)>>,
 }
 

@@ -10,7 +10,8 @@ use crate::model::{contract, merit_order};
 use crate::state::stored::{Stored, Tag};
 use std::collections::BTreeMap;
 
-/// An epoch's label table. It is evicted with the epoch, because clients may give every settlement a different label.
+/// An epoch's label table. It is evicted with the epoch, because clients may give every settlement a
+/// different label.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Labels {
     labels: Vec<Label>,
@@ -111,7 +112,8 @@ impl<'a> SymbolTable<'a> {
         digest_one(|out| self.write_preimage(epoch, stored, out))
     }
 
-    /// Writes the bytes that the digest hashes. Metered statements, the majority, don't need the full statement for that.
+    /// Writes the bytes that the digest hashes. Metered statements, the majority, don't need the full
+    /// statement for that.
     pub(crate) fn write_preimage(&self, epoch: Epoch, stored: &Stored, out: &mut Encoder) {
         let (Tag::Metered { meter, label }, false) = (stored.tag, stored.back) else {
             return self.statement(epoch, stored).write_preimage(out);

@@ -155,7 +155,8 @@ pub fn parse(line: &str) -> Option<Action> {
         "roster" => Action::AddRoster {
             meters: roster(words.next().expect("meters")).into(),
         },
-        // `rows a,b,c EPOCH PLACE CONSUMPTION, PLACE CONSUMPTION …` books values by position in the roster of a, b and c.
+        // `rows a,b,c EPOCH PLACE CONSUMPTION, PLACE CONSUMPTION …` books values by position in the roster of
+        // a, b and c.
         "rows" => {
             let (meters, epoch) = (roster(words.next().expect("meters")), words.epoch());
             let rows = line.trim_start().splitn(4, ' ').nth(3).expect("rows");

@@ -1,4 +1,5 @@
-//! Rules 3: one side can't empty a confirmed contract or block another party, and ordinary business doesn't wait.
+//! Rules 3: one side can't empty a confirmed contract or block another party, and ordinary business doesn't
+//! wait.
 
 use ledger::model::contract::LAST_PRIORITY;
 

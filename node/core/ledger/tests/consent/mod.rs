@@ -37,7 +37,8 @@ fn epoch(number: u64) -> Epoch {
     Epoch::new(number).expect("an epoch")
 }
 
-/// Signs and applies an action, and returns a one-word summary of its outcome. The ledger also passes through a snapshot.
+/// Signs and applies an action, and returns a one-word summary of its outcome. The ledger also passes through
+/// a snapshot.
 fn act(cluster: &mut Cluster, signer: u8, action: &Action) -> String {
     let envelope = cluster.signed(&key(signer), action.clone());
     let outcome = cluster.submit(envelope);

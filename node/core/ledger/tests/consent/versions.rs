@@ -6,7 +6,8 @@ use super::*;
 
 const WAITS_FOR_BUYER: &str = r#"waits for ["b/flat"] or 0 admins"#;
 
-/// Replaces `ppa`, whose energy is 2,000 Wh. The ids have the seller's prefix, which must not keep the buyer from signing.
+/// Replaces `ppa`, whose energy is 2,000 Wh. The ids have the seller's prefix, which must not keep the buyer
+/// from signing.
 fn version(number: u32, energy: i64, valid_from: Option<u64>) -> Action {
     let name = |number| match number {
         1 => "ppa".to_owned(),

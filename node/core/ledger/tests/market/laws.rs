@@ -1,5 +1,5 @@
-//! The laws of a market, checked on the results of random epochs with nested meters, contracts and corrections. Law 10 needs a study,
-//! so its test is in `node/offline/study/tests/cluster_market.rs`.
+//! The laws of a market, checked on the results of random epochs with nested meters, contracts and
+//! corrections. Law 10 needs a study, so its test is in `node/offline/study/tests/cluster_market.rs`.
 
 use super::*;
 use ledger::market::Cleared;
@@ -143,7 +143,8 @@ impl Case {
         })
     }
 
-    /// What each member that `trades` must sell to end with nothing, after its contracts and the sales below it. A purchase is negative.
+    /// What each member that `trades` must sell to end with nothing, after its contracts and the sales below
+    /// it. A purchase is negative.
     fn exact_sales(&self, without_market: &Ledger, trades: [bool; 6]) -> [i64; 6] {
         let mut sales = [0; 6];
         for member in (0..6)

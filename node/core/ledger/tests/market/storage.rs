@@ -10,7 +10,8 @@ use ledger::query::certificate::{ClearingProof, verify_clearing};
 use ledger::state::archive::EvictionPolicy;
 use loggen::Archiving;
 
-/// Checks the invariants, and that preparing seals, restarting and archiving change nothing. Returns the number of evictions.
+/// Checks the invariants, and that preparing seals, restarting and archiving change nothing. Returns the
+/// number of evictions.
 pub fn replay(cluster: &Cluster) -> usize {
     let (mut prepared, mut archiving) = (Ledger::new(), Archiving::default());
     let mut invariants = InvariantChecker::new();

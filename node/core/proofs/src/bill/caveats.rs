@@ -1,5 +1,5 @@
-//! What an asset's journals don't show: the epochs that await a seal for other reasons than its own statements, and whether its
-//! contracts have real prices.
+//! What an asset's journals don't show: the epochs that await a seal for other reasons than its own
+//! statements, and whether its contracts have real prices.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,8 +75,8 @@ impl Caveats {
         caveats
     }
 
-    /// Adds the epochs in which the asset's orders await their clearing, or its fills the first seals below it. Voters don't demand
-    /// these, since orders and values keep arriving.
+    /// Adds the epochs in which the asset's orders await their clearing, or its fills the first seals below
+    /// it. Voters don't demand these, since orders and values keep arriving.
     pub fn add_open_trades(&mut self, ledger: &Ledger, asset: &AssetId, period: &Period) {
         for epoch in ledger.fill_epochs(asset, period.range()) {
             if ledger.awaits_seal_below(asset, epoch) {
@@ -125,7 +125,8 @@ impl Caveats {
         *self == Caveats::default()
     }
 
-    /// Whether these caveats include all that a voter has `found`. They may include more, since epochs are sealed meanwhile.
+    /// Whether these caveats include all that a voter has `found`. They may include more, since epochs are
+    /// sealed meanwhile.
     pub fn cover(&self, found: &Caveats) -> bool {
         self.study == found.study && found.epochs.keys().all(|epoch| self.epochs.contains_key(epoch))
     }

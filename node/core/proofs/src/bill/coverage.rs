@@ -157,7 +157,8 @@ fn clearing(entry: Option<&EpochProof>) -> Option<&Clearing> {
     Some(&entry?.cleared.as_ref()?.clearing)
 }
 
-/// The epochs that are not fully covered, then those with deliveries under unbound terms, then those with estimates.
+/// The epochs that are not fully covered, then those with deliveries under unbound terms, then those with
+/// estimates.
 pub(super) fn remarks(proof: &Proof, checked: &Checked) -> Vec<Span> {
     let mut remarks = Vec::new();
     for (epoch, entry) in entries(proof) {

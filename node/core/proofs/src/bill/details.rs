@@ -1,4 +1,5 @@
-//! What the invoice page shows beyond the other formats: the days of a period, and the nodes that signed its bill.
+//! What the invoice page shows beyond the other formats: the days of a period, and the nodes that signed its
+//! bill.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! Assembles a proof from an asset's journals and fills, one epoch at a time.
 //!
-//! The ledger keeps applying entries meanwhile. Journals only grow, so a draft ignores whatever came after the entry of its [`Query`], and every
-//! node that has applied that entry assembles the same content.
+//! The ledger keeps applying entries meanwhile. Journals only grow, so a draft ignores whatever came after
+//! the entry of its [`Query`], and every node that has applied that entry assembles the same content.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -404,7 +404,8 @@ fn chains(ledger: &Ledger, mut needed: BTreeSet<u64>) -> Vec<Chain> {
     chains
 }
 
-/// All levels of a Merkle tree, from the leaves up. A node without a sibling moves up unchanged, which gives the tree of RFC 6962.
+/// All levels of a Merkle tree, from the leaves up. A node without a sibling moves up unchanged, which gives
+/// the tree of RFC 6962.
 #[derive(Debug)]
 struct Tree {
     levels: Vec<Vec<Digest>>,

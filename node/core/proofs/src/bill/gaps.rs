@@ -1,6 +1,7 @@
 //! Finds the meters of a bill that have values in only some of its sealed epochs.
 //!
-//! The ledger doesn't know which meters should have values, so this is a warning beside the bill, and no part of it.
+//! The ledger doesn't know which meters should have values, so this is a warning beside the bill, and no part
+//! of it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

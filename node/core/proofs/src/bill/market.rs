@@ -1,4 +1,5 @@
-//! An epoch's fills and imbalance. The clearing gives the fills and the prices, and the sealed journal how much of each is backed.
+//! An epoch's fills and imbalance. The clearing gives the fills and the prices, and the sealed journal how
+//! much of each is backed.
 //!
 //! The rule is in docs/reference/rules.md, "Backing and imbalance".
 

@@ -4,7 +4,8 @@
 //! journals ─ Draft ─ Proof ─ check ─ Figures ─ Bill ─ text, CSV, HTML, JSON, invoice
 //! ```
 //!
-//! A [`Bill`] can only be computed from a [`Proof`], so a node, `gridseal bill` and `gridseal verify` show the same figures.
+//! A [`Bill`] can only be computed from a [`Proof`], so a node, `gridseal bill` and `gridseal verify` show
+//! the same figures.
 //!
 //! # What `gridseal verify` proves
 //!

@@ -1,4 +1,5 @@
-//! What keeps a bill from being sent, in a form from which the invoice page and the command derive their advice.
+//! What keeps a bill from being sent, in a form from which the invoice page and the command derive their
+//! advice.
 
 use ledger::NodeId;
 
@@ -38,7 +39,8 @@ impl Bill {
         }
     }
 
-    /// The first epoch in which the asset or a partner is held, with that asset if the proof tells which it is.
+    /// The first epoch in which the asset or a partner is held, with that asset if the proof tells which it
+    /// is.
     #[doc(hidden)]
     pub fn first_hold(&self) -> Option<(u64, Option<&str>)> {
         let mut spans = self.parts().flat_map(|part| &part.remarks);

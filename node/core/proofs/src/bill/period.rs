@@ -47,7 +47,8 @@ fn time_zone(name: &str) -> Result<TimeZone, PeriodError> {
 }
 
 impl Period {
-    /// The period of a `month`, or `from` one date, time or epoch `to` another. A date or an epoch is included; a time is not.
+    /// The period of a `month`, or `from` one date, time or epoch `to` another. A date or an epoch is
+    /// included; a time is not.
     ///
     /// # Errors
     /// The parameter that is missing or wrong.
@@ -93,7 +94,8 @@ impl Period {
         }
     }
 
-    /// Reads one end as [`Period::parse`] does: for `from` the first epoch, and for `to` the first one after the period.
+    /// Reads one end as [`Period::parse`] does: for `from` the first epoch, and for `to` the first one after
+    /// the period.
     #[doc(hidden)]
     pub fn parse_edge(
         field: &'static str,

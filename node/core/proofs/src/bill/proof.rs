@@ -19,7 +19,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::caveats::{Caveats, is_of_community};
 use super::period::Period;
 
-/// The `format` of a proof. It also fixes the bytes of the bill's text, CSV and HTML, which verifiers compare.
+/// The `format` of a proof. It also fixes the bytes of the bill's text, CSV and HTML, which verifiers
+/// compare.
 pub const FORMAT: &str = "gridseal-bill/1";
 
 /// The `format` of a proof with caveats, which an older verifier would overlook.
@@ -274,7 +275,8 @@ impl Proof {
         self.since.as_ref()?.current.as_ref()
     }
 
-    /// The baseline of a later bill for `period`: that period as this bill corrected it, or else this bill's own period.
+    /// The baseline of a later bill for `period`: that period as this bill corrected it, or else this bill's
+    /// own period.
     pub fn baseline(&self, period: &Period) -> &Proof {
         let corrected = self
             .corrected()
@@ -341,8 +343,8 @@ impl Proof {
         }
     }
 
-    /// The digest of what the voters confirm: that these are the asset's newest seals and all its clearings of the period,
-    /// and these its contracts' terms.
+    /// The digest of what the voters confirm: that these are the asset's newest seals and all its clearings
+    /// of the period, and these its contracts' terms.
     ///
     /// It covers statements and fills through the digests of their seals and clearings. It leaves out
     /// `since`, whose proofs have references of their own.

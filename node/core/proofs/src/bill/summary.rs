@@ -28,7 +28,8 @@ pub struct Bill {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Corrections")]
     pub(super) corrections: Option<Corrections>,
-    /// The period's amount plus corrections; if the earlier bill has the same period, the corrections alone. Missing for a study's asset.
+    /// The period's amount plus corrections; if the earlier bill has the same period, the corrections alone.
+    /// Missing for a study's asset.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(super) due: String,
     /// The amount due, rounded to two decimals.
@@ -164,7 +165,8 @@ impl Bill {
         self.confirmed
     }
 
-    /// Whether no epoch awaits a seal or a certificate. Values and changes that arrive later can still correct a final bill.
+    /// Whether no epoch awaits a seal or a certificate. Values and changes that arrive later can still
+    /// correct a final bill.
     pub fn is_final(&self) -> bool {
         self.unfinished().is_empty()
     }
@@ -190,7 +192,8 @@ impl Bill {
         Some(reasons.join("; "))
     }
 
-    /// How many epochs the node had no time to check, if nothing else keeps the bill from being final. It continues with the next request.
+    /// How many epochs the node had no time to check, if nothing else keeps the bill from being final. It
+    /// continues with the next request.
     pub fn only_unchecked(&self) -> Option<u64> {
         let unfinished = self.unfinished();
         if unfinished.len() > 1 {
@@ -245,7 +248,8 @@ impl Bill {
         )
     }
 
-    /// The bill as release 0.2.0 wrote it, which didn't say whether it is final; `None` if that release can't have made its proof.
+    /// The bill as release 0.2.0 wrote it, which didn't say whether it is final; `None` if that release can't
+    /// have made its proof.
     pub fn without_finality(&self) -> Option<Bill> {
         if self.must_show_finality {
             return None;
@@ -256,7 +260,8 @@ impl Bill {
         })
     }
 
-    /// Why the proof would fail a verification, or be unconfirmed, in the fixed words of the text, CSV and HTML.
+    /// Why the proof would fail a verification, or be unconfirmed, in the fixed words of the text, CSV and
+    /// HTML.
     pub fn warning(&self) -> Option<String> {
         if let Some(block) = self.unlinked_block {
             return Some(unlinked(block));

@@ -41,7 +41,8 @@ impl Bill {
         }
     }
 
-    /// Computes the bill of a proof, trusting the genesis in it. Its signers need not be linked to that genesis.
+    /// Computes the bill of a proof, trusting the genesis in it. Its signers need not be linked to that
+    /// genesis.
     ///
     /// # Errors
     /// The first part of the proof that fails.

@@ -45,7 +45,8 @@ pub fn set_admins(input: &Input) -> Result<Action, InputError> {
 /// The action of `access.replaceKey`.
 pub fn replace_key(input: &Input) -> Result<Action, InputError> {
     let old = input.params.required("old", public_key)?;
-    // Refuse the string `undefined` here: treating it as absent would permanently revoke the key without a successor.
+    // Refuse the string `undefined` here: treating it as absent would permanently revoke the key without a
+    // successor.
     let new = match input.params.optional("new", |_| Ok(()))? {
         Some(()) => Some(input.params.required("new", public_key)?),
         None => None,

@@ -56,7 +56,8 @@ fn read_contract(params: &Params, id_seed: impl FnOnce() -> Vec<u8>) -> Result<N
     })
 }
 
-/// Returns the seed of generated ids. It must be the same for a retry, or the ledger would see a different action.
+/// Returns the seed of generated ids. It must be the same for a retry, or the ledger would see a different
+/// action.
 pub type IdNonce<'a> = &'a dyn Fn() -> Nonce;
 
 /// The action of `contract.add`.

@@ -88,7 +88,8 @@ pub fn market_and_epoch(input: &Input, params: &Params) -> Result<(AssetId, Epoc
     ))
 }
 
-/// Parses an order. Fractions are refused instead of rounded: they suggest kWh or cents, and an order is binding.
+/// Parses an order. Fractions are refused instead of rounded: they suggest kWh or cents, and an order is
+/// binding.
 fn order(json: &Json) -> Result<Order, ParseError> {
     let is_known = |name: &String| ["side", "energy", "price"].contains(&name.as_str());
     let fields = match json {

@@ -1,4 +1,5 @@
-//! Turns the parsed input of each write into its ledger action. A node's handlers and a signing client call the same functions.
+//! Turns the parsed input of each write into its ledger action. A node's handlers and a signing client call
+//! the same functions.
 
 pub mod access;
 pub mod asset;

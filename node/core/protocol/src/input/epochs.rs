@@ -1,7 +1,7 @@
 //! Parses epochs. New settlements may not be later than the year 2200.
 //!
-//! A larger epoch is a timestamp sent by mistake: Unix seconds would be booked 51,000 years ahead and stay the meter's latest balance
-//! forever. The ledger itself accepts any epoch, so old logs still apply.
+//! A larger epoch is a timestamp sent by mistake: Unix seconds would be booked 51,000 years ahead and stay
+//! the meter's latest balance forever. The ledger itself accepts any epoch, so old logs still apply.
 //!
 //! The epochs of terms may also be given as dates ([`dated`]).
 

@@ -6,7 +6,8 @@ use super::json;
 use super::query::{self, FORM};
 use super::suggest::nearest;
 
-/// Why a request is invalid. `field` names a parameter, `got` is what the client sent, and `expected` describes a valid value.
+/// Why a request is invalid. `field` names a parameter, `got` is what the client sent, and `expected`
+/// describes a valid value.
 #[derive(Debug, thiserror::Error)]
 #[allow(
     missing_docs,

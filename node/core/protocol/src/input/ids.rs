@@ -1,7 +1,7 @@
 //! Normalizes ids, so that two strings that look the same don't become two meters.
 //!
-//! `"pv1 "` and `"pv1"` look the same, and so do a precomposed and a decomposed `ä`. So a *new* id is normalized to Unicode NFC,
-//! trimmed, and stripped of invisible characters.
+//! `"pv1 "` and `"pv1"` look the same, and so do a precomposed and a decomposed `ä`. So a *new* id is
+//! normalized to Unicode NFC, trimmed, and stripped of invisible characters.
 
 use unicode_normalization::UnicodeNormalization as _;
 

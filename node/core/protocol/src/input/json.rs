@@ -1,11 +1,11 @@
 //! Request JSON, with every number kept as it was written.
 //!
-//! No value passes through floating point on its way to the ledger: `2.4999999999999999999` is not 2.5, and an integer above 2^53
-//! stays exact. A number remains text until [`super::parse`] rounds it, once. A query string is parsed into the same tree
-//! ([`super::query`]), which is why strings may hold numbers.
+//! No value passes through floating point on its way to the ledger: `2.4999999999999999999` is not 2.5, and
+//! an integer above 2^53 stays exact. A number remains text until [`super::parse`] rounds it, once. A query
+//! string is parsed into the same tree ([`super::query`]), which is why strings may hold numbers.
 //!
-//! Nesting is limited to [`MAX_DEPTH`], duplicate names are refused, and syntax errors report line and column. The syntax is
-//! serde_json's, without extensions.
+//! Nesting is limited to [`MAX_DEPTH`], duplicate names are refused, and syntax errors report line and
+//! column. The syntax is serde_json's, without extensions.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -46,7 +46,8 @@ impl Json {
             .map_err(|error| Malformed(format!("not UTF-8 from byte {}", error.valid_up_to())))?;
         // Windows tools write a byte order mark.
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        // Check the syntax of the whole body first, so that an error has its line and column in the body, not in a fragment.
+        // Check the syntax of the whole body first, so that an error has its line and column in the body, not
+        // in a fragment.
         let raw: &RawValue = serde_json::from_str(text).map_err(|error| Malformed(error.to_string()))?;
         Json::build(raw.get(), 0)
     }
@@ -149,7 +150,8 @@ fn quoted(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-/// Strips the line and column, which would mislead: the syntax was already checked, so the error refers to a fragment.
+/// Strips the line and column, which would mislead: the syntax was already checked, so the error refers to a
+/// fragment.
 fn without_position(error: serde_json::Error) -> Malformed {
     let message = error.to_string();
     let end = message.rfind(" at line ").unwrap_or(message.len());

@@ -1,4 +1,5 @@
-//! Parses and validates a request's query and body. Nodes and signing clients share this code, so both derive the same action.
+//! Parses and validates a request's query and body. Nodes and signing clients share this code, so both derive
+//! the same action.
 //!
 //! Body and query are merged; as in EAF, the body wins.
 

@@ -1,8 +1,9 @@
-//! Parsers from request values to validated types. An error names the field, the value received and what was expected.
+//! Parsers from request values to validated types. An error names the field, the value received and what was
+//! expected.
 //!
-//! A parser is a function from [`Json`] to a value. Numbers may always be sent as strings, as EAF's clients and query strings do.
-//! Fractions are rounded only here, half away from zero and without floating point. `null` means not given, and so does the
-//! `undefined` that JavaScript writes into a query.
+//! A parser is a function from [`Json`] to a value. Numbers may always be sent as strings, as EAF's clients
+//! and query strings do. Fractions are rounded only here, half away from zero and without floating point.
+//! `null` means not given, and so does the `undefined` that JavaScript writes into a query.
 
 use std::fmt::Display;
 use std::ops::RangeInclusive;
@@ -124,7 +125,8 @@ pub fn label(json: &Json) -> Result<Label, ParseError> {
     named(json, format_args!("{ID}, not starting with a dot"))
 }
 
-/// Parses a name. Meter ids are often numeric, and some clients send them as JSON numbers; all digits are preserved.
+/// Parses a name. Meter ids are often numeric, and some clients send them as JSON numbers; all digits are
+/// preserved.
 fn named<T: for<'a> TryFrom<&'a str, Error: Display>>(
     json: &Json,
     what: impl Display,
@@ -196,7 +198,8 @@ pub fn epoch(json: &Json) -> Result<Epoch, ParseError> {
     Epoch::new(value.unsigned_abs()).or_else(expected)
 }
 
-/// Parses a settlement's amount. A representable amount beyond the settlement limit is left for the ledger to refuse.
+/// Parses a settlement's amount. A representable amount beyond the settlement limit is left for the ledger to
+/// refuse.
 fn settled(json: &Json) -> Result<i64, ParseError> {
     rounded(-MAX_FIGURE, MAX_FIGURE)(json).or_else(|_| rounded(-MAX_SETTLEMENT, MAX_SETTLEMENT)(json))
 }
@@ -246,7 +249,8 @@ pub fn millionths<T: TryFrom<i64> + PartialOrd>(
     }
 }
 
-/// Parses non-negative watt-hours. A client that sends 0.2 means kWh or MWh, and must not get a contract that delivers nothing.
+/// Parses non-negative watt-hours. A client that sends 0.2 means kWh or MWh, and must not get a contract that
+/// delivers nothing.
 pub fn energy(json: &Json) -> Result<Wh, ParseError> {
     match rounded(0, MAX_FIGURE)(json)? {
         0 if number(json).is_some_and(is_fraction) => {
@@ -256,7 +260,8 @@ pub fn energy(json: &Json) -> Result<Wh, ParseError> {
     }
 }
 
-/// Parses signed millionths of the currency. A client that sends 0.12 or 5e-05 means whole units, and must not get a price of 0.
+/// Parses signed millionths of the currency. A client that sends 0.12 or 5e-05 means whole units, and must
+/// not get a price of 0.
 pub fn money(json: &Json) -> Result<MicroCurrency, ParseError> {
     if number(json).is_some_and(is_fraction) {
         return expected("whole millionths of the currency: 0.12 are 120000");
@@ -267,7 +272,8 @@ pub fn money(json: &Json) -> Result<MicroCurrency, ParseError> {
 /// Parses a page size, clamping it to `limit`.
 pub fn page(limit: usize) -> impl Fn(&Json) -> Result<usize, ParseError> {
     move |json| {
-        // Many languages write large numbers as `1e+21`. Such a value is clamped anyway, so its precision is irrelevant.
+        // Many languages write large numbers as `1e+21`. Such a value is clamped anyway, so its precision is
+        // irrelevant.
         let is_huge = || {
             number(json)
                 .filter(|text| text.starts_with(|first: char| first.is_ascii_digit()))

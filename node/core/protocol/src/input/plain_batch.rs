@@ -1,6 +1,8 @@
-//! A fast parser for the JSON and NDJSON batches that programs usually send: whole numbers, and normalized ids without escapes.
+//! A fast parser for the JSON and NDJSON batches that programs usually send: whole numbers, and normalized
+//! ids without escapes.
 //!
-//! It accepts only what the general parser accepts with the same result, and leaves everything else to that one, errors included.
+//! It accepts only what the general parser accepts with the same result, and leaves everything else to that
+//! one, errors included.
 
 use ledger::model::flow::Flow;
 use ledger::{Epoch, GramsCo2, Settlement, Wh};

@@ -1,7 +1,7 @@
 //! Parses query strings and forms as EAF's clients write them: `a[b]=c` is an object, `a[]=x` a list.
 //!
-//! All values are strings here; [`super::parse`] reads the numbers in them. Depth and number of values are limited, and duplicate
-//! names and invalid escapes are refused.
+//! All values are strings here; [`super::parse`] reads the numbers in them. Depth and number of values are
+//! limited, and duplicate names and invalid escapes are refused.
 
 use std::collections::BTreeMap;
 

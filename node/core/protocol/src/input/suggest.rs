@@ -1,6 +1,7 @@
 //! "Did you mean …?" suggestions for misspelled names.
 
-/// The name with the smallest edit distance, if that distance is within the given limit and less than half the length.
+/// The name with the smallest edit distance, if that distance is within the given limit and less than half
+/// the length.
 pub fn nearest(given: &str, names: impl Iterator<Item = &'static str>, most: usize) -> Option<&'static str> {
     // No name is this long, so skip the costly comparison.
     if given.len() > 64 {

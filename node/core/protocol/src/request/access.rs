@@ -21,7 +21,8 @@ request! {
 }
 
 request! {
-    /// Changes the limits of one key with roles, or the defaults for all. Omitted limits stay as they are. Admins only.
+    /// Changes the limits of one key with roles, or the defaults for all. Omitted limits stay as they are.
+    /// Admins only.
     SetLimits = "access.setLimits" [Write] -> write::Written;
     optional {
         key: String = ("key", KEY, "the key; omit it to change the defaults"),
@@ -35,8 +36,8 @@ request! {
 }
 
 request! {
-    /// The default limits, and the limits and usage of each key with roles. Admins and readers of `*` see all keys, others
-    /// their own.
+    /// The default limits, and the limits and usage of each key with roles. Admins and readers of `*` see all
+    /// keys, others their own.
     Limits = "access.limits" [Read] -> access::KeyLimits;
     optional {
         key: String = ("key", KEY, "only this key"),
@@ -46,8 +47,8 @@ request! {
 }
 
 request! {
-    /// What waits for a key: `actions` that lack its signature, `proposals` offered to its assets, and ended epochs whose seals
-    /// lack its audit `approvals`. `limit` and `offset` apply to each of the three lists.
+    /// What waits for a key: `actions` that lack its signature, `proposals` offered to its assets, and ended
+    /// epochs whose seals lack its audit `approvals`. `limit` and `offset` apply to each of the three lists.
     Pending = "access.pending" [Read] -> pending::Waiting;
     optional {
         key: String = ("key", KEY,
@@ -60,8 +61,8 @@ request! {
 }
 
 request! {
-    /// Gives a key a role on an asset, on a prefix (`coop/`, `meter-*`) or on every asset (`*`). The admins grant every role;
-    /// an operator grants `member` and `reader` on its own assets.
+    /// Gives a key a role on an asset, on a prefix (`coop/`, `meter-*`) or on every asset (`*`). The admins
+    /// grant every role; an operator grants `member` and `reader` on its own assets.
     Grant = "access.grant" [Write] -> write::Written;
     required {
         key: String = KEY,
@@ -89,7 +90,8 @@ request! {
 }
 
 request! {
-    /// Revokes a key for good. Its grants and its place as an admin or gateway go to the new key, if one is given. Admins only.
+    /// Revokes a key for good. Its grants and its place as an admin or gateway go to the new key, if one is
+    /// given. Admins only.
     ReplaceKey = "access.replaceKey" [Write] -> write::Written;
     required {
         old: String = ("old", KEY, "the public key to revoke"),

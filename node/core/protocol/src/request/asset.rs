@@ -11,8 +11,8 @@ shared! {
 }
 
 request! {
-    /// Creates or updates an asset. Its rule is replaced only if one is given. Any other field is stored as metadata (4 KiB in
-    /// all) and merged.
+    /// Creates or updates an asset. Its rule is replaced only if one is given. Any other field is stored as
+    /// metadata (4 KiB in all) and merged.
     Upsert = "asset.upsert" [Write, OpenFields] -> write::Written;
     required {
         asset_id: String = ASSET,
@@ -54,8 +54,8 @@ request! {
 }
 
 request! {
-    /// The assets that match a Mongo query, in this subset: equality, `$or`, `$and`, `$in`, `$ne`, `$exists`, `$regex`, dotted
-    /// paths.
+    /// The assets that match a Mongo query, in this subset: equality, `$or`, `$and`, `$in`, `$ne`, `$exists`,
+    /// `$regex`, dotted paths.
     Query = "asset.query" [Read] -> Vec<asset::Asset>;
     required {
         q: Value = ("q", QUERY, "the query, e.g. `q[$or][0][balancerule.to]=g`"),

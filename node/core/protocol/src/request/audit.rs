@@ -12,8 +12,8 @@ request! {
 }
 
 request! {
-    /// The approvals that the next seal needs, and its audit id. `success` is true if it needs none, as in EAF without rules.
-    /// The auditors in the payload approve with audit.approve.
+    /// The approvals that the next seal needs, and its audit id. `success` is true if it needs none, as in
+    /// EAF without rules. The auditors in the payload approve with audit.approve.
     RequestApproval = "audit.requestApproval" [Read] -> audit::Approval;
     optional {
         asset_id: String = ("assetId", ID, "the asset to be sealed"),
@@ -22,8 +22,8 @@ request! {
 }
 
 request! {
-    /// Sets how many approvals an asset's seals need, and from whom; 0 removes the rule. Admins only, except in a development
-    /// cluster.
+    /// Sets how many approvals an asset's seals need, and from whom; 0 removes the rule. Admins only, except
+    /// in a development cluster.
     SetRule = "audit.setRule" [Write] -> write::Written;
     required {
         asset_id: String = ASSET,

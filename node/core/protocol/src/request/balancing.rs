@@ -53,9 +53,10 @@ request! {
 }
 
 request! {
-    /// The balances of `n` consecutive epochs, newest first, each with the `time` at which its epoch begins: back from the
-    /// newest in which the asset has a statement and that isn't in the future, or is before `before`. If a balance covers more
-    /// than 1000 statements, `transactions` and `peers` are empty and `omitted` has the count; balancing.balance returns them.
+    /// The balances of `n` consecutive epochs, newest first, each with the `time` at which its epoch begins:
+    /// back from the newest in which the asset has a statement and that isn't in the future, or is before
+    /// `before`. If a balance covers more than 1000 statements, `transactions` and `peers` are empty and
+    /// `omitted` has the count; balancing.balance returns them.
     LatestBalances = "balancing.latestBalances" [ReadSealed] -> Vec<balance::AnyBalance>;
     required {
         asset_id: String = ASSET,
@@ -67,8 +68,9 @@ request! {
 }
 
 request! {
-    /// An asset's bill: metered energy, contracts' deliveries, fills and imbalance, with a proof that `gridseal verify` checks
-    /// against the genesis. The period is a `month`, or `from` and `to`: at most 36,000 epochs and 300,000 statements.
+    /// An asset's bill: metered energy, contracts' deliveries, fills and imbalance, with a proof that
+    /// `gridseal verify` checks against the genesis. The period is a `month`, or `from` and `to`: at most
+    /// 36,000 epochs and 300,000 statements.
     Bill = "balancing.bill" [ReadSealed] -> bill::BillWithProof;
     required {
         asset_id: String = ASSET,
@@ -85,8 +87,9 @@ request! {
 }
 
 request! {
-    /// Why an asset's PPAs may have delivered another amount than expected in the period of a bill: missing or estimated values of
-    /// others, their dates, or their caps. It lists the PPAs that are active in the period or have such a cause, oldest first.
+    /// Why an asset's PPAs may have delivered another amount than expected in the period of a bill: missing
+    /// or estimated values of others, their dates, or their caps. It lists the PPAs that are active in the
+    /// period or have such a cause, oldest first.
     Diagnosis = "balancing.diagnosis" [ReadSealed] -> Vec<diagnosis::Diagnosis>;
     required {
         asset_id: String = ASSET,
@@ -100,9 +103,9 @@ request! {
 }
 
 request! {
-    /// The progress of the latest epochs, newest first: the numbers of statements, seals and open assets. An archived epoch,
-    /// which is sealed and certified, is listed without these numbers, and so is every epoch for a reader without a role on
-    /// `*`.
+    /// The progress of the latest epochs, newest first: the numbers of statements, seals and open assets. An
+    /// archived epoch, which is sealed and certified, is listed without these numbers, and so is every epoch
+    /// for a reader without a role on `*`.
     Epochs = "balancing.epochs" [ReadSealed] -> Vec<epoch::EpochSummary>;
     optional {
         before: u64 = BEFORE,
@@ -112,8 +115,9 @@ request! {
 }
 
 request! {
-    /// An epoch's energy flows among an asset and those directly below it, each including its own downstream; the contracts'
-    /// deliveries; and the open assets, with the reason. The largest parties are named and the rest combined.
+    /// An epoch's energy flows among an asset and those directly below it, each including its own downstream;
+    /// the contracts' deliveries; and the open assets, with the reason. The largest parties are named and the
+    /// rest combined.
     Epoch = "balancing.epoch" [ReadSealed] -> epoch::EpochFlows;
     required {
         epoch: u64 = EPOCH,
@@ -125,9 +129,9 @@ request! {
 }
 
 request! {
-    /// The energy that an asset, including its downstream, received from and delivered to others in its latest epochs, newest
-    /// first, netted per counterparty. The newest 48 archived epochs are read; older ones are listed without figures, as are
-    /// all for the role `metering`.
+    /// The energy that an asset, including its downstream, received from and delivered to others in its
+    /// latest epochs, newest first, netted per counterparty. The newest 48 archived epochs are read; older
+    /// ones are listed without figures, as are all for the role `metering`.
     Course = "balancing.course" [ReadSealed] -> Vec<epoch::Exchanged>;
     required {
         asset_id: String = ASSET,
@@ -139,8 +143,8 @@ request! {
 }
 
 request! {
-    /// The statements of an asset's epoch in booking order, and how many of them the newest seal covers. The role `metering`
-    /// gets only the asset's own metered statements.
+    /// The statements of an asset's epoch in booking order, and how many of them the newest seal covers. The
+    /// role `metering` gets only the asset's own metered statements.
     Journal = "balancing.journal" [ReadSealed] -> statement::Journal;
     required {
         asset_id: String = ASSET,
@@ -153,8 +157,9 @@ request! {
 }
 
 request! {
-    /// The metered statements of several meters in several epochs. The response may cover only the first epochs: send the rest
-    /// again. It is empty if the first alone is too large; then name fewer meters, or page through balancing.journal.
+    /// The metered statements of several meters in several epochs. The response may cover only the first
+    /// epochs: send the rest again. It is empty if the first alone is too large; then name fewer meters, or
+    /// page through balancing.journal.
     Metered = "balancing.metered" [ReadSealed] -> Vec<statement::MeteredEpoch>;
     required {
         assets: Vec<String> = ("assets", ASSETS, "the meters, at most 1000; an unknown one has no statements"),
@@ -174,8 +179,8 @@ request! {
 }
 
 request! {
-    /// An asset's statements as EAF shows them: with `sealed`, the `time` of the epoch, and whether the other side is its
-    /// upstream. Without an epoch: the newest 50, newest first.
+    /// An asset's statements as EAF shows them: with `sealed`, the `time` of the epoch, and whether the other
+    /// side is its upstream. Without an epoch: the newest 50, newest first.
     Statements = "balancing.statements" [ReadSealed] -> Vec<statement::Booking>;
     required {
         asset_id: String = ASSET,
@@ -188,7 +193,8 @@ request! {
 }
 
 request! {
-    /// The newest 50 open statements, newest first, of the most recently booked assets or of those that match `q`.
+    /// The newest 50 open statements, newest first, of the most recently booked assets or of those that match
+    /// `q`.
     Assets = "balancing.assets" [ReadSealed] -> Vec<statement::Booking>;
     optional {
         q: String = ("q", STRING, "an asset's exact id, or a regular expression"),
@@ -196,9 +202,9 @@ request! {
 }
 
 request! {
-    /// Everything needed to verify a seal offline, except the node keys: content, Merkle path, block header, signatures (a
-    /// JWS), voters; and the headers between, where a later block carries the signatures. Right after sealing it waits a few
-    /// seconds for the signatures; retry if there are still too few.
+    /// Everything needed to verify a seal offline, except the node keys: content, Merkle path, block header,
+    /// signatures (a JWS), voters; and the headers between, where a later block carries the signatures. Right
+    /// after sealing it waits a few seconds for the signatures; retry if there are still too few.
     Proof = "balancing.proof" [ReadSealed] -> proof::SealProof;
     required {
         asset_id: String = ASSET,
@@ -248,8 +254,8 @@ request! {
 }
 
 request! {
-    /// Seals several epochs, each as by sealEpoch, and returns a summary of each. The response may cover only the first of
-    /// them: send the rest again, with the same Idempotency-Key.
+    /// Seals several epochs, each as by sealEpoch, and returns a summary of each. The response may cover only
+    /// the first of them: send the rest again, with the same Idempotency-Key.
     SealEpochs = "balancing.sealEpochs" [Write] -> Vec<seal::EpochResult>;
     required {
         epochs: Vec<u64> = ("epochs", EPOCHS in Epoch, "the epochs, in ascending order"),
@@ -273,15 +279,15 @@ request! {
 }
 
 batch! {
-    /// Books metered amounts in the order given, all or none. Packed (`application/vnd.gridseal.batch`): roster (32 bytes),
-    /// epoch (8), label (length in 2 bytes, UTF-8), number of rows (4), then 20 bytes a row: the meter's place in the roster
-    /// from 0 (4), consumption in Wh (8), co2eq in g (8), big-endian.
+    /// Books metered amounts in the order given, all or none. Packed (`application/vnd.gridseal.batch`):
+    /// roster (32 bytes), epoch (8), label (length in 2 bytes, UTF-8), number of rows (4), then 20 bytes a
+    /// row: the meter's place in the roster from 0 (4), consumption in Wh (8), co2eq in g (8), big-endian.
     AddSettlements(AddSettlement) = "balancing.addSettlements" [Batch] -> write::Accepted;
 }
 
 request! {
-    /// Sets the total that a meter drew in an epoch under a label. The difference from the booked total is booked, so a
-    /// repeated value changes nothing and a new one corrects it.
+    /// Sets the total that a meter drew in an epoch under a label. The difference from the booked total is
+    /// booked, so a repeated value changes nothing and a new one corrects it.
     SetSettlement = "balancing.setSettlement" [Write] -> write::Set;
     required {
         meter_id: String = NEW_OR_KNOWN_METER,
@@ -298,14 +304,14 @@ request! {
 }
 
 batch! {
-    /// Sets many totals, all or none: `booked` of them changed something, `late` of those came after a seal. Packed as for
-    /// addSettlements, with `drawn` in place of the consumption.
+    /// Sets many totals, all or none: `booked` of them changed something, `late` of those came after a seal.
+    /// Packed as for addSettlements, with `drawn` in place of the consumption.
     SetSettlements(SetSettlement) = "balancing.setSettlements" [Batch] -> write::SetMany;
 }
 
 request! {
-    /// Registers an immutable list of meters, so that packed batches can refer to each by its position. The roster's name is
-    /// the digest of the list; sending a list again changes nothing.
+    /// Registers an immutable list of meters, so that packed batches can refer to each by its position. The
+    /// roster's name is the digest of the list; sending a list again changes nothing.
     AddRoster = "balancing.addRoster" [Write] -> write::Roster;
     required {
         meters: Vec<String> = ("meters", METERS, "the meters, in the order in which batches count them from 0"),

@@ -10,8 +10,8 @@ shared! {
 }
 
 request! {
-    /// A community's rules, contracts, terms and prices over all time, for `gridseal community plan`. It need not exist yet.
-    /// The reader needs a role on its whole prefix.
+    /// A community's rules, contracts, terms and prices over all time, for `gridseal community plan`. It need
+    /// not exist yet. The reader needs a role on its whole prefix.
     Layout = "community.layout" [Read] -> community::CommunityLayout;
     required {
         community: String = ("community", ID, "the community's asset, `NAME/community`"),
@@ -19,8 +19,8 @@ request! {
 }
 
 request! {
-    /// Adds a version of a community's terms or prices, or the `record` of a final `community.run`. A version that applies to a
-    /// billed month also needs the admins.
+    /// Adds a version of a community's terms or prices, or the `record` of a final `community.run`. A version
+    /// that applies to a billed month also needs the admins.
     Record = "community.record" [Write] -> write::Written;
     required {
         community: String = COMMUNITY,
@@ -34,7 +34,8 @@ request! {
 }
 
 request! {
-    /// All versions of a community's terms and price series, oldest first. It needs a role on the whole community.
+    /// All versions of a community's terms and price series, oldest first. It needs a role on the whole
+    /// community.
     Records = "community.records" [Read] -> community::Documents;
     required {
         community: String = COMMUNITY,
@@ -45,7 +46,8 @@ request! {
 }
 
 request! {
-    /// The recorded billing runs that have an invoice for `member`, or for any member that the reader may read.
+    /// The recorded billing runs that have an invoice for `member`, or for any member that the reader may
+    /// read.
     Runs = "community.runs" [Read] -> community::RecordedRuns;
     required {
         community: String = COMMUNITY,
@@ -56,8 +58,8 @@ request! {
 }
 
 request! {
-    /// What a month lacks at present: values by meter and day, seals and prices. A member sees only its own meters. Repeat the
-    /// request until it is `done`.
+    /// What a month lacks at present: values by meter and day, seals and prices. A member sees only its own
+    /// meters. Repeat the request until it is `done`.
     Completeness = "community.completeness" [ReadSealed] -> run::Polled<run::Checked>;
     required {
         community: String = COMMUNITY,
@@ -66,8 +68,8 @@ request! {
 }
 
 request! {
-    /// All invoices of a month: those of its recorded run, or else a draft. It changes nothing, and needs a role on the whole
-    /// community. Repeat the request until it is `done`.
+    /// All invoices of a month: those of its recorded run, or else a draft. It changes nothing, and needs a
+    /// role on the whole community. Repeat the request until it is `done`.
     Run = "community.run" [ReadSealed] -> run::Polled<run::BillingRun>;
     required {
         community: String = COMMUNITY,
@@ -80,7 +82,8 @@ request! {
 }
 
 request! {
-    /// A member's invoice for a billed month with its proof, or its draft so far. Repeat the request until it is `done`.
+    /// A member's invoice for a billed month with its proof, or its draft so far. Repeat the request until it
+    /// is `done`.
     Invoice = "community.invoice" [ReadSealed] -> run::Polled<run::MemberInvoice>;
     required {
         community: String = COMMUNITY,
@@ -94,7 +97,8 @@ request! {
 }
 
 request! {
-    /// The proofs of `community.run`, each with its invoice; a draft's are unsigned. Repeat the request until it is `done`.
+    /// The proofs of `community.run`, each with its invoice; a draft's are unsigned. Repeat the request until
+    /// it is `done`.
     Proofs = "community.proofs" [ReadSealed] -> run::Polled<run::Proofs>;
     required {
         community: String = COMMUNITY,

@@ -57,8 +57,8 @@ request! {
 }
 
 request! {
-    /// Offers a contract to the other side, whose operator confirms it with contract.confirm and the digest `terms`. Without
-    /// `valid_from` it begins with the epoch after its confirmation.
+    /// Offers a contract to the other side, whose operator confirms it with contract.confirm and the digest
+    /// `terms`. Without `valid_from` it begins with the epoch after its confirmation.
     Propose = "contract.propose" [Write] -> contract::WrittenContract;
     required {
         asset_id: String = OWNER,
@@ -116,8 +116,8 @@ request! {
 }
 
 request! {
-    /// A proposed contract becomes active. The side that it was offered to names the `terms` that it accepts; without them, the
-    /// signer must act for both sides.
+    /// A proposed contract becomes active. The side that it was offered to names the `terms` that it accepts;
+    /// without them, the signer must act for both sides.
     Confirm = "contract.confirm" [Write] -> contract::WrittenContract;
     required {
         contract_id: String = CONTRACT,
@@ -162,8 +162,8 @@ request! {
 }
 
 request! {
-    /// Gives a PPA a new price and energy from an epoch on. The new version keeps its other terms, its place in the merit order and
-    /// its lifetime cap. With roles, it is pending until both sides have signed.
+    /// Gives a PPA a new price and energy from an epoch on. The new version keeps its other terms, its place
+    /// in the merit order and its lifetime cap. With roles, it is pending until both sides have signed.
     Replace = "contract.replace" [Write] -> contract::WrittenContract;
     required {
         contract_id: String = ("contractId", ID, "the PPA's most recently created version"),
@@ -178,7 +178,8 @@ request! {
 }
 
 request! {
-    /// The PPAs with their versions, and their status and priority by epoch. The oldest is first, and ended ones are included.
+    /// The PPAs with their versions, and their status and priority by epoch. The oldest is first, and ended
+    /// ones are included.
     History = "contract.history" [Read] -> Vec<ppa::Ppa>;
     optional {
         asset_id: String = ("assetId", ID, "only those with this asset on either side"),

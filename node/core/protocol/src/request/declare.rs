@@ -2,9 +2,10 @@
 
 /// Declares a request whose body is an object.
 ///
-/// The doc comment is also the action's summary in the OpenAPI document. The brackets hold its [`Access`](crate::spec::Access)
-/// and optionally its [`Body`](crate::spec::Body). A parameter is either
-/// `("name", SCHEMA in Unit, "description")`, where the unit is optional, or the name of a constant made by `shared!`.
+/// The doc comment is also the action's summary in the OpenAPI document. The brackets hold its
+/// [`Access`](crate::spec::Access) and optionally its [`Body`](crate::spec::Body). A parameter is either
+/// `("name", SCHEMA in Unit, "description")`, where the unit is optional, or the name of a constant made by
+/// `shared!`.
 macro_rules! request {
     (
         $(#[doc = $about:literal])+
@@ -126,7 +127,8 @@ macro_rules! param {
     };
 }
 
-/// The type of a builder's argument, and its conversion to the field. A string field also accepts ids, digests and words.
+/// The type of a builder's argument, and its conversion to the field. A string field also accepts ids,
+/// digests and words.
 macro_rules! argument {
     (type String) => { impl ToString };
     (type $other:ty) => { $other };
@@ -140,7 +142,8 @@ macro_rules! catalog {
         /// All actions under `/api/SERVICE/ACTION`.
         pub static ALL: &[Spec] = &[$($($service::$request::SPEC,)+)+];
 
-        /// Decodes a successful response to the named action into its type, and encodes it again. `None` for an unknown action.
+        /// Decodes a successful response to the named action into its type, and encodes it again. `None` for
+        /// an unknown action.
         ///
         /// It is meant for tests, and generic so that only they compile all the decoders.
         #[doc(hidden)]

@@ -1,8 +1,8 @@
 //! The `envelope` service: actions that the client has signed.
 
 request! {
-    /// Submits an action that its client signed: the envelope's canonical bytes (application/octet-stream), or JSON with them
-    /// in base64url. Returns that action's response.
+    /// Submits an action that its client signed: the envelope's canonical bytes (application/octet-stream),
+    /// or JSON with them in base64url. Returns that action's response.
     Submit = "envelope.submit" [Write, Bytes] -> serde_json::Value;
     optional {
         envelope: String = ("envelope", ENVELOPE, "the canonical bytes"),

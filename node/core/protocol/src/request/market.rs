@@ -15,8 +15,8 @@ shared! {
 }
 
 request! {
-    /// A cleared book: all of it for a reader of the market's asset, else the orders of members that the key may read. Until it
-    /// clears, it shows no orders to anybody.
+    /// A cleared book: all of it for a reader of the market's asset, else the orders of members that the key
+    /// may read. Until it clears, it shows no orders to anybody.
     Book = "market.book" [ReadSealed] -> market::OrderBook;
     required {
         market_id: String = MARKET,
@@ -54,7 +54,8 @@ request! {
 }
 
 request! {
-    /// A member's fill and imbalance in each clearing, newest first. Payments are in millionths, and negative if received.
+    /// A member's fill and imbalance in each clearing, newest first. Payments are in millionths, and negative
+    /// if received.
     Fills = "market.fills" [ReadSealed] -> Vec<market::MemberFill>;
     required {
         market_id: String = MARKET,
@@ -85,7 +86,8 @@ batch! {
 }
 
 request! {
-    /// A member's orders and their revision. Before the gate, a private read needs the role operator on the member.
+    /// A member's orders and their revision. Before the gate, a private read needs the role operator on the
+    /// member.
     Orders = "market.orders" [Read] -> market::MemberOrders;
     required {
         market_id: String = MARKET,
@@ -95,7 +97,8 @@ request! {
 }
 
 request! {
-    /// Creates a market and its asset, or replaces all its terms for the epochs beyond its horizon; without members, from the next epoch.
+    /// Creates a market and its asset, or replaces all its terms for the epochs beyond its horizon; without
+    /// members, from the next epoch.
     Open = "market.open" [Write] -> write::Written;
     required {
         market_id: String = MARKET,
@@ -132,7 +135,8 @@ request! {
 }
 
 request! {
-    /// Refuses these members' new orders until market.admit. Their existing orders still bind, unless they cancel them before the gate.
+    /// Refuses these members' new orders until market.admit. Their existing orders still bind, unless they
+    /// cancel them before the gate.
     Suspend = "market.suspend" [Write] -> write::AcceptedItems;
     required {
         market_id: String = MARKET,
@@ -161,7 +165,8 @@ request! {
 }
 
 request! {
-    /// The members in order of admission: all for a reader of the market's asset, else those that the key may read.
+    /// The members in order of admission: all for a reader of the market's asset, else those that the key may
+    /// read.
     Members = "market.members" [Read] -> Vec<String>;
     required {
         market_id: String = MARKET,

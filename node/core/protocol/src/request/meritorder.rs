@@ -17,8 +17,8 @@ request! {
 }
 
 request! {
-    /// Gives the listed contracts of an asset the priorities 1, 2, 3…; contracts not listed keep theirs. It returns the whole
-    /// order. It changes no terms and no status.
+    /// Gives the listed contracts of an asset the priorities 1, 2, 3…; contracts not listed keep theirs. It
+    /// returns the whole order. It changes no terms and no status.
     Set = "meritorder.set" [Write] -> Vec<contract::Contract>;
     required {
         asset_id: String = ASSET,

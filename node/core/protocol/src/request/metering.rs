@@ -4,9 +4,9 @@ use super::common::{METER, NEW_OR_KNOWN_METER};
 use crate::response::books::{metering, write};
 
 request! {
-    /// Records a register reading. The first is the baseline; each later one books the consumption since the previous one,
-    /// spread evenly over the epochs between. One that isn't newer, or is lower, changes nothing: `processed` is false,
-    /// and `reason` says why.
+    /// Records a register reading. The first is the baseline; each later one books the consumption since the
+    /// previous one, spread evenly over the epochs between. One that isn't newer, or is lower, changes
+    /// nothing: `processed` is false, and `reason` says why.
     UpdateReading = "metering.updateReading" [Write] -> metering::CounterReading;
     required {
         meter_id: String = NEW_OR_KNOWN_METER,
@@ -18,8 +18,9 @@ request! {
 }
 
 request! {
-    /// Declares that a meter's device was replaced: later readings count from this one. It books nothing, so send the old
-    /// device's final reading first. It also lets readings continue after imported or forwarded totals.
+    /// Declares that a meter's device was replaced: later readings count from this one. It books nothing, so
+    /// send the old device's final reading first. It also lets readings continue after imported or forwarded
+    /// totals.
     Exchange = "metering.exchange" [Write] -> metering::CounterReading;
     required {
         meter_id: String = METER,
@@ -31,7 +32,8 @@ request! {
 }
 
 request! {
-    /// Says whether a meter's later readings and positive added settlements are drawn or fed in, whatever its rule.
+    /// Says whether a meter's later readings and positive added settlements are drawn or fed in, whatever its
+    /// rule.
     SetDirection = "metering.setDirection" [Write] -> write::Written;
     required {
         meter_id: String = METER,

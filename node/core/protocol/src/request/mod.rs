@@ -1,7 +1,8 @@
 //! One type for each action of the API: `balancing.sealEpoch` is [`balancing::SealEpoch`].
 //!
-//! `new` takes the required parameters, and each optional one has a builder method. A batch wraps a list of single requests. The same
-//! declaration yields the action's [`Spec`], with which nodes validate requests and generate the OpenAPI document.
+//! `new` takes the required parameters, and each optional one has a builder method. A batch wraps a list of
+//! single requests. The same declaration yields the action's [`Spec`], with which nodes validate requests and
+//! generate the OpenAPI document.
 
 #[macro_use]
 mod declare;

@@ -3,8 +3,8 @@
 use crate::response::books::metering;
 
 request! {
-    /// Splits a consumption over a period into the tariffs `virtual_1` (06:00 to 22:00 UTC) and `virtual_2` (the night), with
-    /// its CO2 at 380 g/kWh. Books nothing.
+    /// Splits a consumption over a period into the tariffs `virtual_1` (06:00 to 22:00 UTC) and `virtual_2`
+    /// (the night), with its CO2 at 380 g/kWh. Books nothing.
     Retrieve = "settlement.retrieve" [Local] -> metering::Tariffs;
     required {
         consumption: i64 = ("consumption", SETTLED in Energy, "in Wh"),

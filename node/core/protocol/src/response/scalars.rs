@@ -73,7 +73,8 @@ impl fmt::Display for Hex {
     }
 }
 
-/// A sum of energies or amounts. One that exceeds 64 bits is sent as a floating-point number, and so arrives rounded.
+/// A sum of energies or amounts. One that exceeds 64 bits is sent as a floating-point number, and so arrives
+/// rounded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, JsonSchema)]
 #[schemars(inline, description = "")]
 pub struct Sum(pub i128);

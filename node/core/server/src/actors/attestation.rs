@@ -1,10 +1,11 @@
 //! Decides which block headers this node may sign; the pure logic of [`super::attestor`].
 //!
-//! The header is rebuilt from the seal digests that the balancing actor computed (Merkle root and count), the cluster id and the
-//! previous verified header, and must equal the ledger's. Blocks arrive in log order. Verification stops at the first mismatch.
+//! The header is rebuilt from the seal digests that the balancing actor computed (Merkle root and count), the
+//! cluster id and the previous verified header, and must equal the ledger's. Blocks arrive in log order.
+//! Verification stops at the first mismatch.
 //!
-//! `state` and `voters` are copied from the ledger unverified. If only `state` is wrong, the node signs headers that the quorum
-//! contradicts, which also raises its alarm.
+//! `state` and `voters` are copied from the ledger unverified. If only `state` is wrong, the node signs
+//! headers that the quorum contradicts, which also raises its alarm.
 
 use ledger::crypto::merkle;
 use ledger::log::block::Header;
@@ -27,8 +28,8 @@ pub(crate) struct Attestation {
     cluster: ClusterId,
     /// The digest of the last verified header.
     head: Digest,
-    /// Blocks up to this index precede a snapshot or an actor's restart, and are left for other nodes to sign.
-    /// The log's first entry creates no block.
+    /// Blocks up to this index precede a snapshot or an actor's restart, and are left for other nodes to
+    /// sign. The log's first entry creates no block.
     restored_index: u64,
     /// Set by the first mismatch, and never cleared.
     contradicted: bool,
@@ -45,15 +46,15 @@ impl Attestation {
         }
     }
 
-    /// Restarts after the entry at `index` and the header with digest `head` (zeros before the first block). Late reports about
-    /// earlier entries are not verified.
+    /// Restarts after the entry at `index` and the header with digest `head` (zeros before the first block).
+    /// Late reports about earlier entries are not verified.
     pub(crate) fn restart(&mut self, index: u64, head: Digest) {
         self.restored_index = index;
         self.head = head;
     }
 
-    /// Verifies the ledger's block header against the seals recomputed on this node. Returns `None` for a block that this node neither
-    /// signs nor reports.
+    /// Verifies the ledger's block header against the seals recomputed on this node. Returns `None` for a
+    /// block that this node neither signs nor reports.
     pub(crate) fn verify(&mut self, header: Header, seals: &[Digest]) -> Option<Verdict> {
         if self.contradicted || header.index <= self.restored_index {
             return None;
@@ -73,7 +74,8 @@ impl Attestation {
             return self.contradict(header.index, message);
         }
 
-        // Only a verified header becomes the head, so the next one must continue a chain that this node has checked.
+        // Only a verified header becomes the head, so the next one must continue a chain that this node has
+        // checked.
         self.head = header.digest();
         Some(Verdict::Verified(header))
     }

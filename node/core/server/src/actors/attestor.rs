@@ -41,7 +41,8 @@ pub(crate) struct Restart {
 /// The actor that verifies block headers before they are signed.
 pub(crate) struct Attestor {
     core: Attestation,
-    /// The channel to the signer. Unbounded, because headers are small and the ledger keeps a block for each anyway.
+    /// The channel to the signer. Unbounded, because headers are small and the ledger keeps a block for each
+    /// anyway.
     verified: mpsc::UnboundedSender<Header>,
     alarms: Alarms,
     results: Arc<Mutex<ActorResults>>,

@@ -1,5 +1,5 @@
-//! The balancing actor, which owns the [`ShadowLedger`]. It receives entries in log order, shares the hashing of their seals
-//! with the hashing actors ([`super::hasher`]), and sends the results to the attestor.
+//! The balancing actor, which owns the [`ShadowLedger`]. It receives entries in log order, shares the hashing
+//! of their seals with the hashing actors ([`super::hasher`]), and sends the results to the attestor.
 
 use std::sync::Arc;
 

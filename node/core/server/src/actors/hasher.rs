@@ -1,4 +1,5 @@
-//! The hashing actors, which hash batches of seals for the balancing actor, and the distribution of batches among them.
+//! The hashing actors, which hash batches of seals for the balancing actor, and the distribution of batches
+//! among them.
 
 use std::collections::VecDeque;
 
@@ -8,14 +9,17 @@ use tokio::sync::oneshot;
 use super::recompute::{Batch, Hashed};
 use crate::runtime::arbiter::Placement;
 
-/// The maximum number of unfinished batches per actor. If all have this many, the balancing actor hashes the next batch itself.
+/// The maximum number of unfinished batches per actor. If all have this many, the balancing actor hashes the
+/// next batch itself.
 const QUEUED: usize = 4;
-/// A node uses one actor per core by default, but no more than this: the balancing actor can't keep more of them busy.
+/// A node uses one actor per core by default, but no more than this: the balancing actor can't keep more of
+/// them busy.
 const MAX_BY_DEFAULT: usize = 4;
 /// The default on a single thread, where it must not depend on the machine.
 const LOCAL_DEFAULT: usize = 3;
 
-/// The number and placement of the actors that recompute seals: one balancing actor, and the rest hashing actors.
+/// The number and placement of the actors that recompute seals: one balancing actor, and the rest hashing
+/// actors.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Team {
     pub(crate) actors: usize,
@@ -36,8 +40,8 @@ impl Team {
         Team { actors, placement }
     }
 
-    /// The minimum number of statements in a batch. On a single thread it is low, so that the simulator's small epochs
-    /// are distributed too.
+    /// The minimum number of statements in a batch. On a single thread it is low, so that the simulator's
+    /// small epochs are distributed too.
     pub(super) fn smallest_batch(self) -> usize {
         match self.placement {
             Placement::Local => 16,
@@ -93,7 +97,8 @@ impl Distribution {
     pub(super) fn hand_out(&mut self, batch: Batch, hashers: &[Addr<Hasher>]) {
         self.queued.resize_with(hashers.len(), VecDeque::new);
         for queue in &mut self.queued {
-            // Collect the finished batches. The channel of a crashed actor stays queued, so that `results` reports the crash.
+            // Collect the finished batches. The channel of a crashed actor stays queued, so that `results`
+            // reports the crash.
             while let Some(oldest) = queue.front_mut()
                 && !oldest.is_empty()
                 && let Ok(result) = oldest.try_recv()

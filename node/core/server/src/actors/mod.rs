@@ -1,4 +1,5 @@
-//! The actors that recompute every seal and clearing, compare it with the ledger's, and sign the blocks that match.
+//! The actors that recompute every seal and clearing, compare it with the ledger's, and sign the blocks that
+//! match.
 //!
 //! ```text
 //!                                                 hashing actors
@@ -7,15 +8,16 @@
 //!                                                       └────── Contradiction ────┘└─► alarm
 //! ```
 //!
-//! The balancing actor owns the only shadow ledger and computes allocations and figures in log order, because lifetime caps tie
-//! epochs together. It shares the hashing of an entry's seals with the stateless hashing actors. Each of these has its own thread, and the
-//! balancing actor shares one with the router; in the simulator all run on the node's `LocalSet`.
+//! The balancing actor owns the only shadow ledger and computes allocations and figures in log order, because
+//! lifetime caps tie epochs together. It shares the hashing of an entry's seals with the stateless hashing
+//! actors. Each of these has its own thread, and the balancing actor shares one with the router; in the
+//! simulator all run on the node's `LocalSet`.
 //!
-//! The logic is in pure modules ([`recompute`], [`attestation`]); the actors only wrap them. No actor blocks on another or modifies
-//! the ledger.
+//! The logic is in pure modules ([`recompute`], [`attestation`]); the actors only wrap them. No actor blocks
+//! on another or modifies the ledger.
 //!
-//! After a restart the shadow ledger starts from the snapshot's journals, written by this node or by a peer without an alarm, and
-//! trusts them. It likewise trusts an epoch that is loaded back from the archive.
+//! After a restart the shadow ledger starts from the snapshot's journals, written by this node or by a peer
+//! without an alarm, and trusts them. It likewise trusts an epoch that is loaded back from the archive.
 
 mod attestation;
 mod attestor;
@@ -58,9 +60,9 @@ pub(crate) struct Setup {
     pub(crate) falsify: Option<ByzantineConfig>,
 }
 
-/// Starts the recomputation and returns the verified headers. Call it on a `LocalSet` before anything is applied, or the backlog fills
-/// and blocks the state machine. It ends with the state machine. `actors` counts the balancing actor and the hashing actors; 0
-/// selects the default.
+/// Starts the recomputation and returns the verified headers. Call it on a `LocalSet` before anything is
+/// applied, or the backlog fills and blocks the state machine. It ends with the state machine. `actors`
+/// counts the balancing actor and the hashing actors; 0 selects the default.
 pub(crate) fn start_recomputing(
     supervisor: &Supervisor,
     cluster: ClusterId,
@@ -88,8 +90,8 @@ pub(crate) fn start_recomputing(
     verified
 }
 
-/// Starts the signer and the scheduler. Must be called on a `LocalSet` like [`start_recomputing`]; they stop with it or with the
-/// gateway.
+/// Starts the signer and the scheduler. Must be called on a `LocalSet` like [`start_recomputing`]; they stop
+/// with it or with the gateway.
 pub(crate) fn start(setup: Setup) {
     let signer = signer::Signer {
         node: setup.node,

@@ -1,9 +1,11 @@
 //! Signs verified headers and gets the signatures into the log.
 //!
-//! - Only headers that this node verified are signed, in chain order, so the newest record covers its ancestors.
-//! - The last header of a batch is durable ([`LastSigned`]) before any of its signatures is sent. If that write fails, the node
-//!   stops.
-//! - After a start, the recorded header must be in this node's chain. Otherwise the disk was swapped, and an alarm is raised.
+//! - Only headers that this node verified are signed, in chain order, so the newest record covers its
+//!   ancestors.
+//! - The last header of a batch is durable ([`LastSigned`]) before any of its signatures is sent. If that
+//!   write fails, the node stops.
+//! - After a start, the recorded header must be in this node's chain. Otherwise the disk was swapped, and an
+//!   alarm is raised.
 //! - The ledger leaves its chain only through a snapshot, and only after an alarm, which ends all signing.
 //! - A signature is offered again until the ledger has it or the block is certified without it.
 
@@ -51,7 +53,8 @@ impl Signer {
     }
 
     async fn sign_all(&mut self) {
-        // Catch up with the log first, because it may already contain this node's signatures for the replayed blocks.
+        // Catch up with the log first, because it may already contain this node's signatures for the replayed
+        // blocks.
         if self.gateway.wait_ready().await.is_err() {
             return;
         }
@@ -74,7 +77,8 @@ impl Signer {
                 range = Some(SignedRange::and(range, header));
             }
 
-            // Record before signing. Otherwise a crash could make the node forget a signature that it has already sent.
+            // Record before signing. Otherwise a crash could make the node forget a signature that it has
+            // already sent.
             if let Err(error) = self.record_newest(&headers, range).await {
                 // This is a disk fault and not a wrong result, so stop the node instead of raising an alarm.
                 self.gateway.replica().disk_failed(&error);
@@ -89,7 +93,8 @@ impl Signer {
         }
     }
 
-    /// Checks that the ledger has the header which this node signed last before it started. The error is the alarm's text.
+    /// Checks that the ledger has the header which this node signed last before it started. The error is the
+    /// alarm's text.
     fn check_in_chain(&self, last: &Signed) -> Result<(), String> {
         let ledger = self.gateway.ledger().read();
         let known = ledger.block(last.index).map(|block| block.digest);
@@ -103,7 +108,8 @@ impl Signer {
         ))
     }
 
-    /// Waits for headers that the attestor has verified. Returns `None` once the attestor is gone or an alarm is raised.
+    /// Waits for headers that the attestor has verified. Returns `None` once the attestor is gone or an alarm
+    /// is raised.
     async fn next_batch(&mut self) -> Option<Vec<Header>> {
         let mut headers = Vec::new();
         self.verified.recv_many(&mut headers, MAX_BATCH).await;

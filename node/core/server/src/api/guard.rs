@@ -1,5 +1,5 @@
-//! Enforces private reads: identifies the reader by its token, checks the route's [`ReadScope`], and cuts the outcome of a write down
-//! to what its signer may read.
+//! Enforces private reads: identifies the reader by its token, checks the route's [`ReadScope`], and cuts the
+//! outcome of a write down to what its signer may read.
 //!
 //! These checks apply only where [`Backend::is_private`]. Other clusters ignore the `Authorization` header.
 
@@ -24,7 +24,8 @@ use crate::backend::{Backend, Receipt, RequestError};
 use crate::keys::reader_token::{self, TokenError};
 use crate::limits::reads::OpenRead;
 
-/// The lifetime of a node's own token, in milliseconds. It is long because the receiver's ledger time may be well ahead.
+/// The lifetime of a node's own token, in milliseconds. It is long because the receiver's ledger time may be
+/// well ahead.
 const NODE_TOKEN_MS: u64 = 60 * 60 * 1000;
 
 /// A request's token, not yet verified. It has no `Debug`, which keeps it out of logs.
@@ -37,7 +38,8 @@ pub(crate) struct Session {
     expires: Timestamp,
 }
 
-/// The token that a request needs for this route; `None` if it needs none. This is decided before the body is read.
+/// The token that a request needs for this route; `None` if it needs none. This is decided before the body is
+/// read.
 pub(crate) fn token(
     backend: &dyn Backend,
     route: &Route,
@@ -53,7 +55,8 @@ pub(crate) fn token(
     }
 }
 
-/// The token with which this node reads from the others, if it needs one. A node's key is known, but reads no asset.
+/// The token with which this node reads from the others, if it needs one. A node's key is known, but reads no
+/// asset.
 pub(crate) fn node_token(backend: &dyn Backend) -> Option<String> {
     backend.is_private().then(|| {
         let ledger = backend.glance();
@@ -73,7 +76,8 @@ fn bearer(headers: &HeaderMap) -> Result<Token, Denial> {
 }
 
 impl Token {
-    /// Verifies the token at the ledger's time. Valid signatures are cached (see [`PublicKey::verify`]), so a repeated token costs one hash.
+    /// Verifies the token at the ledger's time. Valid signatures are cached (see [`PublicKey::verify`]), so a
+    /// repeated token costs one hash.
     pub(crate) fn verify(&self, backend: &dyn Backend) -> Result<Session, ApiError> {
         let ledger = backend.glance();
         if !ledger.begun {
@@ -185,7 +189,8 @@ pub(crate) async fn is_withheld(
     Ok(request.reader.is_withheld(&ledger, asset, epoch))
 }
 
-/// Refuses a request that names an asset and a withheld epoch. Handlers that choose epochs themselves must ask [`is_withheld`].
+/// Refuses a request that names an asset and a withheld epoch. Handlers that choose epochs themselves must
+/// ask [`is_withheld`].
 pub(crate) async fn check_epoch(request: &ApiRequest, route: &Route) -> Result<(), ApiError> {
     let takes = |name: &str| route.params.iter().any(|param| param.name == name);
     let is_of_asset = takes("assetId")
@@ -213,8 +218,8 @@ fn missing(role: Role, scope: Scope) -> ApiError {
 
 /// Removes from the receipt of an envelope what its signer may not read now.
 ///
-/// Signing is not reading: an admin or a counterparty completes others' actions, a group's operator seals its members, and a retry
-/// may come after the signer has lost its roles.
+/// Signing is not reading: an admin or a counterparty completes others' actions, a group's operator seals its
+/// members, and a retry may come after the signer has lost its roles.
 pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Receipt) -> Receipt {
     if !backend.is_private() {
         return receipt;

@@ -5,15 +5,19 @@
 //!                                                                 └─ barrier ─ read the ledger ──────────── ApiResponse
 //! ```
 //!
-//! `routes` has the handlers, `wire` the response bodies that they share, and `http` the plumbing. `openapi` serves the document
-//! that a test generates from the route table. Where reads are private, `guard` checks each route's scope and `reader` says what a key may see. The API reaches the node only through [`backend`].
+//! `routes` has the handlers, `wire` the response bodies that they share, and `http` the plumbing. `openapi`
+//! serves the document that a test generates from the route table. Where reads are private, `guard` checks
+//! each route's scope and `reader` says what a key may see. The API reaches the node only through
+//! [`backend`].
 //!
-//! Invariants: every response carries the ledger's time (`GridSeal-Now`, and `now` in errors); a write returns after it was applied
-//! on this node, or with an error that says whether it may still take effect; a read sees every write acknowledged before it, unless
-//! the client sends `consistency=local`; the status is never 500.
+//! Invariants: every response carries the ledger's time (`GridSeal-Now`, and `now` in errors); a write
+//! returns after it was applied on this node, or with an error that says whether it may still take effect; a
+//! read sees every write acknowledged before it, unless the client sends `consistency=local`; the status is
+//! never 500.
 //!
-//! Deliberately absent: sockets, clocks and randomness (this code runs unchanged in the simulator); knowledge of Raft; EAF's
-//! `contract.process`, which counted energy on a contract by hand. Here only sealing does that.
+//! Deliberately absent: sockets, clocks and randomness (this code runs unchanged in the simulator); knowledge
+//! of Raft; EAF's `contract.process`, which counted energy on a contract by hand. Here only sealing does
+//! that.
 
 #[cfg(test)]
 mod error_codes;
@@ -81,7 +85,8 @@ pub fn writes(name: &str) -> bool {
     routes::all().any(|route| route.name == name && route.access == Access::Write)
 }
 
-/// The action that a node would sign for a write. `None` if the request is invalid, or isn't exactly one action.
+/// The action that a node would sign for a write. `None` if the request is invalid, or isn't exactly one
+/// action.
 #[doc(hidden)]
 pub fn requested_action(name: &str, content_type: &str, body: Bytes, epoch_ms: u64) -> Option<Action> {
     let write = signable::Write::find(name).filter(|write| write.can_be_signed())?;
@@ -131,7 +136,8 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
         .with_state(state)
 }
 
-/// Wraps the paths outside the route table. Where reads are private, it closes every one that isn't listed here.
+/// Wraps the paths outside the route table. Where reads are private, it closes every one that isn't listed
+/// here.
 async fn serve_path(State(state): State<AppState>, request: Request, next: Next) -> Response {
     const PUBLIC: [&str; 6] = [
         "/",

@@ -70,7 +70,8 @@ impl Reader {
 
     /// Whether the reader may read this part of an asset, which need not exist.
     pub(crate) fn reads(self, ledger: &Ledger, part: Part, asset: &AssetId) -> bool {
-        // The root's journal has everybody's values, so a prefix that happens to match its id must not open it.
+        // The root's journal has everybody's values, so a prefix that happens to match its id must not open
+        // it.
         if *asset == *ROOT {
             return self.reads_all(ledger);
         }
@@ -89,8 +90,9 @@ impl Reader {
         })
     }
 
-    /// Whether an asset's epoch is withheld from its customer, because a backdated move gave values in it to somebody else. A journal
-    /// forgets nothing, so a former tenant would read the next one's consumption. An epoch that isn't loaded counts as withheld.
+    /// Whether an asset's epoch is withheld from its customer, because a backdated move gave values in it to
+    /// somebody else. A journal forgets nothing, so a former tenant would read the next one's consumption. An
+    /// epoch that isn't loaded counts as withheld.
     pub(crate) fn is_withheld(self, ledger: &Ledger, asset: &AssetId, epoch: Epoch) -> bool {
         /// The number of statements read at once.
         const PAGE: usize = 1_000;
@@ -103,8 +105,9 @@ impl Reader {
         ledger.uncached_files(epoch).is_some() || pages.any(|page| page.statements.iter().any(is_foreign))
     }
 
-    /// Whether a statement in an asset's journal is of a meter or group that it may not read, and that is no longer below the asset in
-    /// that epoch. This also looks through one group in between, as a community puts between a seller and its meters.
+    /// Whether a statement in an asset's journal is of a meter or group that it may not read, and that is no
+    /// longer below the asset in that epoch. This also looks through one group in between, as a community
+    /// puts between a seller and its meters.
     pub(crate) fn is_foreign(self, ledger: &Ledger, asset: &AssetId, statement: &Statement) -> bool {
         let epoch = statement.epoch;
         let is_hidden = |owner: &AssetId| !self.reads(ledger, Part::Values, owner);
@@ -130,7 +133,8 @@ impl Reader {
         self.reads(ledger, Part::Whole, &terms.asset) || self.reads(ledger, Part::Whole, &terms.partner)
     }
 
-    /// [`Reader::reads`] for all assets at once, so that a long list can be filtered without holding the ledger.
+    /// [`Reader::reads`] for all assets at once, so that a long list can be filtered without holding the
+    /// ledger.
     pub(crate) fn readable(self, ledger: &Ledger, part: Part) -> Readable {
         let mut readable = Readable {
             all: self.reads_all(ledger),

@@ -1,6 +1,8 @@
-//! The background task that moves epochs from memory into files, one group or one batch of single epochs at a time.
+//! The background task that moves epochs from memory into files, one group or one batch of single epochs at a
+//! time.
 //!
-//! A batch has whichever epochs are ready, so batches differ between nodes. An epoch's files don't depend on its batch.
+//! A batch has whichever epochs are ready, so batches differ between nodes. An epoch's files don't depend on
+//! its batch.
 
 use std::io;
 use std::sync::Arc;
@@ -18,7 +20,8 @@ use crate::runtime::status;
 
 /// The maximum number of epochs in a batch: a day of quarter-hours.
 const MAX_BATCH_EPOCHS: usize = 96;
-/// The maximum number of statements and seals in a batch of several epochs. All its files are in memory at once.
+/// The maximum number of statements and seals in a batch of several epochs. All its files are in memory at
+/// once.
 const MAX_BATCH_ROWS: usize = 20_000;
 
 /// Work on up to this many rows takes less than a millisecond, and isn't worth a thread.
@@ -35,8 +38,8 @@ struct Unwritten {
 }
 
 impl Archive {
-    /// Archives epochs until the replica stops, and stops the replica if archiving fails. Starts before the replica, which replays its log
-    /// before its handle is available.
+    /// Archives epochs until the replica stops, and stops the replica if archiving fails. Starts before the
+    /// replica, which replays its log before its handle is available.
     pub(crate) async fn keep(
         self: Arc<Self>,
         ready_at: watch::Receiver<Option<u64>>,
@@ -58,8 +61,8 @@ impl Archive {
         }
     }
 
-    /// Archives until an error occurs, which stops the replica because memory would be unbounded. `ready_at` is the commit index
-    /// at startup, once known; catching up to it takes priority.
+    /// Archives until an error occurs, which stops the replica because memory would be unbounded. `ready_at`
+    /// is the commit index at startup, once known; catching up to it takes priority.
     pub(super) async fn run(&self, ready_at: watch::Receiver<Option<u64>>) -> io::Error {
         let _guard = ArchiverGuard(self);
         self.running.store(true, Ordering::Release);
@@ -123,12 +126,14 @@ impl Archive {
                 unwritten.push(Unwritten { position, grouped });
             }
 
-            // Take the guard under the ledger's lock, while the ledger still refers to the files, so that no sweep deletes them.
+            // Take the guard under the ledger's lock, while the ledger still refers to the files, so that no
+            // sweep deletes them.
             let names = files.iter().flatten().map(|file| file.name.clone());
             vec![self.attachments.hold(names)]
         };
 
-        // The group's files may have all of an epoch. Finding that out takes hashing, so the ledger is unlocked first.
+        // The group's files may have all of an epoch. Finding that out takes hashing, so the ledger is
+        // unlocked first.
         unwritten.retain(|one| {
             one.grouped
                 .is_none_or(|grouped| !grouped.has_all_of(&epochs[one.position]))
@@ -190,7 +195,8 @@ impl Archive {
         let encode = move || group::encode(&shared, is_compact, cluster, &names);
         let encoded = raft::spawn_background(pace, encode).await??;
 
-        // Check that the group is still due: a snapshot installed meanwhile may have archived these epochs in other files.
+        // Check that the group is still due: a snapshot installed meanwhile may have archived these epochs in
+        // other files.
         if status::read(&self.ledger).is_next_group(&epochs) {
             let mut held = Vec::new();
             let files = self.write(encoded.files, &mut held).await?;
@@ -233,8 +239,8 @@ impl Archive {
         Ok(files)
     }
 
-    /// Evicts the unchanged ones of these epochs while no entry is about to be applied: now, or right after the current batch.
-    /// Returns their number.
+    /// Evicts the unchanged ones of these epochs while no entry is about to be applied: now, or right after
+    /// the current batch. Returns their number.
     async fn evict(&self, epochs: Arc<[ArchivedEpoch]>, files: Vec<Vec<ArchiveFile>>) -> usize {
         let (told, answer) = oneshot::channel();
         *self.leaving.lock() = Some(PendingEviction { epochs, files, told });

@@ -1,4 +1,5 @@
-//! How lifetime caps filled up, in the order of sealing. A seal doesn't say whether a cap reduced a delivery, but this shows where it can have.
+//! How lifetime caps filled up, in the order of sealing. A seal doesn't say whether a cap reduced a delivery,
+//! but this shows where it can have.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +31,8 @@ struct LastSeal {
 /// The history of one PPA's cap.
 #[derive(Debug, Default)]
 pub(crate) struct CapHistory {
-    /// The assets whose seals count. The owner alone won't do: it gets no seal if the cap leaves a partner's correction without effect.
+    /// The assets whose seals count. The owner alone won't do: it gets no seal if the cap leaves a partner's
+    /// correction without effect.
     witnesses: Vec<u32>,
     changes: Vec<Change>,
     last_seals: Vec<LastSeal>,
@@ -39,7 +41,8 @@ pub(crate) struct CapHistory {
 }
 
 impl CapHistory {
-    /// The epochs whose last seal left the cap used up. `is_used_up` tells that from the energy that was delivered by then.
+    /// The epochs whose last seal left the cap used up. `is_used_up` tells that from the energy that was
+    /// delivered by then.
     pub(crate) fn sealed_when(&self, is_used_up: impl Fn(i128) -> bool) -> EpochSet {
         let mut changes = self.changes.clone();
         changes.sort_by_key(|change| change.moment);
@@ -117,7 +120,8 @@ impl CapHistories {
 mod tests {
     use super::*;
 
-    /// The epochs that were last sealed when a cap of 5 was used up. Each seal is an epoch and the energy that it added.
+    /// The epochs that were last sealed when a cap of 5 was used up. Each seal is an epoch and the energy
+    /// that it added.
     fn limited(seals: &[(u64, i64)]) -> Vec<u64> {
         let mut history = CapHistory::default();
         let mut newest = BTreeMap::new();

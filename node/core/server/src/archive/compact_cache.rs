@@ -1,6 +1,8 @@
-//! Keeps the compact tables that were used last, so that reading a group's epochs one by one reads and decodes its files once.
+//! Keeps the compact tables that were used last, so that reading a group's epochs one by one reads and
+//! decodes its files once.
 //!
-//! The cache must not hide damage, because reads are what gets a file repaired. So asking for an epoch again checks the file again.
+//! The cache must not hide damage, because reads are what gets a file repaired. So asking for an epoch again
+//! checks the file again.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::io;

@@ -1,4 +1,5 @@
-//! An epoch's table after it was read: a Parquet file of its own, or its rows of a [compact](super::group) table.
+//! An epoch's table after it was read: a Parquet file of its own, or its rows of a [compact](super::group)
+//! table.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -1,4 +1,5 @@
-//! Finds out which assets' positions rest on estimated meter values. A bill's proof can't show that of its contract partners.
+//! Finds out which assets' positions rest on estimated meter values. A bill's proof can't show that of its
+//! contract partners.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,7 +1,8 @@
 //! Checks archive files that another node wrote.
 //!
-//! An epoch's digest covers only what the ledger reads from its files, while bills and other tools read further columns. So the files
-//! are encoded again from the checked epochs and compared: byte for byte, or row by row if another release wrote them.
+//! An epoch's digest covers only what the ledger reads from its files, while bills and other tools read
+//! further columns. So the files are encoded again from the checked epochs and compared: byte for byte, or
+//! row by row if another release wrote them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -160,8 +161,8 @@ impl FileSet {
             let read = decode(&tables)?;
             match ledger.resident_epoch(stored.epoch) {
                 None => ledger.check_archived(&read).map_err(io::Error::other)?,
-                // The epoch is in memory, and evicting it will write only the rows that its group lacks. Check that the group's rows and
-                // those together reproduce it.
+                // The epoch is in memory, and evicting it will write only the rows that its group lacks.
+                // Check that the group's rows and those together reproduce it.
                 Some(resident) => {
                     let mut resident = resident.scan();
                     ledger.add_leaves(&mut resident);
@@ -183,7 +184,8 @@ impl FileSet {
                 grouped.push(read);
                 continue;
             }
-            // Builds without archive groups numbered the labels across all epochs, so that column may differ in an ungrouped file.
+            // Builds without archive groups numbered the labels across all epochs, so that column may differ
+            // in an ungrouped file.
             let ignored = in_group.is_none().then_some("subject_number");
             compare(&stored.own, &encode(&read)?, contents, ignored)?;
             if in_group.is_some() {

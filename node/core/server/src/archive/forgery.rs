@@ -1,4 +1,5 @@
-//! For the simulator: replaces the archive files of a snapshot with well-formed ones that hold another balance.
+//! For the simulator: replaces the archive files of a snapshot with well-formed ones that hold another
+//! balance.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -13,7 +14,8 @@ use super::file;
 use super::format::{self, Names};
 use super::source::Source;
 
-/// Gives every archived epoch files of its own, and changes a value in each. Names, lengths and checksums all fit the new bytes.
+/// Gives every archived epoch files of its own, and changes a value in each. Names, lengths and checksums all
+/// fit the new bytes.
 pub(crate) async fn forge(
     ledger: Ledger,
     store: &Attachments,

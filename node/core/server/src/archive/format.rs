@@ -2,22 +2,25 @@
 //!
 //! # Format, version 1
 //!
-//! Names are `EEEEEEEEEEEEE-statements-HHHHHHHHHHHHHHHH.parquet` and `…-seals-…`: the epoch and the first eight bytes of the
-//! file's SHA-256. All nodes of one release that archive an epoch in the same state write the same bytes.
+//! Names are `EEEEEEEEEEEEE-statements-HHHHHHHHHHHHHHHH.parquet` and `…-seals-…`: the epoch and the first
+//! eight bytes of the file's SHA-256. All nodes of one release that archive an epoch in the same state write
+//! the same bytes.
 //!
-//! Statements, in booking order: `index`, `position` (together the id), `from`, `to`, `epoch`, `energy_wh`, `co2eq_g`, `kind`
-//! (metered, residual, contract, counter, market), and where they apply `label`, `meter`, `contract_id`, `value_micro`. A reversal has
-//! negative amounts, so sums give what was delivered.
+//! Statements, in booking order: `index`, `position` (together the id), `from`, `to`, `epoch`, `energy_wh`,
+//! `co2eq_g`, `kind` (metered, residual, contract, counter, market), and where they apply `label`, `meter`,
+//! `contract_id`, `value_micro`. A reversal has negative amounts, so sums give what was delivered.
 //!
-//! Seals, by asset (in order of first use) and version: every figure of the seal; `digest`, `previous` and `root` (32 bytes); the
-//! `block`'s index and the seal's `leaf` in it; and `content`, the canonical bytes that were hashed.
+//! Seals, by asset (in order of first use) and version: every figure of the seal; `digest`, `previous` and
+//! `root` (32 bytes); the `block`'s index and the seal's `leaf` in it; and `content`, the canonical bytes
+//! that were hashed.
 //!
-//! The columns `…_number`, `booked` and `frontier` are internal. Metadata keys: `gridseal.format`, `.table`, `.cluster`,
-//! `.epoch`, `.rest` ([`ArchivedEpoch::rest`], base64).
+//! The columns `…_number`, `booked` and `frontier` are internal. Metadata keys: `gridseal.format`, `.table`,
+//! `.cluster`, `.epoch`, `.rest` ([`ArchivedEpoch::rest`], base64).
 //!
-//! Most epochs have these files only as parts of their [group](super::group)'s. When such an epoch changes, it gets a supplement,
-//! `EEEEEEEEEEEEE-late-statements-…` and `…-late-seals-…`: the same tables with only the rows that the group lacks. Its `rest` and
-//! frontiers supersede the group's, but `rest` doesn't repeat the leaves that a compact group has.
+//! Most epochs have these files only as parts of their [group](super::group)'s. When such an epoch changes,
+//! it gets a supplement, `EEEEEEEEEEEEE-late-statements-…` and `…-late-seals-…`: the same tables with only
+//! the rows that the group lacks. Its `rest` and frontiers supersede the group's, but `rest` doesn't repeat
+//! the leaves that a compact group has.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -460,7 +463,8 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Content]) -> io::Res
     let (rows, seals) = if files.iter().map(Content::encoded_bytes).sum::<usize>() < PARALLEL_BYTES {
         (all_rows(), Ok(merged_seal_rows(&seals)))
     } else {
-        // Decode the seals, which take more than half of the time, on a second thread, because a request or an entry is waiting.
+        // Decode the seals, which take more than half of the time, on a second thread, because a request or
+        // an entry is waiting.
         std::thread::scope(|scope| {
             let seals = scope.spawn(|| merged_seal_rows(&seals));
             (all_rows(), seals.join())
@@ -490,7 +494,8 @@ fn merged_seal_rows(tables: &[EpochTable<'_>]) -> io::Result<Vec<SealRow>> {
     Ok(rows)
 }
 
-/// The net energy that the asset with this number received from each other asset, from the epoch's statement tables.
+/// The net energy that the asset with this number received from each other asset, from the epoch's statement
+/// tables.
 pub(super) fn nets(epoch: Epoch, statements: &[Content], asset: u32) -> io::Result<BTreeMap<u32, i128>> {
     let mut nets = BTreeMap::new();
     for content in statements {
@@ -520,7 +525,8 @@ pub(super) fn rows<'a>(
     let co2eq = table.longs("co2eq_g")?;
     let kind = table.numbers("kind_number")?;
     let subject = table.numbers("subject_number")?;
-    // Store each label once. Most rows share a few labels, and a string per row would take more memory than all other columns.
+    // Store each label once. Most rows share a few labels, and a string per row would take more memory than
+    // all other columns.
     let mut labels = BTreeMap::new();
     let mut numbers = subject.iter();
     for group in 0..table.groups() {

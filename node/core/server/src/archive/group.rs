@@ -1,19 +1,22 @@
 //! The files of a group of epochs.
 //!
-//! Names are `FIRST-LAST-statements-HHHHHHHHHHHHHHHH.parquet` and `…-seals-…`, with the first and last epoch. To other tools each is
-//! one table with the [usual columns](super::format), sorted by epoch. Both have the metadata keys `gridseal.format`, `.table`,
-//! `.cluster` and `.epochs`. The ledger chooses one of two layouts.
+//! Names are `FIRST-LAST-statements-HHHHHHHHHHHHHHHH.parquet` and `…-seals-…`, with the first and last epoch.
+//! To other tools each is one table with the [usual columns](super::format), sorted by epoch. Both have the
+//! metadata keys `gridseal.format`, `.table`, `.cluster` and `.epochs`. The ledger chooses one of two
+//! layouts.
 //!
 //! # Format 2: a table for each epoch
 //!
-//! The file is the [concatenation](Concatenation) of the files that its epochs would have alone, so the node reads and checks only
-//! one epoch's slice. `epochs` lists `EPOCH:START:END`, the byte range of each epoch's file, separated by commas.
+//! The file is the [concatenation](Concatenation) of the files that its epochs would have alone, so the node
+//! reads and checks only one epoch's slice. `epochs` lists `EPOCH:START:END`, the byte range of each epoch's
+//! file, separated by commas.
 //!
 //! # Format 3: compact
 //!
-//! Small epochs share their row groups and their footer, and the node reads the whole file. `epochs` lists them, separated by commas.
-//! The seals have two more keys, in base64. `rests` lists each epoch's [rest](ArchivedEpoch::rest) without leaves. `leaves` has the
-//! leaves of those blocks that also have clearings or other groups' seals; the rows have those of all others.
+//! Small epochs share their row groups and their footer, and the node reads the whole file. `epochs` lists
+//! them, separated by commas. The seals have two more keys, in base64. `rests` lists each epoch's
+//! [rest](ArchivedEpoch::rest) without leaves. `leaves` has the leaves of those blocks that also have
+//! clearings or other groups' seals; the rows have those of all others.
 
 use std::collections::BTreeMap;
 use std::io;

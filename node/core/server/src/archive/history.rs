@@ -1,4 +1,5 @@
-//! Gives billing runs the statements of past epochs. Archived ones are neither loaded nor cached, and their seals aren't read.
+//! Gives billing runs the statements of past epochs. Archived ones are neither loaded nor cached, and their
+//! seals aren't read.
 
 use std::fmt::Display;
 use std::ops::Deref;

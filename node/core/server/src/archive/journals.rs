@@ -1,7 +1,7 @@
 //! Reads one asset's journals over many epochs, for a bill.
 //!
-//! Archived epochs are neither loaded nor cached: a group's files are read once, and only the asset's rows become statements. The
-//! ledger is locked for one epoch at a time.
+//! Archived epochs are neither loaded nor cached: a group's files are read once, and only the asset's rows
+//! become statements. The ledger is locked for one epoch at a time.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -30,8 +30,9 @@ const WHOLE_FILE_BYTES: u64 = 32 << 20;
 /// The files of the group that was read last, by their place among an epoch's tables.
 pub(super) type GroupFiles = BTreeMap<usize, (Digest, Bytes)>;
 
-/// Lets other tasks run during a long series of epochs. Yielding after each small one would cost as much as reading it.
-/// It measures time, because on a busy machine a fixed number of epochs can outlast an election timeout.
+/// Lets other tasks run during a long series of epochs. Yielding after each small one would cost as much as
+/// reading it. It measures time, because on a busy machine a fixed number of epochs can outlast an election
+/// timeout.
 pub(super) struct TimeSlice(Instant);
 
 impl TimeSlice {
@@ -42,7 +43,8 @@ impl TimeSlice {
     }
 
     pub(super) async fn yield_if_used(&mut self) {
-        // A simulated clock stands still during the work, and there other tasks should interleave after every epoch.
+        // A simulated clock stands still during the work, and there other tasks should interleave after every
+        // epoch.
         let elapsed = self.0.elapsed();
         if elapsed >= Self::LENGTH || elapsed.is_zero() {
             tokio::task::yield_now().await;

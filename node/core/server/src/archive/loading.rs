@@ -62,7 +62,8 @@ impl Archive {
             let mut decoded = Vec::new();
             let mut stored = Vec::new();
             {
-                // Under one lock, each archived epoch is either cached or not, whatever concurrent readers do.
+                // Under one lock, each archived epoch is either cached or not, whatever concurrent readers
+                // do.
                 let ledger = self.ledger.read();
                 let mut bytes = 0;
                 while bytes < BATCH_BYTES
@@ -155,8 +156,9 @@ impl Archive {
     }
 }
 
-/// Converts a read error of the state machine, which stops the node. Only text leaves a process that exits, so a file that couldn't be
-/// repaired is also named in a fixed form for programs: `[archive_file_lost=NAME]`.
+/// Converts a read error of the state machine, which stops the node. Only text leaves a process that exits,
+/// so a file that couldn't be repaired is also named in a fixed form for programs:
+/// `[archive_file_lost=NAME]`.
 fn fatal(why: AttachmentError) -> io::Error {
     match why {
         AttachmentError::Disk(error) => error,

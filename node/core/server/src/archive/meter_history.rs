@@ -53,7 +53,8 @@ pub(crate) struct Series {
     pub(crate) epochs: EpochSet,
     pub(crate) draws: bool,
     pub(crate) feeds_in: bool,
-    /// The numbers of the days on which it has energy. Single epochs would take too much memory for a load that is often off.
+    /// The numbers of the days on which it has energy. Single epochs would take too much memory for a load
+    /// that is often off.
     pub(crate) days_with_energy: EpochSet,
     /// The epochs in which its energy adds to another label's of the same direction.
     pub(crate) adding: EpochSet,

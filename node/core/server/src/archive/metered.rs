@@ -1,4 +1,5 @@
-//! Reads meters' values from an archived epoch's table of statements, without loading the epoch or reading its seals.
+//! Reads meters' values from an archived epoch's table of statements, without loading the epoch or reading
+//! its seals.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -1,13 +1,13 @@
 //! The archive: old sealed epochs are stored in files instead of memory.
 //!
-//! Each node decides for itself what to archive ([`ledger::state::archive`]); its responses, seals and signatures don't depend on
-//! it. The [`archiver`] writes an epoch as two Parquet tables ([`mod@format`]), most often in the files of a [`group`], and evicts it
-//! once they are durable. An epoch is loaded before an entry that needs it is applied ([`Archive::load`]), or cached for readers
-//! ([`Archive::show`]).
+//! Each node decides for itself what to archive ([`ledger::state::archive`]); its responses, seals and
+//! signatures don't depend on it. The [`archiver`] writes an epoch as two Parquet tables ([`mod@format`]),
+//! most often in the files of a [`group`], and evicts it once they are durable. An epoch is loaded before an
+//! entry that needs it is applied ([`Archive::load`]), or cached for readers ([`Archive::show`]).
 //!
-//! The ledger and snapshots refer only to durable files, and every read is checked against a SHA-256. A damaged file is
-//! fetched from another node; meanwhile reads of its epoch are refused and an entry that needs it waits. If no node has it, that
-//! entry stops the node with an error that names the file.
+//! The ledger and snapshots refer only to durable files, and every read is checked against a SHA-256. A
+//! damaged file is fetched from another node; meanwhile reads of its epoch are refused and an entry that
+//! needs it waits. If no node has it, that entry stops the node with an error that names the file.
 //!
 //! The shadow ledger trusts an epoch that is loaded from this node's archive.
 
@@ -63,14 +63,16 @@ pub(crate) struct Archive {
     limits: Archiving,
     retention: Retention,
     cluster: ClusterId,
-    /// The channel to the actors. It is weak so that they stop with the state machine, which holds the sender.
+    /// The channel to the actors. It is weak so that they stop with the state machine, which holds the
+    /// sender.
     actors: mpsc::WeakUnboundedSender<ApplyEvent>,
     backlog: Arc<Backlog>,
     /// Has the digests of the epochs that the last checkpoint covered.
     checkpoints: Arc<Checkpoints>,
     /// Serializes loading, so that readers of the same epoch share one load.
     loading: tokio::sync::Mutex<()>,
-    /// Set while an entry is about to be applied. The epochs that it needs are in memory and must not be evicted.
+    /// Set while an entry is about to be applied. The epochs that it needs are in memory and must not be
+    /// evicted.
     applying: AtomicBool,
     /// Notified when an epoch may have become evictable.
     due: Notify,
@@ -82,8 +84,8 @@ pub(crate) struct Archive {
     running: AtomicBool,
     /// Whether the archiver is evicting epochs, or has been woken to do so.
     at_work: AtomicBool,
-    /// Whether entries must wait for an eviction. Set only while `at_work` is; both change only under the ledger's lock or after
-    /// the archiver has stopped.
+    /// Whether entries must wait for an eviction. Set only while `at_work` is; both change only under the
+    /// ledger's lock or after the archiver has stopped.
     full: watch::Sender<bool>,
     /// Epochs that are in files now, and leave memory as soon as no entry is about to be applied.
     leaving: Mutex<Option<PendingEviction>>,
@@ -218,7 +220,8 @@ impl Archive {
         self.applying.store(true, Ordering::Release);
     }
 
-    /// Plans the archiving that an entry has made due. Call it after every entry, because batches differ between nodes.
+    /// Plans the archiving that an entry has made due. Call it after every entry, because batches differ
+    /// between nodes.
     pub(crate) fn plan(&self, ledger: &mut Ledger) {
         if ledger.plan_archive_under(&self.retention.policy(&self.limits)) {
             self.planned.store(true, Ordering::Release);
@@ -236,8 +239,8 @@ impl Archive {
         }
     }
 
-    /// Wakes the archiver. If memory is full and it has a task, entries wait from now on: on a busy machine, many batches could be
-    /// applied before it is scheduled.
+    /// Wakes the archiver. If memory is full and it has a task, entries wait from now on: on a busy machine,
+    /// many batches could be applied before it is scheduled.
     fn wake_archiver(&self, ledger: &Ledger) {
         self.due.notify_one();
         let idle = self.running.load(Ordering::Acquire) && !self.at_work.load(Ordering::Acquire);
@@ -267,7 +270,8 @@ impl Archive {
             .send_if_modified(|was| std::mem::replace(was, full) != full);
     }
 
-    /// Evicts the epochs that wait for this, except those that have changed. No entry must be about to be applied.
+    /// Evicts the epochs that wait for this, except those that have changed. No entry must be about to be
+    /// applied.
     fn leave(&self, ledger: &mut Ledger) {
         let Some(PendingEviction { epochs, files, told }) = self.leaving.lock().take() else {
             return;
@@ -284,14 +288,14 @@ impl Archive {
             }
         }
 
-        // Drop this reference before replying, so that the archiver does the slow freeing of the books. Sending fails only if it has
-        // stopped.
+        // Drop this reference before replying, so that the archiver does the slow freeing of the books.
+        // Sending fails only if it has stopped.
         drop(epochs);
         let _ = told.send(evicted);
     }
 
-    /// Whether there is memory to load archived epochs for late values. Loaded epochs stay until they are corrected, and nothing
-    /// else can free that memory.
+    /// Whether there is memory to load archived epochs for late values. Loaded epochs stay until they are
+    /// corrected, and nothing else can free that memory.
     pub(crate) fn has_room_for_late(&self, ledger: &Ledger) -> bool {
         !self.limits.is_full_of_late(ledger.memory_usage())
     }
@@ -314,7 +318,8 @@ impl Archive {
         }
     }
 
-    /// The number of epochs that got files of their own since the last call. A restart writes them again unless a snapshot has them.
+    /// The number of epochs that got files of their own since the last call. A restart writes them again
+    /// unless a snapshot has them.
     pub(crate) fn take_written(&self) -> u64 {
         self.written.swap(0, Ordering::Relaxed)
     }
@@ -335,8 +340,8 @@ impl Archive {
         Ok(())
     }
 
-    /// The energy that an asset received from and delivered to others in an epoch; see [`Ledger::exchanged`]. For an archived epoch only this
-    /// data is read, a fiftieth of the work.
+    /// The energy that an asset received from and delivered to others in an epoch; see [`Ledger::exchanged`].
+    /// For an archived epoch only this data is read, a fiftieth of the work.
     pub(crate) async fn exchanged(
         &self,
         epoch: Epoch,

@@ -1,4 +1,5 @@
-//! Collects what the diagnosis of a bill needs from each epoch: which meters have values, and what capped contracts delivered.
+//! Collects what the diagnosis of a bill needs from each epoch: which meters have values, and what capped
+//! contracts delivered.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -21,7 +22,8 @@ use super::pass::{ArchivedTables, EpochData, Wanted};
 use super::{Archive, format};
 use crate::base::epoch_set::EpochSet;
 
-/// Once the histories take this many bytes, those that exceed their share are dropped. So they never take more than twice as much.
+/// Once the histories take this many bytes, those that exceed their share are dropped. So they never take
+/// more than twice as much.
 const MAX_HISTORY_BYTES: usize = 16 << 20;
 
 #[derive(Debug, Default)]

@@ -26,7 +26,8 @@ enum Part {
 }
 
 impl Source {
-    /// The tables of an archived epoch that is not cached: statements and seals, then those of its supplement.
+    /// The tables of an archived epoch that is not cached: statements and seals, then those of its
+    /// supplement.
     pub(super) fn all(ledger: &Ledger, epoch: Epoch) -> Option<Vec<Source>> {
         let group = ledger.group_of(epoch);
         let slices = group.map_or(&[][..], |(_, part)| &part.slices);

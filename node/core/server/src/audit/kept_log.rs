@@ -1,7 +1,8 @@
 //! The kept log of one node: full chunks in files, and the newest records in memory.
 //!
-//! The chunks are attachments of the snapshot, and the records after them are part of it. So a node that catches up from a snapshot
-//! gets the whole log, backups contain it, and a damaged chunk is fetched from another node.
+//! The chunks are attachments of the snapshot, and the records after them are part of it. So a node that
+//! catches up from a snapshot gets the whole log, backups contain it, and a damaged chunk is fetched from
+//! another node.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -17,7 +18,8 @@ use sha256::Sha256;
 
 use super::record::{self, CHUNK_BYTES, Record};
 
-/// The first byte of a snapshot with a kept log. A ledger's snapshot begins with its version, which is far lower.
+/// The first byte of a snapshot with a kept log. A ledger's snapshot begins with its version, which is far
+/// lower.
 const MARKER: u8 = 0xa0;
 /// Replaces [`MARKER`] in a certified snapshot, where each chunk comes with the digest of its records.
 const MARKER_WITH_DIGESTS: u8 = 0xa2;
@@ -30,12 +32,14 @@ pub struct Contents {
     /// The encoded records after the last full chunk.
     tail: VecDeque<Bytes>,
     tail_bytes: usize,
-    /// The digests of the chunks' records, by the SHA-256 of their files, which depends on the build's compression.
+    /// The digests of the chunks' records, by the SHA-256 of their files, which depends on the build's
+    /// compression.
     digests: BTreeMap<[u8; 32], Digest>,
 }
 
 impl Contents {
-    /// Splits a node's snapshot into its kept log, if it has one, and the ledger's bytes. A certificate is skipped.
+    /// Splits a node's snapshot into its kept log, if it has one, and the ledger's bytes. A certificate is
+    /// skipped.
     ///
     /// # Errors
     /// The kept log can't be decoded.
@@ -105,7 +109,8 @@ impl Contents {
             .collect()
     }
 
-    /// The digests of all full chunks, whether or not they are written yet, and then that of the remaining records.
+    /// The digests of all full chunks, whether or not they are written yet, and then that of the remaining
+    /// records.
     pub(crate) fn digests(&self) -> Vec<Digest> {
         let written = self
             .chunks

@@ -1,4 +1,5 @@
-//! Audits: a cluster keeps its whole log, and anybody who has it recomputes every certified block from the genesis.
+//! Audits: a cluster keeps its whole log, and anybody who has it recomputes every certified block from the
+//! genesis.
 
 pub mod kept_log;
 pub mod record;

@@ -1,6 +1,7 @@
 //! The records of a kept log, and the chunks that hold them.
 //!
-//! A record is its log index, a tag and its content, in the ledger's canonical encoding. A chunk is a run of records in gzip.
+//! A record is its log index, a tag and its content, in the ledger's canonical encoding. A chunk is a run of
+//! records in gzip.
 
 use std::collections::BTreeSet;
 use std::io::{self, Read as _, Write as _};
@@ -14,9 +15,11 @@ use ledger::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use ledger::log::generation::{Cosignatures, Recovery};
 use raft::Payload;
 
-/// The uncompressed size in bytes at which a chunk ends, after the record that reaches it. All nodes thus write the same chunks.
+/// The uncompressed size in bytes at which a chunk ends, after the record that reaches it. All nodes thus
+/// write the same chunks.
 pub(super) const CHUNK_BYTES: usize = 1 << 20;
-/// The maximum uncompressed size of a chunk, in bytes. It allows for the few entries by which a chunk exceeds `CHUNK_BYTES`.
+/// The maximum uncompressed size of a chunk, in bytes. It allows for the few entries by which a chunk exceeds
+/// `CHUNK_BYTES`.
 const MAX_BYTES: u64 = 32 << 20;
 /// The minimum size of a record in bytes: its index and its tag.
 pub(super) const MIN_BYTES: usize = 9;

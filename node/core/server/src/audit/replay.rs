@@ -1,7 +1,8 @@
 //! Replays a kept log through a new ledger, and compares the result with what the nodes signed.
 //!
-//! The ledger checks every envelope's signature and rights again, and accepts a node's signature only under the header that it has
-//! computed itself. So a block is certified here only if a quorum signed exactly the replayed result. The genesis is all that is trusted.
+//! The ledger checks every envelope's signature and rights again, and accepts a node's signature only under
+//! the header that it has computed itself. So a block is certified here only if a quorum signed exactly the
+//! replayed result. The genesis is all that is trusted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -67,7 +68,8 @@ pub struct Replay {
 }
 
 impl Replay {
-    /// Starts an audit at the genesis. Epochs that `policy` selects are evicted to `scratch`, which must be an empty file.
+    /// Starts an audit at the genesis. Epochs that `policy` selects are evicted to `scratch`, which must be
+    /// an empty file.
     pub fn new(genesis: Genesis, scratch: File, policy: EvictionPolicy) -> Replay {
         Replay {
             established: genesis.nodes.iter().map(|(node, _)| *node).collect(),
@@ -156,7 +158,8 @@ impl Replay {
         self.ledger.certified()
     }
 
-    /// Ends the audit. `claimed` are certified blocks according to the log's source or to proofs, which the replay must have certified.
+    /// Ends the audit. `claimed` are certified blocks according to the log's source or to proofs, which the
+    /// replay must have certified.
     ///
     /// # Errors
     /// A claimed block was not certified, or a billing run differs from its record.
@@ -285,7 +288,8 @@ impl Replay {
         Ok(())
     }
 
-    /// Checks a change of voters. Raft's membership entries are unsigned, so a forged one could let a single node certify blocks.
+    /// Checks a change of voters. Raft's membership entries are unsigned, so a forged one could let a single
+    /// node certify blocks.
     fn check_voters(&mut self, index: u64, configs: &[BTreeSet<NodeId>]) -> Result<(), AuditError> {
         let members = self.ledger.members();
         let is_removed = |node: &NodeId| members.removed.contains(node);

@@ -70,7 +70,8 @@ impl Spill {
             let place = self.append(&encode(&archived))?;
             self.places.insert(epoch, place);
 
-            // `evict` requires a file reference. A placeholder will do, because the epoch is read back from the spill file.
+            // `evict` requires a file reference. A placeholder will do, because the epoch is read back from
+            // the spill file.
             let file = ArchiveFile {
                 name: String::new(),
                 bytes: 0,

@@ -27,7 +27,8 @@ pub enum RequestError {
         /// The time to wait before retrying.
         retry_after: Duration,
     },
-    /// The cluster takes no new data, because its nodes are low on disk space or memory. The request had no effect.
+    /// The cluster takes no new data, because its nodes are low on disk space or memory. The request had no
+    /// effect.
     #[error("{why}")]
     LowResources {
         /// The nodes, what they lack, and the remedy.
@@ -42,7 +43,8 @@ pub enum RequestError {
         /// The reason for the alarm.
         reason: String,
     },
-    /// The cluster accepts no unsigned requests, or this node lacks the key to sign them. The request had no effect.
+    /// The cluster accepts no unsigned requests, or this node lacks the key to sign them. The request had no
+    /// effect.
     #[error(
         "unsigned requests are disabled: the cluster accepts only signed envelopes, or the node has no gateway.key; sign with your key \
          (`--key FILE`, or GRIDSEAL_KEY), or send an envelope to envelope.submit"
@@ -59,8 +61,8 @@ pub enum RequestError {
         /// The maximum number per request.
         most: usize,
     },
-    /// There is no memory for the archived epochs that the request needs, because other epochs can't be evicted or other requests
-    /// have used up the budget. The request had no effect.
+    /// There is no memory for the archived epochs that the request needs, because other epochs can't be
+    /// evicted or other requests have used up the budget. The request had no effect.
     #[error(
         "no memory to load an archived epoch; retry after late values have been corrected or other requests for archived epochs have \
          finished"
@@ -98,7 +100,8 @@ pub enum RequestError {
         /// The ids of the affected members.
         nodes: Vec<NodeId>,
     },
-    /// Members that may run an older build don't respond; another node may know their build. The request had no effect.
+    /// Members that may run an older build don't respond; another node may know their build. The request had
+    /// no effect.
     #[error(
         "nodes {nodes:?} don't respond and may run an older build that can't read this action; start them once, or remove them. \
          A batch can instead be sent one by one with asset.upsert and contract.add"

@@ -19,7 +19,8 @@ use crate::runtime::host::HostStatus;
 pub struct Health {
     /// Whether this node was removed from the cluster.
     pub removed: bool,
-    /// Whether Raft is in the middle of a membership change, which still needs a majority of the former voters.
+    /// Whether Raft is in the middle of a membership change, which still needs a majority of the former
+    /// voters.
     pub changing: bool,
     /// Members and keys according to this node's ledger.
     pub registry: Arc<Registry>,
@@ -71,18 +72,21 @@ pub struct Health {
     pub(crate) joined_apis: BTreeMap<NodeId, String>,
     /// The `[seal]` settings that this node runs with.
     pub sealing: Sealing,
-    /// The time that a majority's clocks have reached minus the ledger's time, in milliseconds; `None` while too few are known.
+    /// The time that a majority's clocks have reached minus the ledger's time, in milliseconds; `None` while
+    /// too few are known.
     pub lag_ms: Option<i64>,
     /// This node's clock minus the time that a majority's clocks have reached, in milliseconds.
     pub skew_ms: Option<i64>,
-    /// The members that keep the ledger's time from jumping: they run an older build, or were never seen to run a newer one.
+    /// The members that keep the ledger's time from jumping: they run an older build, or were never seen to
+    /// run a newer one.
     pub jump_blocked_by: Vec<NodeId>,
 }
 
 /// What has stopped replication, sealing or certification, as far as a node knows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Stalls {
-    /// On a follower: the leader whose heartbeats arrive while its entries don't, and for how long that has been so.
+    /// On a follower: the leader whose heartbeats arrive while its entries don't, and for how long that has
+    /// been so.
     pub(crate) entries: Option<(NodeId, Duration)>,
     /// An epoch that is overdue for its automatic seal.
     pub(crate) overdue_epoch: Option<Epoch>,
@@ -108,11 +112,13 @@ pub struct Registry {
     pub(crate) has_replacements: bool,
     /// Whether the log has switched on compact archive tables, which the members' builds then support.
     pub(crate) has_compact_archive: bool,
-    /// Whether the log has a grant, an endorsement, a proposal or a sealing policy, which the members' builds then support.
+    /// Whether the log has a grant, an endorsement, a proposal or a sealing policy, which the members' builds
+    /// then support.
     pub(crate) has_access_entries: bool,
     /// The newest rules that each node has announced.
     pub(crate) announced_rules: BTreeMap<NodeId, u32>,
-    /// The keys of which a node needs one to seal automatically; `None` before the genesis, and if a sealing policy lets it use its own.
+    /// The keys of which a node needs one to seal automatically; `None` before the genesis, and if a sealing
+    /// policy lets it use its own.
     pub(crate) sealing_keys: Option<BTreeSet<PublicKey>>,
 }
 
@@ -148,7 +154,8 @@ pub struct NodeStatus {
     pub node: NodeId,
     /// The last known leader, if any. It may be gone: see [`NodeStatus::current_leader`].
     pub leader: Option<NodeId>,
-    /// The time since a majority of the voters last responded to this node through a leader; `None` while a majority responds.
+    /// The time since a majority of the voters last responded to this node through a leader; `None` while a
+    /// majority responds.
     pub silent_for: Option<Duration>,
     /// The node's current term.
     pub term: u64,
@@ -156,8 +163,8 @@ pub struct NodeStatus {
     pub applied: u64,
     /// The last log index known to be committed.
     pub committed: u64,
-    /// The index that must be applied before the node is ready: the commit index at its start, as far as it could determine. `None`
-    /// until that is known.
+    /// The index that must be applied before the node is ready: the commit index at its start, as far as it
+    /// could determine. `None` until that is known.
     pub ready_at: Option<u64>,
     /// The voters, from both configurations during a membership change.
     pub voters: Vec<NodeId>,

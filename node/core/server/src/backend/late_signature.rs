@@ -1,8 +1,9 @@
 //! Keeps an admin's late signature out of the log.
 //!
-//! In a jointly founded cluster, a signature of an action that is already in force would open a new request. After the admins have
-//! reversed the action, a single one of them could complete that request. The ledger prevents this for some actions, and must keep
-//! applying old logs unchanged, so the leader does it for the others. It takes them one at a time, like membership changes.
+//! In a jointly founded cluster, a signature of an action that is already in force would open a new request.
+//! After the admins have reversed the action, a single one of them could complete that request. The ledger
+//! prevents this for some actions, and must keep applying old logs unchanged, so the leader does it for the
+//! others. It takes them one at a time, like membership changes.
 //!
 //! The cases are listed in docs/reference/rules.md, "Late signatures".
 
@@ -12,7 +13,8 @@ use ledger::{Action, Envelope, Ledger, NodeId, Outcome, PublicKey, ROOT, Refusal
 enum Guard<'a> {
     /// No majority of the admins decides on the action.
     Needless,
-    /// The ledger does, when it applies the envelope. It opens no request, and it remembers the nonce for retries.
+    /// The ledger does, when it applies the envelope. It opens no request, and it remembers the nonce for
+    /// retries.
     Ledger,
     /// The leader does.
     Leader(Check<'a>),
@@ -80,7 +82,8 @@ fn guard(action: &Action) -> Guard<'_> {
             }
             match new {
                 None => Some(Outcome::Access { index }),
-                // The ledger doesn't record which key succeeded which, so the rights may have gone to another.
+                // The ledger doesn't record which key succeeded which, so the rights may have gone to
+                // another.
                 Some(_) => Some(Refusal::UnknownKey {}.into()),
             }
         }),
@@ -150,7 +153,8 @@ pub(crate) fn needs_check(action: &Action) -> bool {
     matches!(guard(action), Guard::Leader(_))
 }
 
-/// The outcome of an envelope that must stay out of the log. Retries and unauthorized envelopes are left to the ledger.
+/// The outcome of an envelope that must stay out of the log. Retries and unauthorized envelopes are left to
+/// the ledger.
 pub(crate) fn outcome(ledger: &Ledger, envelope: &Envelope) -> Option<Outcome> {
     let outcome = settled_outcome(ledger, &envelope.action)?;
     ledger.is_new_and_authorized(envelope).then_some(outcome)

@@ -1,10 +1,12 @@
 //! [`Backend`]: the interface between the HTTP API and a node.
 //!
-//! The API knows nothing of Raft, envelope signing or clocks. A node implements the trait with its gateway, and tests with a bare
-//! ledger. It may be called from any task and under simulation: all I/O goes through the node's seams.
+//! The API knows nothing of Raft, envelope signing or clocks. A node implements the trait with its gateway,
+//! and tests with a bare ledger. It may be called from any task and under simulation: all I/O goes through
+//! the node's seams.
 //!
 //! Every implementation guarantees:
-//! - a [`Receipt`] is returned only after its entry is applied to [`Backend::ledger`], so its effects can be read at once;
+//! - a [`Receipt`] is returned only after its entry is applied to [`Backend::ledger`], so its effects can be
+//!   read at once;
 //! - any [`RequestError`] but [`RequestError::Unknown`] means that the action had no effect and never will;
 //! - after [`Backend::barrier`] returns, the ledger has everything that was acknowledged before the call.
 
@@ -55,15 +57,16 @@ pub struct Grouping {
 
 /// The interface of a node to its HTTP layer.
 pub trait Backend: Send + Sync + 'static {
-    /// Submits an unsigned action, which the gateway signs with its own key (development clusters only), and waits until it is
-    /// applied locally. With `nonce`, a retry on any node has no effect and gets the original outcome; without it, the gateway
-    /// generates a fresh nonce.
+    /// Submits an unsigned action, which the gateway signs with its own key (development clusters only), and
+    /// waits until it is applied locally. With `nonce`, a retry on any node has no effect and gets the
+    /// original outcome; without it, the gateway generates a fresh nonce.
     fn submit(&self, action: Action, nonce: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>>;
 
     /// Submits a client's signed envelope and waits until it is applied on this node.
     fn submit_envelope(&self, envelope: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>>;
 
-    /// What a request needs to seal several epochs with one action; `None` if this backend signs no such action.
+    /// What a request needs to seal several epochs with one action; `None` if this backend signs no such
+    /// action.
     #[doc(hidden)]
     fn grouping(&self) -> Option<Grouping> {
         None
@@ -79,22 +82,26 @@ pub trait Backend: Send + Sync + 'static {
     /// The ledger. Take short read guards, and never hold one across an await.
     fn ledger(&self) -> &Arc<RwLock<Ledger>>;
 
-    /// [`Backend::barrier`] for [`Backend::query`]. A node need not wait for committed entries that no client can have seen yet.
+    /// [`Backend::barrier`] for [`Backend::query`]. A node need not wait for committed entries that no client
+    /// can have seen yet.
     fn query_barrier(&self) -> BoxFuture<'_, Result<(), RequestError>> {
         self.barrier()
     }
 
-    /// A read guard for a query. During a large seal, a node gives the [state before it](Ledger::read_copy) instead of waiting.
+    /// A read guard for a query. During a large seal, a node gives the [state before it](Ledger::read_copy)
+    /// instead of waiting.
     fn query(&self) -> RwLockReadGuard<'_, Ledger> {
         status::read(self.ledger())
     }
 
-    /// The ledger's status. A node returns it without waiting for the ledger's lock, which may be held for seconds.
+    /// The ledger's status. A node returns it without waiting for the ledger's lock, which may be held for
+    /// seconds.
     fn glance(&self) -> LedgerStatus {
         LedgerStatus::of(&self.ledger().read())
     }
 
-    /// Whether reads need a token, as in a jointly founded cluster. A node knows this before it has applied the genesis.
+    /// Whether reads need a token, as in a jointly founded cluster. A node knows this before it has applied
+    /// the genesis.
     fn is_private(&self) -> bool {
         self.ledger().read().access().is_joint()
     }
@@ -108,8 +115,8 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(std::future::ready(None))
     }
 
-    /// The proof of an asset's bill at the ledger's present state, confirmed by the voters that respond. Without an archive and
-    /// peers, it is read from the ledger and stays unconfirmed.
+    /// The proof of an asset's bill at the ledger's present state, confirmed by the voters that respond.
+    /// Without an archive and peers, it is read from the ledger and stays unconfirmed.
     fn bill(
         &self,
         asset: AssetId,
@@ -136,7 +143,8 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(std::future::ready(Ok(())))
     }
 
-    /// The meters' own statements in an archived epoch, in booking order. `None` if they are to be read from the ledger instead.
+    /// The meters' own statements in an archived epoch, in booking order. `None` if they are to be read from
+    /// the ledger instead.
     #[doc(hidden)]
     fn archived_values<'a>(
         &'a self,
@@ -146,8 +154,8 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(std::future::ready(Ok(None)))
     }
 
-    /// Starts or polls a community's billing run; the voters sign a final one. Without an archive and peers, it is computed at once
-    /// from the ledger, and only this node signs.
+    /// Starts or polls a community's billing run; the voters sign a final one. Without an archive and peers,
+    /// it is computed at once from the ledger, and only this node signs.
     #[doc(hidden)]
     fn billing_run(
         &self,
@@ -211,20 +219,22 @@ pub trait Backend: Send + Sync + 'static {
         Health::default()
     }
 
-    /// The members that only dial out, each with its `cluster.status` as JSON if it is another node and has answered.
+    /// The members that only dial out, each with its `cluster.status` as JSON if it is another node and has
+    /// answered.
     #[doc(hidden)]
     fn dial_outs(&self) -> BoxFuture<'_, BTreeMap<NodeId, Option<Bytes>>> {
         Box::pin(std::future::ready(BTreeMap::new()))
     }
 
-    /// Whether this node's actors verified the block of entry `index` and this node signed its header. Waits for up to about a
-    /// second. Returns `false` on timeout, and immediately if an alarm is raised.
+    /// Whether this node's actors verified the block of entry `index` and this node signed its header. Waits
+    /// for up to about a second. Returns `false` on timeout, and immediately if an alarm is raised.
     fn signed(&self, index: u64) -> BoxFuture<'_, bool>;
 
     /// Like `signed`, but without waiting. Must not be called with the ledger locked.
     fn has_signed(&self, index: u64) -> bool;
 
-    /// Whether the local ledger has a quorum of signatures for the block of entry `index`. Waits for up to a few seconds.
+    /// Whether the local ledger has a quorum of signatures for the block of entry `index`. Waits for up to a
+    /// few seconds.
     fn certified(&self, index: u64) -> BoxFuture<'_, bool> {
         Box::pin(async move {
             let ledger = self.ledger().read();
@@ -238,7 +248,8 @@ pub trait Backend: Send + Sync + 'static {
     /// The key with which this node signs.
     fn node_key(&self) -> PublicKey;
 
-    /// Signs a message with the node's key: its own reader token, or a seal's token once [`Backend::signed`] has returned `true`.
+    /// Signs a message with the node's key: its own reader token, or a seal's token once [`Backend::signed`]
+    /// has returned `true`.
     fn sign(&self, message: &[u8]) -> Signature;
 
     /// 128 random bits, for ids that the HTTP layer generates.

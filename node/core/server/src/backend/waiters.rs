@@ -1,9 +1,12 @@
-//! The requests that wait on this node for an envelope's outcome. The state machine delivers each outcome here after applying it.
+//! The requests that wait on this node for an envelope's outcome. The state machine delivers each outcome
+//! here after applying it.
 //!
-//! Two requests may share a `(signer, nonce)`: a retry must get the first outcome, but a mistake or forgery must not. So a
-//! request receives the outcome of its own envelope, or of another with that id only if it was admitted and has the same action.
+//! Two requests may share a `(signer, nonce)`: a retry must get the first outcome, but a mistake or forgery
+//! must not. So a request receives the outcome of its own envelope, or of another with that id only if it was
+//! admitted and has the same action.
 //!
-//! Each request holds one of a bounded number of slots and is never evicted. A coalesced request has a slot but no registration.
+//! Each request holds one of a bounded number of slots and is never evicted. A coalesced request has a slot
+//! but no registration.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -103,7 +106,8 @@ impl Waiters {
         (taken_before < self.max_slots).then_some(slot)
     }
 
-    /// Registers a waiter for an envelope, encoded as `bytes`. Retries may register several waiters with one id.
+    /// Registers a waiter for an envelope, encoded as `bytes`. Retries may register several waiters with one
+    /// id.
     pub(crate) fn register(self: &Arc<Self>, envelope: &Envelope, bytes: Bytes) -> Waiter {
         let (sender, receipt) = oneshot::channel();
         let waiting = Waiting {
@@ -161,8 +165,8 @@ impl Waiters {
         self.table.lock().waiting.keys().copied().collect()
     }
 
-    /// The number of each waiter, and whether a stored outcome matches it. `outcome` returns the action digest of the outcome
-    /// stored for an envelope id.
+    /// The number of each waiter, and whether a stored outcome matches it. `outcome` returns the action
+    /// digest of the outcome stored for an envelope id.
     pub(crate) fn waiting(&self, outcome: impl Fn(&EnvelopeRef) -> Option<Digest>) -> Vec<(u64, bool)> {
         let table = self.table.lock();
         let mut all = Vec::new();

@@ -1,4 +1,5 @@
-//! Configuration, the interfaces to the environment, the stream protocol, and what the commands read and print.
+//! Configuration, the interfaces to the environment, the stream protocol, and what the commands read and
+//! print.
 
 pub mod config;
 pub(crate) mod epoch_set;

@@ -25,7 +25,8 @@ type Sink = Box<dyn Fn(Stream, &str) + Send + Sync>;
 
 static SINK: RwLock<Option<Sink>> = RwLock::new(None);
 
-/// Passes all further lines to a function instead of printing them, for a process that must not block. `None` ends that.
+/// Passes all further lines to a function instead of printing them, for a process that must not block. `None`
+/// ends that.
 #[doc(hidden)]
 pub fn divert(sink: Option<Sink>) {
     *SINK.write() = sink;

@@ -1,4 +1,5 @@
-//! Reads figures with a unit, such as `1.5kWh` and `200EUR/MWh`, for all commands and for scenarios. Nothing is rounded.
+//! Reads figures with a unit, such as `1.5kWh` and `200EUR/MWh`, for all commands and for scenarios. Nothing
+//! is rounded.
 
 use billing::currency;
 use ledger::base::units::round_decimal;
@@ -66,7 +67,8 @@ impl Quantity {
         Ok(value)
     }
 
-    /// Replaces a price's decimal comma. One that may separate thousands, as in `1,200EUR/MWh`, stays and is refused.
+    /// Replaces a price's decimal comma. One that may separate thousands, as in `1,200EUR/MWh`, stays and is
+    /// refused.
     fn with_point(self, number: &str, unit: &str) -> String {
         let may_group = |(whole, decimals): (&str, &str)| {
             decimals.len() == 3 && whole.contains(|c| matches!(c, '1'..='9')) && !is_cents(unit)

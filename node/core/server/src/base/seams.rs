@@ -1,13 +1,15 @@
 //! A node's interfaces to its environment: network, disk, wall clock and randomness. Timers come from tokio.
 //!
-//! All code above them is identical in production and in simulation. `clippy.toml` forbids other sources of time and randomness.
+//! All code above them is identical in production and in simulation. `clippy.toml` forbids other sources of
+//! time and randomness.
 
 use std::sync::Arc;
 
 use ledger::Timestamp;
 use raft::{Disk, Network};
 
-/// The wall clock. Nodes tell each other its readings, from which the leader stamps entries; the ledger never reads it.
+/// The wall clock. Nodes tell each other its readings, from which the leader stamps entries; the ledger never
+/// reads it.
 pub trait Clock: Send + Sync + 'static {
     /// The local wall-clock time in Unix milliseconds. It may jump forwards or backwards.
     fn now(&self) -> Timestamp;

@@ -1,7 +1,8 @@
 //! Takes a checkpoint from its capture to a certified snapshot, and says why if it can't.
 //!
-//! Nodes poll the voters for signatures, and each answers with all that it has. No timeout is needed: every voter gets to the newest
-//! checkpoint in the log, also after a restart. A node asks for another only if the voters have changed, or it couldn't capture one.
+//! Nodes poll the voters for signatures, and each answers with all that it has. No timeout is needed: every
+//! voter gets to the newest checkpoint in the log, also after a restart. A node asks for another only if the
+//! voters have changed, or it couldn't capture one.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -72,7 +73,8 @@ impl Certifier {
         }
     }
 
-    /// Asks for a snapshot after the newest durable one. Returns `false` if the cluster's rules have no checkpoints.
+    /// Asks for a snapshot after the newest durable one. Returns `false` if the cluster's rules have no
+    /// checkpoints.
     ///
     /// An `overdue` snapshot doesn't wait for its blocks to be certified.
     pub(crate) fn request(&self, overdue: bool) -> bool {
@@ -238,7 +240,8 @@ impl Task<'_> {
             let progress = checkpoints.progress.lock();
             (progress.wanted, index_after(progress.finished))
         };
-        // A snapshot from before the adoption of rules 4 has no certificate and can't be sent, so it makes a checkpoint due too.
+        // A snapshot from before the adoption of rules 4 has no certificate and can't be sent, so it makes a
+        // checkpoint due too.
         if wanted.max(raft.snapshot) <= checkpoints.certified() {
             return None;
         }
@@ -310,7 +313,8 @@ impl Task<'_> {
         self.local.checkpoints.remember(job.position.index(), signatures);
     }
 
-    /// Polls the voters until there is a certificate for `digest`; `None` if there won't be one, or none is needed any more.
+    /// Polls the voters until there is a certificate for `digest`; `None` if there won't be one, or none is
+    /// needed any more.
     async fn collect(&mut self, job: &Job, digest: Digest) -> Option<Certificate> {
         let Local {
             node,
@@ -394,7 +398,8 @@ impl Task<'_> {
         None
     }
 
-    /// A node that installs a snapshot can't sign the blocks in it, so they should be certified before the log is purged.
+    /// A node that installs a snapshot can't sign the blocks in it, so they should be certified before the
+    /// log is purged.
     async fn wait_for_blocks(&mut self, job: &Job) {
         let began = Instant::now();
         loop {

@@ -1,4 +1,5 @@
-//! Reads the files that a state refers to: to check them against its digests, or to compute those for files from before rules 4.
+//! Reads the files that a state refers to: to check them against its digests, or to compute those for files
+//! from before rules 4.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

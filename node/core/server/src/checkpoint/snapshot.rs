@@ -1,4 +1,5 @@
-//! A node's snapshot: its certificate, the kept log and the ledger, in this order. The first two are optional.
+//! A node's snapshot: its certificate, the kept log and the ledger, in this order. The first two are
+//! optional.
 
 use bytes::Bytes;
 use ledger::checkpoint::{Anchor, Certificate, Checkpoint, Context, DigestCache, RULES};

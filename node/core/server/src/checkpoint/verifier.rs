@@ -52,7 +52,8 @@ pub(crate) struct Verifier {
     /// The disk with the record of the last signed block.
     disk: Arc<dyn Disk>,
     alarms: Alarms,
-    /// Whether a peer has said that certificates are required. A forger must not be able to wait until that peer is down.
+    /// Whether a peer has said that certificates are required. A forger must not be able to wait until that
+    /// peer is down.
     peer_requires_certificates: AtomicBool,
     /// The snapshot that was accepted last, so that installing it doesn't decode it again.
     accepted: Mutex<Option<Accepted>>,
@@ -174,8 +175,8 @@ impl Verifier {
         check_files(snapshot, offer.attachments, offer, &Known { sets, kept }).await
     }
 
-    /// Refuses a snapshot that lacks the block which this node signed last. Its certificate, if it has one, must have been verified:
-    /// it then proves that a majority is on another history, which raises the alarm.
+    /// Refuses a snapshot that lacks the block which this node signed last. Its certificate, if it has one,
+    /// must have been verified: it then proves that a majority is on another history, which raises the alarm.
     pub(crate) async fn check_history(&self, snapshot: &Snapshot, sender: NodeId) -> Result<(), VerifyError> {
         let last = last_signed::read(&*self.disk).await?;
         let Some(last) = last.filter(|last| lacks_block(&snapshot.ledger, last.index, last.header)) else {
@@ -195,7 +196,8 @@ impl Verifier {
         Err(VerifyError::Invalid(why))
     }
 
-    /// Whether the cluster has adopted rules 4. A new member doesn't know, nor does a node that was down then, so they ask the others.
+    /// Whether the cluster has adopted rules 4. A new member doesn't know, nor does a node that was down
+    /// then, so they ask the others.
     async fn requires_certificates(&self, sender: NodeId) -> io::Result<bool> {
         if self.local.checkpoints.is_required() || self.peer_requires_certificates.load(Ordering::Relaxed) {
             return Ok(true);
@@ -261,7 +263,8 @@ impl SnapshotVerifier for Verifier {
     }
 }
 
-/// Whether a ledger has reached `index` without making this block there. A ledger that has it also has all its ancestors.
+/// Whether a ledger has reached `index` without making this block there. A ledger that has it also has all
+/// its ancestors.
 fn lacks_block(ledger: &Ledger, index: u64, header: Digest) -> bool {
     ledger.applied() >= Some(index) && ledger.block(index).is_none_or(|block| block.digest != header)
 }

@@ -1,4 +1,5 @@
-//! On the leader, proposes the [entry](Body::CompactArchive) that switches on compact tables, once all members are known to read them.
+//! On the leader, proposes the [entry](Body::CompactArchive) that switches on compact tables, once all
+//! members are known to read them.
 
 use std::time::Duration;
 
@@ -8,7 +9,8 @@ use raft::Role;
 
 use crate::gateway::Gateway;
 
-/// Between these bounds, each applied entry prompts a check, so that a new cluster gets the entry right after its genesis.
+/// Between these bounds, each applied entry prompts a check, so that a new cluster gets the entry right after
+/// its genesis.
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 

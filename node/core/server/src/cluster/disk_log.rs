@@ -1,6 +1,7 @@
 //! Reads the kept log of a backup or a stopped node.
 //!
-//! No entry is applied here, so the disk's Parquet files, which could inflate without limit, are never opened.
+//! No entry is applied here, so the disk's Parquet files, which could inflate without limit, are never
+//! opened.
 
 use std::io;
 
@@ -31,7 +32,8 @@ pub async fn read(image: &Image) -> io::Result<(Contents, Option<(u64, Digest)>)
         }
         None => (Contents::default(), None),
     };
-    // The stored commit index may lag, so later signature entries count too. Nodes sign only committed blocks.
+    // The stored commit index may lag, so later signature entries count too. Nodes sign only committed
+    // blocks.
     let mut last = committed;
     for index in image.indexes().filter(|index| *index > committed) {
         if let Payload::App(bytes) = image.entry(index).await?

@@ -1,4 +1,5 @@
-//! On the leader, proposes an [empty block](Body::EmptyBlock) when former voters have left blocks uncertified, or reports why it can't.
+//! On the leader, proposes an [empty block](Body::EmptyBlock) when former voters have left blocks
+//! uncertified, or reports why it can't.
 
 use std::time::Duration;
 
@@ -9,7 +10,8 @@ use raft::Role;
 
 use crate::gateway::Gateway;
 
-/// The interval between checks. A block must be seen twice, which gives the signatures in flight time to arrive.
+/// The interval between checks. A block must be seen twice, which gives the signatures in flight time to
+/// arrive.
 const EVERY: Duration = Duration::from_millis(500);
 
 /// Why an empty block must wait.
@@ -53,7 +55,8 @@ pub(crate) async fn run(gateway: Gateway) {
     }
 }
 
-/// Whether this node may propose an empty block; `None` if it has no reason to. `seen` is the block that needed one at the last call.
+/// Whether this node may propose an empty block; `None` if it has no reason to. `seen` is the block that
+/// needed one at the last call.
 async fn verdict(gateway: &Gateway, seen: &mut Option<u64>) -> Option<Result<(), Obstacle>> {
     let before = seen.take();
     if gateway.replica().status().role != Role::Leader || gateway.alarms().raised() {

@@ -1,7 +1,8 @@
-//! Endorses the voters and admins in force while a verifier can't link them to the genesis ([`ledger::query::trust`]).
+//! Endorses the voters and admins in force while a verifier can't link them to the genesis
+//! ([`ledger::query::trust`]).
 //!
-//! A cluster whose members, keys and admins never change logs nothing. Before rules 4, an endorsement waits until every
-//! member is known to read it.
+//! A cluster whose members, keys and admins never change logs nothing. Before rules 4, an endorsement waits
+//! until every member is known to read it.
 
 use std::time::Duration;
 
@@ -11,7 +12,8 @@ use ledger::{Action, Genesis, Ledger, NodeId, PublicKey};
 
 use crate::gateway::{Backend as _, Gateway};
 
-/// The interval between checks for unlinked sets. A set that is in force for less time may need the admins' endorsement.
+/// The interval between checks for unlinked sets. A set that is in force for less time may need the admins'
+/// endorsement.
 const EVERY: Duration = Duration::from_millis(200);
 
 /// Submits endorsements as needed until the node stops.
@@ -29,7 +31,8 @@ pub(crate) async fn run(gateway: Gateway) {
             state.and_then(|state| Some((state, ledger.genesis()?.clone(), ledger.links(), chosen(&ledger))))
         };
         match changed {
-            // Skip this round if a member may be unable to read the entry. It may never return, so don't wait for it in the gateway.
+            // Skip this round if a member may be unable to read the entry. It may never return, so don't wait
+            // for it in the gateway.
             Some(((action, _), ..)) if gateway.prober().check_readable(&action).is_err() => {}
             Some(((action, _), genesis, links, chosen))
                 if helps(&action, &key, &genesis, &links, &chosen) =>
@@ -66,7 +69,8 @@ fn chosen(ledger: &Ledger) -> Vec<Voter> {
     ledger.members().voters.iter().map(voter).collect()
 }
 
-/// Raft's membership entries aren't signed, so a dishonest leader could drop voters. Only those that have never voted may be missing.
+/// Raft's membership entries aren't signed, so a dishonest leader could drop voters. Only those that have
+/// never voted may be missing.
 fn is_authorized(voters: &[Voter], chosen: &[Voter], trust: &Trust) -> bool {
     voters.iter().all(|voter| chosen.contains(voter))
         && chosen

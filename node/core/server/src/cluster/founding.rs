@@ -1,12 +1,15 @@
 //! Forms the Raft group, and ensures that this happens only once.
 //!
-//! Founders with empty disks form the Raft group. If a majority did that a second time after losing their disks, they would start a
-//! second ledger under the same cluster id. Two guards prevent it:
+//! Founders with empty disks form the Raft group. If a majority did that a second time after losing their
+//! disks, they would start a second ledger under the same cluster id. Two guards prevent it:
 //!
-//! 1. A node records the id of its disk next to its key ([`RunRecord`]), and refuses to start with another disk.
-//! 2. A founder with an empty log first contacts the other founders, and stops if one knows it with another disk ([`FoundingGuard`]).
+//! 1. A node records the id of its disk next to its key ([`RunRecord`]), and refuses to start with another
+//!    disk.
+//! 2. A founder with an empty log first contacts the other founders, and stops if one knows it with another
+//!    disk ([`FoundingGuard`]).
 //!
-//! Keys that were restored without the record, while no surviving founder is reachable, can't be told from a new cluster.
+//! Keys that were restored without the record, while no surviving founder is reachable, can't be told from a
+//! new cluster.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -125,8 +128,9 @@ impl FoundingGuard {
         }
     }
 
-    /// Waits until every other founder has accepted or refused a hello, or for [`WAIT_FOR_ALL`]. Founders that lack a link with each
-    /// other wait that long, which lets one that is linked to all win the first election.
+    /// Waits until every other founder has accepted or refused a hello, or for [`WAIT_FOR_ALL`]. Founders
+    /// that lack a link with each other wait that long, which lets one that is linked to all win the first
+    /// election.
     async fn greet(&self, founders: &BTreeMap<NodeId, PeerAddr>) {
         let me = self.replica.status().id;
         let greet = async |(peer, addr): (&NodeId, &PeerAddr)| {
@@ -164,7 +168,8 @@ impl FoundingGuard {
                 "node {peer} knows node {me} with another disk, so node {me} has lost its data. {}",
                 lost_disk_remedy(me)
             );
-            // Only a node with an empty log stops, because a single faulty peer must not be able to stop a working node.
+            // Only a node with an empty log stops, because a single faulty peer must not be able to stop a
+            // working node.
             if self.is_new {
                 if let Some(record) = &self.record {
                     record.write(*known).await;

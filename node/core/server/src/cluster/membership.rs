@@ -1,8 +1,8 @@
 //! Reconciles Raft's membership with the members and voters that admins recorded in the ledger.
 //!
-//! The leader takes one step at a time, and a new leader continues where the last one stopped. A change therefore survives
-//! crashes and is logged with the key that requested it. The leader checks again before it changes the voters, as a node may have
-//! died since the change entered the log.
+//! The leader takes one step at a time, and a new leader continues where the last one stopped. A change
+//! therefore survives crashes and is logged with the key that requested it. The leader checks again before it
+//! changes the voters, as a node may have died since the change entered the log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,15 +30,18 @@ pub(crate) enum Step {
     Remove(NodeId),
 }
 
-/// The learners that have missed a roll call, each with the log index that it must sync before it is called again.
+/// The learners that have missed a roll call, each with the log index that it must sync before it is called
+/// again.
 ///
-/// A learner that is down still looks caught up while little is written. Calling it again and again would fill the log, and hold back
-/// the changes that don't need it.
+/// A learner that is down still looks caught up while little is written. Calling it again and again would
+/// fill the log, and hold back the changes that don't need it.
 type Absent = BTreeMap<NodeId, Option<u64>>;
 
-/// The next step towards the desired membership; `None` once it is reached, or while `wanted` may be outdated.
+/// The next step towards the desired membership; `None` once it is reached, or while `wanted` may be
+/// outdated.
 fn next(wanted: &Members, status: &Status, absent: &Absent) -> Option<Step> {
-    // A leader that is no member any more only waits until its removal is committed. Each further change would delay its handover.
+    // A leader that is no member any more only waits until its removal is committed. Each further change
+    // would delay its handover.
     if !status.addrs.contains_key(&status.id) {
         return None;
     }
@@ -54,8 +57,8 @@ fn next(wanted: &Members, status: &Status, absent: &Absent) -> Option<Step> {
     if learner.is_some() {
         return learner;
     }
-    // A learner whose registered address has changed is removed and added again with the new one. Voters are not, because
-    // removing one could cost the majority.
+    // A learner whose registered address has changed is removed and added again with the new one. Voters are
+    // not, because removing one could cost the majority.
     let elsewhere = |node: &NodeId| {
         let known = status.addrs.get(node).zip(wanted.joined.get(node));
         known.is_some_and(|(known, wanted)| known.0 != *wanted) && !votes(*node, status)
@@ -80,7 +83,8 @@ fn next(wanted: &Members, status: &Status, absent: &Absent) -> Option<Step> {
         .map(|node| Step::Remove(*node))
 }
 
-/// Whether a member is a voter or has nearly caught up. One that never responded hasn't, however short the log is.
+/// Whether a member is a voter or has nearly caught up. One that never responded hasn't, however short the
+/// log is.
 fn fit(node: NodeId, status: &Status, absent: &Absent) -> bool {
     let matched = status.matched.get(&node).copied().flatten();
     let caught_up = matched.is_some_and(|matched| matched + LAG >= status.committed.unwrap_or(0));
@@ -93,10 +97,11 @@ fn votes(node: NodeId, status: &Status) -> bool {
     status.voters.iter().any(|config| config.contains(&node))
 }
 
-/// Whether these nodes may become the voters, and notes the learners among them that don't acknowledge entries.
+/// Whether these nodes may become the voters, and notes the learners among them that don't acknowledge
+/// entries.
 ///
-/// A majority must acknowledge them, because Raft can't take the change back. So must each learner: one that is down would raise
-/// the majority without adding to it, and one more failure could stop the writes.
+/// A majority must acknowledge them, because Raft can't take the change back. So must each learner: one that
+/// is down would raise the majority without adding to it, and one more failure could stop the writes.
 async fn confirm_voters(replica: &Replica, voters: &BTreeSet<NodeId>, absent: &mut Absent) -> bool {
     let status = replica.status();
     let learners: BTreeSet<NodeId> = voters
@@ -115,7 +120,8 @@ async fn confirm_voters(replica: &Replica, voters: &BTreeSet<NodeId>, absent: &m
     enough(&responding)
 }
 
-/// Reconciles Raft's membership with the ledger's while this node leads, and updates members' addresses. Runs until the node stops.
+/// Reconciles Raft's membership with the ledger's while this node leads, and updates members' addresses. Runs
+/// until the node stops.
 pub(crate) async fn run(gateway: Gateway) {
     let replica = gateway.replica().clone();
     let mut tick = tokio::time::interval(EVERY);

@@ -1,7 +1,8 @@
 //! Disaster recovery: builds the first disk of a new generation from a backup or a survivor's disk.
 //!
-//! The *cut* is the last entry that the source knows to be committed. The lost majority may have acknowledged or replaced later
-//! entries. Their requests are kept but applied after the recovery, so the old generation's history is never extended.
+//! The *cut* is the last entry that the source knows to be committed. The lost majority may have acknowledged
+//! or replaced later entries. Their requests are kept but applied after the recovery, so the old generation's
+//! history is never extended.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -75,7 +76,8 @@ pub struct Source {
     /// The entries after the cut that are applied in the new generation.
     tail: Vec<Entry>,
     warning: Option<&'static str>,
-    /// The admins who proposed a recovery. The one whose recovery is carried out also signs the new generation's first snapshot.
+    /// The admins who proposed a recovery. The one whose recovery is carried out also signs the new
+    /// generation's first snapshot.
     proposers: Mutex<BTreeMap<PublicKey, SigningKey>>,
 }
 
@@ -85,7 +87,8 @@ impl Source {
         Source::load_knowing(image, genesis, Lineage::default()).await
     }
 
-    /// [`Source::load`] for a caller that knows these recoveries to be genuine, even if their admins aren't endorsed.
+    /// [`Source::load`] for a caller that knows these recoveries to be genuine, even if their admins aren't
+    /// endorsed.
     pub async fn load_knowing(
         image: Image,
         genesis: &Genesis,
@@ -100,7 +103,8 @@ impl Source {
                 tail.extend(decode(index, &bytes)?.map(|entry| (index, entry)));
             }
         }
-        // The stored commit index may lag. Nodes sign only committed blocks, so the cut advances to the newest signed block of this log.
+        // The stored commit index may lag. Nodes sign only committed blocks, so the cut advances to the
+        // newest signed block of this log.
         let attestations = tail.iter().flat_map(|(at, entry)| match &entry.body {
             Body::Attestations { attestations } => {
                 attestations.iter().filter(|signed| signed.index < *at).collect()
@@ -185,8 +189,8 @@ impl Source {
         self.tail.iter().map(requests).sum()
     }
 
-    /// Starts a generation with these members, in ascending order, and writes the disk of the member `node` to the empty disk `to`.
-    /// The other members start with empty disks. `salt` must be random.
+    /// Starts a generation with these members, in ascending order, and writes the disk of the member `node`
+    /// to the empty disk `to`. The other members start with empty disks. `salt` must be random.
     pub async fn recover(
         self,
         members: Vec<Member>,
@@ -218,8 +222,8 @@ impl Source {
         recovery
     }
 
-    /// The second half of [`Source::recover`], for a recovery that further admins may have signed. From rules 4 on, its admin must have
-    /// called [`Source::propose`] on this source.
+    /// The second half of [`Source::recover`], for a recovery that further admins may have signed. From rules
+    /// 4 on, its admin must have called [`Source::propose`] on this source.
     pub async fn carry_out(
         mut self,
         recovery: &Recovery,

@@ -1,7 +1,8 @@
 //! Handles a node that was started from a copy of its disk, or without one of its files.
 //!
-//! The process that starts the node detects the copy and calls [`mark`]. The node then starts in Raft's quarantine
-//! ([`Replica::start_in`]), and shows a notice until an operator deletes the mark or recovers the cluster.
+//! The process that starts the node detects the copy and calls [`mark`]. The node then starts in Raft's
+//! quarantine ([`Replica::start_in`]), and shows a notice until an operator deletes the mark or recovers the
+//! cluster.
 
 use std::io;
 use std::sync::Arc;
@@ -117,7 +118,8 @@ pub(crate) async fn shared_up_to(disk: &dyn Disk) -> io::Result<u64> {
         .unwrap_or(0))
 }
 
-/// The sentences to append to the notice of a node that waits for a leader. Empty if it has one, or hasn't had the time to find one.
+/// The sentences to append to the notice of a node that waits for a leader. Empty if it has one, or hasn't
+/// had the time to find one.
 fn recovery_advice(replica: &Replica, started: Instant) -> &'static str {
     if replica.live_leader().is_some() || started.elapsed() < replica.timing().append {
         return "";

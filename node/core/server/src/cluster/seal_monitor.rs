@@ -1,4 +1,5 @@
-//! Notices on every node when automatic sealing has stopped. It looks at the ledger and not at the scheduler, so the cause doesn't matter.
+//! Notices on every node when automatic sealing has stopped. It looks at the ledger and not at the scheduler,
+//! so the cause doesn't matter.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ const EVERY: Duration = Duration::from_secs(2);
 /// How long the oldest due epoch may go without a new seal.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// A due epoch and its newest block. The block tells an epoch that late values keep reopening from one that nobody seals.
+/// A due epoch and its newest block. The block tells an epoch that late values keep reopening from one that
+/// nobody seals.
 type Waiting = (Epoch, u64);
 
 /// Runs for the life of the node. `settings` apply while the log has no sealing policy.
@@ -32,7 +34,8 @@ pub(crate) async fn run(gateway: Gateway, settings: Sealing) {
     }
 }
 
-/// The epochs that await their automatic seal. Held assets are reported separately, because they wait for people.
+/// The epochs that await their automatic seal. Held assets are reported separately, because they wait for
+/// people.
 fn waiting(ledger: &Ledger, settings: Sealing, leads: bool) -> Vec<Waiting> {
     let (auto, grace_epochs) = match ledger.access().policy() {
         Some(policy) => (policy.auto, policy.grace_epochs),

@@ -45,7 +45,8 @@ impl DayCounts {
     }
 }
 
-/// The meters of the terms, for runs of version 1. Each has a slot, which two members share if it changed hands.
+/// The meters of the terms, for runs of version 1. Each has a slot, which two members share if it changed
+/// hands.
 pub(super) struct Meters {
     by_asset: Vec<Option<usize>>,
     /// Each meter's slot, and the number of registers that it must report.
@@ -78,7 +79,8 @@ impl Meters {
         })
     }
 
-    /// Lists in `quantities` the expected meters that lack a value in the epoch, or have an estimate. Epochs must ascend.
+    /// Lists in `quantities` the expected meters that lack a value in the epoch, or have an estimate. Epochs
+    /// must ascend.
     pub(super) fn check(&mut self, terms: &Terms, epoch: u64, rows: &EpochRows, quantities: &mut Quantities) {
         let mut estimates = vec![Estimates::default(); self.slots.len()];
         for row in &rows.rows {

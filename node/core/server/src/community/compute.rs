@@ -1,4 +1,5 @@
-//! Computes a run: one pass over its month, and over each billed month whose statements, terms or prices have changed.
+//! Computes a run: one pass over its month, and over each billed month whose statements, terms or prices have
+//! changed.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -49,7 +50,8 @@ pub(crate) struct Computed {
     pub(crate) completeness: Completeness,
     /// An error if the month is billed, a price is missing, or the seals don't fit the terms.
     pub(crate) invoices: Result<Invoices, RunError>,
-    /// The code and message of what keeps voters from signing it. Missing values don't: the invoices disclose them.
+    /// The code and message of what keeps voters from signing it. Missing values don't: the invoices disclose
+    /// them.
     pub(crate) obstacle: Option<(&'static str, String)>,
 }
 
@@ -61,7 +63,8 @@ impl Computed {
     }
 }
 
-/// Computes a run. It calls `on_signable` early, once it has found no obstacle but has yet to read the statements.
+/// Computes a run. It calls `on_signable` early, once it has found no obstacle but has yet to read the
+/// statements.
 pub(crate) async fn compute(
     history: &impl History,
     query: &Query,
@@ -276,8 +279,8 @@ impl<H: History> Pass<'_, H> {
     async fn rows(&mut self, epoch: Epoch) -> Result<EpochRows, RunError> {
         let mut all = self.history.rows(epoch).await?;
         let count = all.rows.partition_point(|row| row.index <= self.query.entry);
-        // Seals can be checked only in the ledger's current state. If the community got rows after the queried entry, treat the epoch as
-        // unsealed.
+        // Seals can be checked only in the ledger's current state. If the community got rows after the
+        // queried entry, treat the epoch as unsealed.
         if self.query.recorded.is_none() && self.own.are_in(&all.rows[count..]) {
             self.unsealed.insert(epoch);
         }
@@ -307,7 +310,8 @@ impl<H: History> Pass<'_, H> {
         Ok(changed)
     }
 
-    /// Adds a month's ended epochs to the run. Of a billed month it returns only the gaps that are new `since` the last run's entry.
+    /// Adds a month's ended epochs to the run. Of a billed month it returns only the gaps that are new
+    /// `since` the last run's entry.
     async fn add_month(
         &mut self,
         month: Month,

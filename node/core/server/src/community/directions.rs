@@ -1,4 +1,5 @@
-//! Learns which of a meter's labels are drawn energy and which fed-in. A zero has no sign, so only a label's other values tell.
+//! Learns which of a meter's labels are drawn energy and which fed-in. A zero has no sign, so only a label's
+//! other values tell.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -80,7 +81,8 @@ pub(super) struct Metered {
     /// Those of the epoch that was read last.
     pub(super) values: Vec<Value>,
     pub(super) estimates: Estimates,
-    /// The epochs from which a member lists the meter anew, as for a new plant. Earlier values then don't count.
+    /// The epochs from which a member lists the meter anew, as for a new plant. Earlier values then don't
+    /// count.
     restarts: Vec<u64>,
     /// By the number of restarts before, and by label.
     evidence: BTreeMap<(usize, usize), Evidence>,
@@ -112,7 +114,8 @@ impl Metered {
         }
     }
 
-    /// The `expected` directions that these labels lack. `usual` has each label's directions in the whole community.
+    /// The `expected` directions that these labels lack. `usual` has each label's directions in the whole
+    /// community.
     pub(super) fn lacking(&self, listed: &Meter, expected: Ways, labels: &[usize], usual: &[Ways]) -> Ways {
         let phase = self.phase(listed.span.start);
         let mut lacking = expected;
@@ -182,7 +185,8 @@ impl Directions {
             .ok()
     }
 
-    /// Sets each meter's values to those of an epoch, and learns from them. Epochs may come in any order, and repeatedly.
+    /// Sets each meter's values to those of an epoch, and learns from them. Epochs may come in any order, and
+    /// repeatedly.
     pub(super) fn read(&mut self, epoch: u64, rows: &EpochRows) {
         for meter in &mut self.meters {
             meter.values.clear();

@@ -1,4 +1,5 @@
-//! A community for tests: `roof` sells to `flat` for 20 cents a kWh, in the last hour of August 2023 and the first of September.
+//! A community for tests: `roof` sells to `flat` for 20 cents a kWh, in the last hour of August 2023 and the
+//! first of September.
 
 use std::ops::Range;
 

@@ -1,4 +1,5 @@
-//! The runs that a node is computing or has just computed. Clients poll by repeating their request, and share one computation.
+//! The runs that a node is computing or has just computed. Clients poll by repeating their request, and share
+//! one computation.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -16,7 +17,8 @@ use super::records::{Community, Query, RunError, epoch};
 
 /// How long a request waits before it reports progress instead.
 const WAIT: Duration = Duration::from_secs(2);
-/// A result that nobody has fetched is served for this long even if the ledger has changed. Otherwise polling might never end.
+/// A result that nobody has fetched is served for this long even if the ledger has changed. Otherwise polling
+/// might never end.
 const UNFETCHED: Duration = Duration::from_secs(2);
 const MAX_RUNNING: usize = 8;
 /// Older results are dropped beyond these limits. An invoice takes about 40 kB.
@@ -136,7 +138,8 @@ impl Job {
                 .as_ref()
                 .is_ok_and(|invoices| invoices.run.digest() == recorded);
         }
-        // A final run is never reused: its signatures are collected again, because voters may have changed or come back.
+        // A final run is never reused: its signatures are collected again, because voters may have changed or
+        // come back.
         is_same && !is_final && self.inputs.are_current(ledger, &self.query, &finished.computed)
     }
 }

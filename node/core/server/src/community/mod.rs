@@ -1,7 +1,7 @@
 //! A community's billing runs, computed from the ledger. The crate `billing` has the arithmetic.
 //!
-//! Statements and records are only ever appended, so a run is a function of a log index. Every voter gets the same result for a
-//! [`Query`], and a recorded run's invoices are not stored but computed again.
+//! Statements and records are only ever appended, so a run is a function of a log index. Every voter gets the
+//! same result for a [`Query`], and a recorded run's invoices are not stored but computed again.
 
 mod completeness;
 mod compute;

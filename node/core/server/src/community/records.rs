@@ -48,7 +48,8 @@ pub(super) struct Extension {
     /// Begins the invoices' numbers.
     pub(super) prefix: String,
     pub(super) decimals: u32,
-    /// Epochs whose values show all directions that the meters have had, so that the next run need not read the whole history.
+    /// Epochs whose values show all directions that the meters have had, so that the next run need not read
+    /// the whole history.
     pub(super) samples: Vec<u64>,
 }
 
@@ -173,7 +174,8 @@ impl Community {
 
     /// The terms that apply to a month, and its last epoch.
     pub(crate) fn terms(&self, month: Month) -> Result<(Terms, Epoch), RunError> {
-        // For a month that is already billed, ignore terms that took effect after its run. Their calendar could move the month's end.
+        // For a month that is already billed, ignore terms that took effect after its run. Their calendar
+        // could move the month's end.
         let billed = self.runs.iter().find(|recorded| recorded.summary.month >= month);
         let candidates = self
             .versions()
@@ -199,7 +201,8 @@ impl Community {
         Ok(all)
     }
 
-    /// The months that a new run may have to correct. They precede the first run if the start was ever moved back.
+    /// The months that a new run may have to correct. They precede the first run if the start was ever moved
+    /// back.
     pub(super) fn billed_months(&self, billed: &Billed) -> Result<Vec<Month>, RunError> {
         let (Some(first), Some(last)) = (self.runs.first(), self.runs.last()) else {
             return Ok(Vec::new());

@@ -1,6 +1,8 @@
-//! For runs of version 1: notices when a meter that reports drawn and fed-in energy under separate labels stops reporting one of them.
+//! For runs of version 1: notices when a meter that reports drawn and fed-in energy under separate labels
+//! stops reporting one of them.
 //!
-//! The terms give at most the number of a meter's registers, so their directions are learned from its earlier values.
+//! The terms give at most the number of a meter's registers, so their directions are learned from its earlier
+//! values.
 
 /// A register with fewer non-zero values than this may be a manual adjustment.
 const ESTABLISHED: u32 = 4;
@@ -43,7 +45,8 @@ impl Registers {
         }
     }
 
-    /// Ends an epoch, and returns whether it has values for all expected directions. If so, absent registers are no longer expected.
+    /// Ends an epoch, and returns whether it has values for all expected directions. If so, absent registers
+    /// are no longer expected.
     pub(super) fn end_epoch(&mut self, epoch: u64) -> bool {
         let present = || self.all.iter().filter(|register| register.epoch == epoch);
         let lacks = |way: usize| {

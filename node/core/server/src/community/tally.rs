@@ -1,6 +1,7 @@
 //! Judges a month's values by meter and direction, for runs of version 2.
 //!
-//! A label's direction may show only on the last day. So the labels of each quarter-hour are noted, and judged at the end.
+//! A label's direction may show only on the last day. So the labels of each quarter-hour are noted, and
+//! judged at the end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -165,7 +166,8 @@ impl Findings {
         &self.tally.terms.members[member].meters[meter].id
     }
 
-    /// Lists the findings by day, without the gaps and the unassigned values that the month had at the `last` run.
+    /// Lists the findings by day, without the gaps and the unassigned values that the month had at the `last`
+    /// run.
     pub(super) fn report(&self, last: Option<&Findings>, directions: &Directions) -> Completeness {
         let accepted: BTreeMap<(&str, u64), u64> = (last.iter())
             .flat_map(|last| {

@@ -1,4 +1,5 @@
-//! Finds the epochs in which a community's quantities are not final. Other assets of the cluster don't delay its bills.
+//! Finds the epochs in which a community's quantities are not final. Other assets of the cluster don't delay
+//! its bills.
 
 use std::ops::Range;
 
@@ -9,7 +10,8 @@ use ledger::{AssetId, Epoch, Ledger, Scope};
 use super::history::History;
 use super::records::{RunError, epoch};
 
-/// Once this many epochs are found, the other suspects are listed without a dry run, which costs as much as sealing them.
+/// Once this many epochs are found, the other suspects are listed without a dry run, which costs as much as
+/// sealing them.
 const ENOUGH: usize = 96;
 
 /// The assets under a community's prefix.

@@ -1,4 +1,5 @@
-//! Chooses a run's version, and in version 2 its decimals and the prefix of its invoices' numbers. A recorded run keeps its own.
+//! Chooses a run's version, and in version 2 its decimals and the prefix of its invoices' numbers. A recorded
+//! run keeps its own.
 
 use std::collections::BTreeSet;
 
@@ -46,12 +47,14 @@ pub(super) fn extension(
     }))
 }
 
-/// A community keeps the decimals of its first run. With more or with fewer, a reversal would not return what was billed.
+/// A community keeps the decimals of its first run. With more or with fewer, a reversal would not return what
+/// was billed.
 fn decimals(currency: &str, last: Option<&Summary>) -> u32 {
     last.map_or_else(|| billing::currency::decimals(currency), Summary::decimals)
 }
 
-/// The terms' prefix. The community's id is added if an older community has the same, or another has used it for this month.
+/// The terms' prefix. The community's id is added if an older community has the same, or another has used it
+/// for this month.
 fn prefix(ledger: &Ledger, query: &Query, own: &Community, terms: &Terms) -> String {
     let founded = |community: &Community| {
         let first = community.records.documents().next();

@@ -1,6 +1,6 @@
-//! Deliberate misbehaviour for demonstrations and tests: a ledger that miscalculates, which its own node must detect, and a
-//! signer that signs wrong headers, which the other nodes must detect. The `forger` module implements the faults that only
-//! the simulator has.
+//! Deliberate misbehaviour for demonstrations and tests: a ledger that miscalculates, which its own node must
+//! detect, and a signer that signs wrong headers, which the other nodes must detect. The `forger` module
+//! implements the faults that only the simulator has.
 
 use std::sync::Arc;
 
@@ -17,7 +17,8 @@ use crate::keys::identity::sign_envelope;
 #[doc(hidden)]
 pub use crate::compat::byzantine_names::*;
 
-/// The log target on which a node says that it has really misbehaved, so that the simulator can report one that never had occasion to.
+/// The log target on which a node says that it has really misbehaved, so that the simulator can report one
+/// that never had occasion to.
 #[doc(hidden)]
 pub const MISBEHAVIOUR_TARGET: &str = "misbehaviour";
 
@@ -48,10 +49,11 @@ pub enum Misbehaviour {
     /// The ledger adds one watt-hour to every settlement and slightly raises every new contract's price.
     #[default]
     Books,
-    /// The ledger books correctly, but the first seal or clearing of every block has one extra watt-hour, which also changes
-    /// its digest and the block's header.
+    /// The ledger books correctly, but the first seal or clearing of every block has one extra watt-hour,
+    /// which also changes its digest and the block's header.
     Seals,
-    /// The ledger is correct, but the signer signs a different header, instead of or in addition to the computed one.
+    /// The ledger is correct, but the signer signs a different header, instead of or in addition to the
+    /// computed one.
     Signs,
     /// The ledger is correct, but the signer withholds its signatures.
     Withholds,
@@ -81,7 +83,8 @@ pub enum Misbehaviour {
     DropsCheckpoints,
     /// On becoming the leader, it sends a membership in which only it votes.
     DropsVoters,
-    /// The snapshots that the node sends have a higher meter value and an additional grant. It recomputes their digest and signs it.
+    /// The snapshots that the node sends have a higher meter value and an additional grant. It recomputes
+    /// their digest and signs it.
     SelfSigned,
     /// The signer panics.
     #[cfg(test)]
@@ -120,9 +123,10 @@ impl Misbehaviour {
     }
 }
 
-/// Falsifies an entry to imitate a faulty ledger: adds one watt-hour to every settlement that will be booked, and slightly raises
-/// the price of every contract that will be added. Only envelopes signed with the gateway's key can be falsified. Refused and
-/// repeated envelopes are left unchanged: falsifying them would change only the running digest, which no actor checks.
+/// Falsifies an entry to imitate a faulty ledger: adds one watt-hour to every settlement that will be booked,
+/// and slightly raises the price of every contract that will be added. Only envelopes signed with the
+/// gateway's key can be falsified. Refused and repeated envelopes are left unchanged: falsifying them would
+/// change only the running digest, which no actor checks.
 pub(crate) fn entry(ledger: &Ledger, entry: &Entry, key: &SigningKey, cluster: ClusterId) -> Entry {
     let at = entry.at;
     let mut entry = entry.clone();

@@ -1,4 +1,5 @@
-//! Adds latency to a connection without limiting its bandwidth. The node that dialled holds back what it receives.
+//! Adds latency to a connection without limiting its bandwidth. The node that dialled holds back what it
+//! receives.
 
 use std::collections::VecDeque;
 use std::io;

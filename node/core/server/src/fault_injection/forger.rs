@@ -1,5 +1,5 @@
-//! For the simulator: a node that computes and stores everything correctly, but sends its peers forged snapshots, archive files or
-//! log entries. `gridseal node` has no option that selects these faults.
+//! For the simulator: a node that computes and stores everything correctly, but sends its peers forged
+//! snapshots, archive files or log entries. `gridseal node` has no option that selects these faults.
 
 use std::io;
 use std::sync::Arc;
@@ -24,8 +24,9 @@ struct Forger {
 }
 
 impl Forger {
-    /// Gives a forged snapshot's certificate the right digest and this node's signature, so that only the check of its signers fails.
-    /// Returns `None` if this node alone is a majority, against which certificates don't protect.
+    /// Gives a forged snapshot's certificate the right digest and this node's signature, so that only the
+    /// check of its signers fails. Returns `None` if this node alone is a majority, against which
+    /// certificates don't protect.
     fn sign(&self, body: &[u8], position: [u8; 32]) -> io::Result<Option<Vec<u8>>> {
         let (Some(mut certificate), rest) = Certificate::split(body).map_err(io::Error::other)? else {
             return Ok(Some(body.to_vec()));
@@ -130,7 +131,8 @@ impl raft::Forger for Forger {
             (Misbehaviour::TwoLogs | Misbehaviour::DropsWrites, Body::Envelopes { envelopes }) => {
                 envelopes.retain(|envelope| !matches!(envelope.action, Action::Settle { .. }));
             }
-            // Odd nodes get the forged log. Hide the even nodes' signatures from them, which would reveal the fork.
+            // Odd nodes get the forged log. Hide the even nodes' signatures from them, which would reveal the
+            // fork.
             (Misbehaviour::TwoLogs, Body::Attestations { attestations }) => {
                 attestations.retain(|attestation| !attestation.node.is_multiple_of(2));
             }

@@ -1,4 +1,5 @@
-//! The messages about live trading, which `gridseal up` runs so that an injected fault has something to disturb.
+//! The messages about live trading, which `gridseal up` runs so that an injected fault has something to
+//! disturb.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,9 +1,11 @@
-//! Deliberate faults. [`byzantine`] makes a node compute or sign wrong results, and `forger` makes it send forged data to its
-//! peers. The other modules inject faults into a development cluster started by `gridseal up`.
+//! Deliberate faults. [`byzantine`] makes a node compute or sign wrong results, and `forger` makes it send
+//! forged data to its peers. The other modules inject faults into a development cluster started by
+//! `gridseal up`.
 //!
-//! `up` is the nodes' parent process. It starts and stops them, and sends network and disk faults over each node's standard
-//! input, which is a socket. A node forwards requests from its page or the command line over the same socket. There is no port,
-//! file or key, so faults can't be injected into a node without such a parent.
+//! `up` is the nodes' parent process. It starts and stops them, and sends network and disk faults over each
+//! node's standard input, which is a socket. A node forwards requests from its page or the command line over
+//! the same socket. There is no port, file or key, so faults can't be injected into a node without such a
+//! parent.
 
 pub mod byzantine;
 mod delay;
@@ -53,8 +55,8 @@ pub enum FaultKind {
     Kill,
     /// Remove all its faults, and start it if it is down
     Mend,
-    /// Lengthen its round trips to the other nodes. Only responses are delayed, so a write at a follower takes one such round trip, and
-    /// not two as on a real long line
+    /// Lengthen its round trips to the other nodes. Only responses are delayed, so a write at a follower
+    /// takes one such round trip, and not two as on a real long line
     Delay,
     /// Commit each new write that it gets over HTTP, then close the connection without a response
     Lose,

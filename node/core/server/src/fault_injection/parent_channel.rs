@@ -60,7 +60,8 @@ struct Line {
 }
 
 impl ParentChannel {
-    /// Connects to the parent over standard input. Also returns the active faults and a future that ends with the parent.
+    /// Connects to the parent over standard input. Also returns the active faults and a future that ends with
+    /// the parent.
     ///
     /// # Errors
     /// Standard input is not a socket.
@@ -122,7 +123,8 @@ impl ParentChannel {
 
     async fn exchange(&self, request: ParentRequest) -> Option<ParentMessage> {
         let line = Arc::clone(&self.line);
-        // A separate task finishes the exchange even if the caller is cancelled. Otherwise the next request would get this response.
+        // A separate task finishes the exchange even if the caller is cancelled. Otherwise the next request
+        // would get this response.
         let asked = tokio::spawn(async move {
             let mut line = line.lock().await;
             line.out.write_all(&json_line(&request)).await.ok()?;

@@ -15,7 +15,8 @@ use crate::runtime::status;
 
 /// The timeout for a requested snapshot.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
-/// How long a requested snapshot waits while no block gets its certificate. Clients wait longer than this for the response.
+/// How long a requested snapshot waits while no block gets its certificate. Clients wait longer than this for
+/// the response.
 const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(11);
 /// How long a repair may take before the client has to ask again. The transfer goes on meanwhile.
 const REPAIR_PATIENCE: Duration = Duration::from_secs(10);
@@ -36,8 +37,8 @@ impl SeenCommands {
 /// Transfers leadership. Succeeds only if `to` leads afterwards.
 async fn transfer(replica: &Replica, to: NodeId) -> Result<(), AdminError> {
     if replica.status().role == Role::Leader {
-        // The successor must then sync a new entry, which exposes a hung disk even in an idle cluster. A leader that can't commit
-        // one may still hand over.
+        // The successor must then sync a new entry, which exposes a hung disk even in an idle cluster. A
+        // leader that can't commit one may still hand over.
         let _ = tokio::time::timeout(replica.timing().append, roll_call(replica, |_| true)).await;
     }
 
@@ -107,8 +108,8 @@ fn snapshot_error(error: WaitError) -> AdminError {
     }
 }
 
-/// Waits until certification has made no progress for a while, and returns what it lacks. The replica holds a snapshot back meanwhile,
-/// without a checkpoint whose certifier could report that.
+/// Waits until certification has made no progress for a while, and returns what it lacks. The replica holds a
+/// snapshot back meanwhile, without a checkpoint whose certifier could report that.
 async fn stalled_certificate(ledger: &RwLock<Ledger>) -> AwaitedCertificate {
     let mut stalled_at = None;
     loop {

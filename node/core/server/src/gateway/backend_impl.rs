@@ -47,7 +47,8 @@ impl Gateway {
         self.inner.sealing.auto && own.is_none_or(|own| !accepted.contains(&own))
     }
 
-    /// Replaces an `expired` refusal with the original outcome, if a time jump expired the envelope but its nonce is still stored.
+    /// Replaces an `expired` refusal with the original outcome, if a time jump expired the envelope but its
+    /// nonce is still stored.
     async fn recall_expired(&self, envelope: &Envelope, receipt: Receipt) -> Receipt {
         if !matches!(receipt.outcome.refusal(), Some(Refusal::Expired { .. })) {
             return receipt;
@@ -78,7 +79,8 @@ impl Backend for Gateway {
                 return Err(RequestError::UnsignedRefused);
             }
 
-            // A request with a nonce needs an envelope of its own, because the ledger recognises its retry by that nonce.
+            // A request with a nonce needs an envelope of its own, because the ledger recognises its retry by
+            // that nonce.
             let merges = nonce.is_none()
                 && coalescer::is_small(&action)
                 && coalescer::merges(&action, &*self.read_ledger().await);

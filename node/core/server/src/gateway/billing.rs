@@ -1,10 +1,11 @@
 //! Makes the proof of a bill, and has the voters confirm it.
 //!
-//! Seals show what happened, but neither a contract's terms nor that no other seal exists. So each voter assembles the same bill from
-//! its own ledger and signs its reference. Builds without bills answer `Malformed`, and the bill may then stay unconfirmed.
+//! Seals show what happened, but neither a contract's terms nor that no other seal exists. So each voter
+//! assembles the same bill from its own ledger and signs its reference. Builds without bills answer
+//! `Malformed`, and the bill may then stay unconfirmed.
 //!
-//! Caveats can only be found for the ledger's present state. So the node that makes the bill sends its own along, and a voter refuses
-//! if it finds one that they lack.
+//! Caveats can only be found for the ledger's present state. So the node that makes the bill sends its own
+//! along, and a voter refuses if it finds one that they lack.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,16 +26,20 @@ use crate::archive::observations::Observations;
 use crate::backend::{Backend as _, RequestError};
 use crate::bill::{Caveats, Period, Proof, Query, Reason, Signed, TooLarge, confirmation_bytes};
 
-/// The maximum time that a voter spends on a confirmation. A bill's size is limited, so only a node that hangs needs this long.
+/// The maximum time that a voter spends on a confirmation. A bill's size is limited, so only a node that
+/// hangs needs this long.
 const PATIENCE: Duration = Duration::from_secs(3600);
 
-/// How long a voter waits for its turn and for the bill's entries. It isn't told when a bill is abandoned, so this bounds its backlog.
+/// How long a voter waits for its turn and for the bill's entries. It isn't told when a bill is abandoned, so
+/// this bounds its backlog.
 const VOTER_QUEUE: Duration = Duration::from_secs(30);
 
-/// The first voters are awaited for twice the time that the bill took here, and this much more. Then the others are asked too.
+/// The first voters are awaited for twice the time that the bill took here, and this much more. Then the
+/// others are asked too.
 const GRACE: Duration = Duration::from_secs(4);
 
-/// A voter that is needed for the quorum may be this many times slower than this node. The transport detects a dead one in seconds.
+/// A voter that is needed for the quorum may be this many times slower than this node. The transport detects
+/// a dead one in seconds.
 const MAX_SLOWDOWN: u32 = 10;
 
 /// How long a client's bill waits for its turn.
@@ -131,7 +136,8 @@ impl Gateway {
             .filter_map(valid)
             .collect();
 
-        // These requests are sent only once they are polled. A slow voter of the first ones may still answer before them.
+        // These requests are sent only once they are polled. A slow voter of the first ones may still answer
+        // before them.
         asked.extend(others.into_iter().map(ask));
         let deadline = Instant::now() + MAX_SLOWDOWN * took + GRACE;
         let trust = raft::block_in_place(|| Trust::of(&proof.genesis, &proof.links())).unwrap_or_default();
@@ -149,7 +155,8 @@ impl Gateway {
         self.inner.archive.observe(observations).await.map_err(damaged)
     }
 
-    /// Limits concurrent bills: even a short period may read large archive files, which the requests' memory budget doesn't count.
+    /// Limits concurrent bills: even a short period may read large archive files, which the requests' memory
+    /// budget doesn't count.
     async fn billing_turn(&self) -> Result<SemaphorePermit<'_>, RequestError> {
         match timeout(QUEUE, self.inner.peers.billing.acquire()).await {
             Ok(Ok(turn)) => Ok(turn),
@@ -185,7 +192,8 @@ impl Gateway {
         Ok(())
     }
 
-    /// Whether this voter finds no caveat that a peer's bill lacks. It can't judge what has changed since the query.
+    /// Whether this voter finds no caveat that a peer's bill lacks. It can't judge what has changed since the
+    /// query.
     async fn accepts(&self, query: &Query, claimed: &Caveats) -> Result<bool, AttachmentError> {
         let archive = &self.inner.archive;
         let deadline = Instant::now() + RECHECKING;

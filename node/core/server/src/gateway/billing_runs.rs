@@ -1,6 +1,7 @@
 //! Computes billing runs in the background, and collects the voters' signatures of final ones.
 //!
-//! A voter gets only the query, never a result, so it can sign nothing but what its own ledger and archive give.
+//! A voter gets only the query, never a result, so it can sign nothing but what its own ledger and archive
+//! give.
 
 use std::collections::BTreeSet;
 use std::panic::AssertUnwindSafe;
@@ -23,10 +24,12 @@ use crate::community::{self, Computed, Finished, Job, Jobs, Progress, Query, Run
 
 /// How long a voter works on a run at most.
 const PATIENCE: Duration = Duration::from_secs(3600);
-/// A voter is awaited for three times as long as the run took here, and this much more. It also has this long to catch up.
+/// A voter is awaited for three times as long as the run took here, and this much more. It also has this long
+/// to catch up.
 const GRACE: Duration = Duration::from_secs(10);
 
-/// A node computes one run at a time for its clients, and one for its peers. With a single lock, two nodes could deadlock.
+/// A node computes one run at a time for its clients, and one for its peers. With a single lock, two nodes
+/// could deadlock.
 #[derive(Default)]
 pub(super) struct Runs {
     jobs: Jobs,
@@ -56,7 +59,8 @@ impl Gateway {
         }
     }
 
-    /// Computes a run. For a final one, the voters compute it at the same time, and their signatures are collected.
+    /// Computes a run. For a final one, the voters compute it at the same time, and their signatures are
+    /// collected.
     async fn compute_and_confirm(&self, job: &Job) -> Result<Finished, RunError> {
         let _turn = self.inner.peers.runs.for_clients.lock().await;
         let voters = self.inner.view.read().voters().clone();
@@ -64,7 +68,8 @@ impl Gateway {
         let request = Request::ConfirmRun(job.query.clone());
         let started = Instant::now();
 
-        // The first voters are asked only once the run looks signable here, and are awaited only if it turns out to be.
+        // The first voters are asked only once the run looks signable here, and are awaited only if it turns
+        // out to be.
         let (tell_looks_signable, looks_signable) = oneshot::channel::<()>();
         let (tell_is_signable, is_signable) = oneshot::channel::<bool>();
         let own = async {
@@ -107,7 +112,8 @@ impl Gateway {
         Ok(Finished { computed, signatures })
     }
 
-    /// Computes without delaying this worker's other tasks. Clients supply the terms, so a panic fails only the run.
+    /// Computes without delaying this worker's other tasks. Clients supply the terms, so a panic fails only
+    /// the run.
     async fn compute_run(
         &self,
         query: &Query,

@@ -1,4 +1,5 @@
-//! How often an idle node contacts its peers. A longer heartbeat interval means a slower link, on which traffic may cost money.
+//! How often an idle node contacts its peers. A longer heartbeat interval means a slower link, on which
+//! traffic may cost money.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Tracks which peers call this node. Every member probes every other regularly, so one that answers but never calls can't get through.
+//! Tracks which peers call this node. Every member probes every other regularly, so one that answers but
+//! never calls can't get through.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

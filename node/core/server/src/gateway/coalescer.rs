@@ -1,7 +1,7 @@
 //! Merges small, concurrent, unsigned settlement requests into one envelope with one signature.
 //!
-//! Verifying a signature costs 22–56 µs on every node, more than the rest of a settlement. Envelopes that clients sign are not
-//! merged.
+//! Verifying a signature costs 22–56 µs on every node, more than the rest of a settlement. Envelopes that
+//! clients sign are not merged.
 //!
 //! ```text
 //! request ─ queue ─┐
@@ -9,12 +9,13 @@
 //! request ─ queue ─┘
 //! ```
 //!
-//! Merging never changes a response. Only settlements that can't be refused for their content are merged ([`merges`]), so no
-//! request depends on another; an alarm or an unknown outcome would have hit each alone. Each keeps its own deadline. Requests
-//! with an idempotency key are never merged. There is no timer: a request leaves at once while fewer than [`IN_FLIGHT`] envelopes
-//! are in flight.
+//! Merging never changes a response. Only settlements that can't be refused for their content are merged
+//! ([`merges`]), so no request depends on another; an alarm or an unknown outcome would have hit each alone.
+//! Each keeps its own deadline. Requests with an idempotency key are never merged. There is no timer: a
+//! request leaves at once while fewer than [`IN_FLIGHT`] envelopes are in flight.
 //!
-//! Packed batches are merged likewise, into one `SettleRoster`, with a queue for each roster, epoch and label.
+//! Packed batches are merged likewise, into one `SettleRoster`, with a queue for each roster, epoch and
+//! label.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -44,8 +45,9 @@ pub(super) fn is_small(action: &Action) -> bool {
     (1..=SMALL).contains(&count_of(action))
 }
 
-/// Whether a request may be merged with others: it is small, none of its settlements can be refused, and none asks for a seal.
-/// Requests for archived epochs stay alone too, because the budget for loading those is per request.
+/// Whether a request may be merged with others: it is small, none of its settlements can be refused, and none
+/// asks for a seal. Requests for archived epochs stay alone too, because the budget for loading those is per
+/// request.
 pub(super) fn merges(action: &Action, ledger: &Ledger) -> bool {
     let is_live = |epoch| ledger.archived_bytes(epoch).is_none();
     match action {
@@ -145,7 +147,8 @@ impl Coalescer {
         needs_task
     }
 
-    /// Returns requests to the front of the queue. They have had no effect, and not all of them have timed out.
+    /// Returns requests to the front of the queue. They have had no effect, and not all of them have timed
+    /// out.
     fn put_back(&self, id: &QueueId, taken: Vec<Waiting>) {
         let mut queues = self.0.lock();
         let state = queues.entry(id.clone()).or_default();
@@ -201,15 +204,17 @@ impl Gateway {
         };
 
         if self.inner.coalescer.push(waiting) {
-            // Deliver in a separate task, so that cancelling this request doesn't cancel those merged with it. The task reads
-            // the queue only once it is scheduled, so it also picks up the requests that arrived at the same time.
+            // Deliver in a separate task, so that cancelling this request doesn't cancel those merged with
+            // it. The task reads the queue only once it is scheduled, so it also picks up the requests that
+            // arrived at the same time.
             let gateway = self.clone();
             self.inner
                 .supervisor
                 .spawn_once("request coalescer", async move { gateway.drain_queue(id).await });
         }
 
-        // Enforce this request's own deadline, because the envelope is retried until the latest of the merged ones.
+        // Enforce this request's own deadline, because the envelope is retried until the latest of the merged
+        // ones.
         let outcome = tokio::time::timeout_at(deadline + REPLY_GRACE, outcome).await;
         outcome
             .ok()
@@ -228,13 +233,15 @@ impl Gateway {
             let merged = concatenate(&taken);
             let outcome = self.deliver_as_gateway(merged, None, until).await;
 
-            // The envelope had no effect, and only the earliest deadline has passed. The other requests get another chance.
+            // The envelope had no effect, and only the earliest deadline has passed. The other requests get
+            // another chance.
             if matches!(outcome, Err(RequestError::NoLeader)) {
                 self.inner.coalescer.put_back(&id, taken);
                 continue;
             }
 
-            // The statements are in the order of the requests, so each request's part begins where the previous one ends.
+            // The statements are in the order of the requests, so each request's part begins where the
+            // previous one ends.
             let mut offset = 0;
             for waiting in taken {
                 let count = u32::try_from(count_of(&waiting.action)).unwrap_or(u32::MAX);

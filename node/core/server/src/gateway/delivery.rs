@@ -1,8 +1,10 @@
 //! Signs an envelope and retries it until it is applied or times out.
 //!
-//! - Every attempt at a request has the same signer and nonce, so the ledger executes at most one (see [`super`]).
+//! - Every attempt at a request has the same signer and nonce, so the ledger executes at most one (see
+//!   [`super`]).
 //! - Once an attempt may have reached the log, the request ends only with its receipt or with `Unknown`.
-//! - Envelopes go through the batcher. An admin action that the leader checks goes there alone, so that its refusal can be returned.
+//! - Envelopes go through the batcher. An admin action that the leader checks goes there alone, so that its
+//!   refusal can be returned.
 
 use std::time::Duration;
 
@@ -24,7 +26,8 @@ use crate::keys::identity::sign_envelope;
 /// The number of entries by which the actors may lag before the node stops accepting writes.
 const MAX_BACKLOG: u64 = 4_096;
 
-/// The lifetime in milliseconds that an idempotency key may lose between signing and applying before it is renewed.
+/// The lifetime in milliseconds that an idempotency key may lose between signing and applying before it is
+/// renewed.
 const MAX_LOST_LIFETIME_MS: u64 = 120_000;
 
 /// The pause between two attempts starts at this, and doubles up to [`MAX_PAUSE`].
@@ -53,7 +56,8 @@ impl Gateway {
         self.sign_and_deliver(key, action, caller_nonce, until).await
     }
 
-    /// Signs an action and delivers it. A caller that may retry the request passes its own nonce, such as that of an idempotency key.
+    /// Signs an action and delivers it. A caller that may retry the request passes its own nonce, such as
+    /// that of an idempotency key.
     ///
     /// The envelope gets the longest lifetime allowed, by this node's view of the ledger's time.
     async fn sign_and_deliver(
@@ -63,7 +67,8 @@ impl Gateway {
         caller_nonce: Option<Nonce>,
         until: Deadlines,
     ) -> Result<Receipt, RequestError> {
-        // The nonce is chosen once, so that the ledger treats every envelope signed below as the same request.
+        // The nonce is chosen once, so that the ledger treats every envelope signed below as the same
+        // request.
         let nonce = caller_nonce.unwrap_or_else(|| self.inner.entropy.nonce());
         let sign = |action, now: Timestamp| {
             sign_envelope(key, self.inner.cluster, nonce, now.plus(LIFETIME_MS), action)
@@ -81,8 +86,8 @@ impl Gateway {
                 continue;
             }
 
-            // A time jump has shortened the time for which the caller's retries are recognised. Sending the action again with a later
-            // expiry extends it, and doesn't change the outcome.
+            // A time jump has shortened the time for which the caller's retries are recognised. Sending the
+            // action again with a later expiry extends it, and doesn't change the outcome.
             if caller_nonce.is_some() && receipt.now > signed_at.plus(MAX_LOST_LIFETIME_MS) {
                 let renewal = sign(action, receipt.now);
                 let _ = self.deliver(&renewal, until).await;
@@ -99,7 +104,8 @@ impl Gateway {
     ) -> Result<Receipt, RequestError> {
         let (_slot, until) = self.begin()?;
 
-        // An idempotency key's expiry is computed from this node's ledger time, so catch up first if that may be stale.
+        // An idempotency key's expiry is computed from this node's ledger time, so catch up first if that may
+        // be stale.
         if caller_nonce.is_some() && !self.inner.freshness.holds(self.read_ledger().await.now()) {
             let caught_up = tokio::time::timeout_at(until.first, self.barrier()).await;
             caught_up.unwrap_or(Err(RequestError::NoLeader))?;
@@ -118,7 +124,8 @@ impl Gateway {
         Err(RequestError::Alarmed { reason })
     }
 
-    /// Waits until this node can accept an envelope, and offers it to the leader until it is applied here or the deadline passes.
+    /// Waits until this node can accept an envelope, and offers it to the leader until it is applied here or
+    /// the deadline passes.
     pub(super) async fn deliver(
         &self,
         envelope: &Envelope,
@@ -150,11 +157,13 @@ impl Gateway {
         envelope: &Envelope,
         until: Deadlines,
     ) -> Result<Receipt, RequestError> {
-        // Register before the first attempt, because the envelope may be applied here before the leader's response arrives.
+        // Register before the first attempt, because the envelope may be applied here before the leader's
+        // response arrives.
         let bytes = Bytes::from(envelope.to_bytes());
         let mut waiter = self.inner.waiters.register(envelope, bytes.clone());
 
-        // Whether any attempt had an unknown outcome. Until then, a failure guarantees that the envelope had no effect.
+        // Whether any attempt had an unknown outcome. Until then, a failure guarantees that the envelope had
+        // no effect.
         let mut may_be_in_log = false;
         let mut pause = FIRST_PAUSE;
         loop {
@@ -177,7 +186,8 @@ impl Gateway {
                 Err(NotProposed::Unknown) => may_be_in_log = true,
                 Err(NotProposed::NoLeader | NotProposed::Busy) => {}
 
-                // After an attempt with an unknown outcome, a later rejection no longer proves that nothing was committed.
+                // After an attempt with an unknown outcome, a later rejection no longer proves that nothing
+                // was committed.
                 Err(_) if may_be_in_log => return Err(RequestError::Unknown),
                 Err(NotProposed::TooLarge) => return Err(RequestError::TooLarge),
                 Err(NotProposed::Stopping) => return Err(RequestError::Stopping),
@@ -194,7 +204,8 @@ impl Gateway {
                 () = tokio::time::sleep_until(deadline) => {
                     return Err(if may_be_in_log { RequestError::Unknown } else { RequestError::NoLeader });
                 }
-                // Once the replica has stopped this fails at once, and only the pause keeps the loop from spinning.
+                // Once the replica has stopped this fails at once, and only the pause keeps the loop from
+                // spinning.
                 Ok(_) = status.wait_for(|status| status.leader != leader) => {}
                 () = tokio::time::sleep(pause) => {}
             }
@@ -322,7 +333,8 @@ impl Gateway {
             return propose_result(called);
         }
 
-        // The leader runs an older build, which has no check, so check here and send the envelope like any other.
+        // The leader runs an older build, which has no check, so check here and send the envelope like any
+        // other.
         self.barrier().await.map_err(|_| NotProposed::NoLeader)?;
         membership_check::check_as_follower(replica, &self.inner.ledger, envelope).await?;
         self.offer(vec![bytes], Vec::new()).await

@@ -1,4 +1,5 @@
-//! The members that only dial out. Clients on other hosts can't reach them, so this node asks for their statuses over the peer link.
+//! The members that only dial out. Clients on other hosts can't reach them, so this node asks for their
+//! statuses over the peer link.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Estimates, without asking a peer, whether this node's ledger may be stale.
 //!
-//! While there is a leader, the ledger's time advances at least every twenty seconds, and between jumps at most at double speed.
-//! The last moment at which the node was up to date therefore bounds the current time.
+//! While there is a leader, the ledger's time advances at least every twenty seconds, and between jumps at
+//! most at double speed. The last moment at which the node was up to date therefore bounds the current time.
 
 use std::time::Duration;
 
@@ -38,7 +38,8 @@ impl Freshness {
         self.0.lock().is_some_and(|CaughtUp { at, ledger_time }| {
             let passed = millis(at.elapsed().saturating_sub(LAG));
             let earliest = ledger_time.plus(passed.saturating_mul(2));
-            // The upper bound detects a time jump, after which `ledger_time` no longer bounds the current time.
+            // The upper bound detects a time jump, after which `ledger_time` no longer bounds the current
+            // time.
             (earliest..=earliest.plus(4 * millis(LAG))).contains(&now)
         })
     }

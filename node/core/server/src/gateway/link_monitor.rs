@@ -1,7 +1,8 @@
-//! Detects a broken link between this node and the leader: one that fails in either direction, or that carries heartbeats but no entries.
+//! Detects a broken link between this node and the leader: one that fails in either direction, or that
+//! carries heartbeats but no entries.
 //!
-//! The node can't serve its clients then, so it reports itself unready and names the link. Nodes don't relay. Instead, if the fault
-//! lasts, the leader [hands over](crate::leadership).
+//! The node can't serve its clients then, so it reports itself unready and names the link. Nodes don't relay.
+//! Instead, if the fault lasts, the leader [hands over](crate::leadership).
 
 use std::time::Duration;
 
@@ -11,7 +12,8 @@ use super::{Gateway, cadence};
 
 /// The interval between checks, which cause no traffic while all links work.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// How long a follower may get none of the committed entries that it lacks. By default, its clients' reads have timed out by then.
+/// How long a follower may get none of the committed entries that it lacks. By default, its clients' reads
+/// have timed out by then.
 const ENTRY_PATIENCE: Duration = Duration::from_secs(10);
 
 /// The entry that a follower has been waiting for, and since when.
@@ -25,7 +27,8 @@ struct Lacked {
 }
 
 impl AwaitedEntry {
-    /// Records the first committed entry that the node lacks, and returns for how long it has lacked it, if that is too long.
+    /// Records the first committed entry that the node lacks, and returns for how long it has lacked it, if
+    /// that is too long.
     fn observe(&mut self, lacked: Option<u64>, now: Instant) -> Option<Duration> {
         if self.0.map(|known| known.index) != lacked {
             self.0 = lacked.map(|index| Lacked { index, since: now });
@@ -37,7 +40,8 @@ impl AwaitedEntry {
 }
 
 impl Gateway {
-    /// Keeps [`Health::broken_link`](crate::backend::Health::broken_link) up to date. Runs until it is dropped.
+    /// Keeps [`Health::broken_link`](crate::backend::Health::broken_link) up to date. Runs until it is
+    /// dropped.
     pub(crate) async fn watch_leader_link(self) {
         loop {
             sleep(INTERVAL).await;
@@ -76,7 +80,8 @@ impl Gateway {
             let link = self.replica().leader_link().await;
             let broken = link.filter(|link| !(link.inbound && link.outbound));
 
-            // A single result may be due to an election or a reconnect, unless the same leader as before can't be dialled.
+            // A single result may be due to an election or a reconnect, unless the same leader as before
+            // can't be dialled.
             let is_certain = broken.is_some_and(|link| !link.outbound && link.term == term);
             if is_certain || broken == previous {
                 self.inner
@@ -89,8 +94,8 @@ impl Gateway {
         }
     }
 
-    /// Keeps [`Stalls::entries`](crate::backend::Stalls::entries) up to date. `read_point` is what the leader has just reported as
-    /// committed.
+    /// Keeps [`Stalls::entries`](crate::backend::Stalls::entries) up to date. `read_point` is what the leader
+    /// has just reported as committed.
     pub(super) fn check_entries(&self, awaited: &mut AwaitedEntry, read_point: Option<u64>) {
         let status = self.replica().status();
         let leader = self.replica().live_leader().filter(|leader| *leader != status.id);

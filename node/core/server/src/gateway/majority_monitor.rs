@@ -1,9 +1,10 @@
 //! Tracks whether this node can reach a majority.
 //!
-//! Raft's state doesn't show it: an isolated leader keeps leading, and a follower keeps naming a dead leader until a majority
-//! elects another. A read point ([`super::read_barrier`]) does, because a majority must confirm it; an idle node requests one
-//! periodically. Newly committed entries count too, since a read point can take longer than a write on slow disks. Neither counts while the
-//! link with the leader is known to be broken ([`super::link_monitor`]): each needs only one direction, and a request needs both.
+//! Raft's state doesn't show it: an isolated leader keeps leading, and a follower keeps naming a dead leader
+//! until a majority elects another. A read point ([`super::read_barrier`]) does, because a majority must
+//! confirm it; an idle node requests one periodically. Newly committed entries count too, since a read point
+//! can take longer than a write on slow disks. Neither counts while the link with the leader is known to be
+//! broken ([`super::link_monitor`]): each needs only one direction, and a request needs both.
 
 use std::sync::Arc;
 use std::time::Duration;

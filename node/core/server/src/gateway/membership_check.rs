@@ -1,7 +1,7 @@
 //! Checks a membership change before it enters the log.
 //!
-//! The ledger can't know which nodes respond, and must keep applying old logs unchanged. So the leader checks one change at a
-//! time, and refuses one that would stop the cluster or revoke a member's key by accident.
+//! The ledger can't know which nodes respond, and must keep applying old logs unchanged. So the leader checks
+//! one change at a time, and refuses one that would stop the cluster or revoke a member's key by accident.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,7 +20,8 @@ use crate::runtime::status;
 /// How long members have to acknowledge an entry that a majority has.
 const ROLL_CALL: Duration = Duration::from_secs(2);
 
-/// The minimum timeout of a membership change, regardless of `request_ms`, because a refusal takes a whole roll call.
+/// The minimum timeout of a membership change, regardless of `request_ms`, because a refusal takes a whole
+/// roll call.
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Whether an action changes members or their keys.
@@ -41,8 +42,8 @@ pub(crate) fn has_majority(voters: &BTreeSet<NodeId>, responding: &BTreeSet<Node
     2 * voters.intersection(responding).count() > voters.len()
 }
 
-/// On the leader: commits an empty entry and returns the members that have synced it, as soon as they are `enough` or time is up. All
-/// earlier entries are applied by then. `None` if the entry was not committed.
+/// On the leader: commits an empty entry and returns the members that have synced it, as soon as they are
+/// `enough` or time is up. All earlier entries are applied by then. `None` if the entry was not committed.
 ///
 /// That a node answers a request would prove less: its disk may hang, or it may lack most of the log.
 pub(crate) async fn roll_call(
@@ -90,7 +91,8 @@ pub(super) async fn check_as_leader(
     verdict(&responding).map_err(NotProposed::Refused)
 }
 
-/// Runs the check on an up-to-date follower, using the members that respond to it, for a leader whose build has no check.
+/// Runs the check on an up-to-date follower, using the members that respond to it, for a leader whose build
+/// has no check.
 pub(super) async fn check_as_follower(
     replica: &Replica,
     ledger: &RwLock<Ledger>,
@@ -108,7 +110,8 @@ pub(super) async fn check_as_follower(
     check(&status::read(ledger), envelope, &responding).map_err(NotProposed::Refused)
 }
 
-/// Checks that a change is safe with these responding members. Retries and unauthorized envelopes are left to the ledger.
+/// Checks that a change is safe with these responding members. Retries and unauthorized envelopes are left to
+/// the ledger.
 fn check(ledger: &Ledger, envelope: &Envelope, responding: &BTreeSet<NodeId>) -> Result<(), ChangeRefusal> {
     if !ledger.is_new_and_authorized(envelope) {
         return Ok(());
@@ -161,7 +164,8 @@ fn check(ledger: &Ledger, envelope: &Envelope, responding: &BTreeSet<NodeId>) ->
     Ok(())
 }
 
-/// Whether the envelope's signer waits for other admins to add this node, and may therefore sign its promotion too.
+/// Whether the envelope's signer waits for other admins to add this node, and may therefore sign its
+/// promotion too.
 fn has_signed_admission(ledger: &Ledger, envelope: &Envelope, node: NodeId) -> bool {
     ledger.pending_actions().any(|(_, pending, _)| {
         matches!(pending.action(), Action::RegisterNode { node: added, peer: Some(_), .. } if *added == node)

@@ -1,4 +1,5 @@
-//! Takes a request to its receipt: signs it, offers it to the leader, and waits until it is applied on this node.
+//! Takes a request to its receipt: signs it, offers it to the leader, and waits until it is applied on this
+//! node.
 //!
 //! ```text
 //! submit ─ sign ─ register ─┬─ batcher ─ propose (leader) ─ Raft ─┐
@@ -6,33 +7,39 @@
 //!          receipt ◄─ waiters ◄─────────── state machine here ◄───┘
 //! ```
 //!
-//! An envelope with an unknown outcome is offered again to the current leader until the request times out. Any [`RequestError`] but
-//! `Unknown` guarantees that the request had no effect and never will.
+//! An envelope with an unknown outcome is offered again to the current leader until the request times out.
+//! Any [`RequestError`] but `Unknown` guarantees that the request had no effect and never will.
 //!
 //! # How a retry is recognised
 //!
-//! A request may thus reach the log several times, sent again by the gateway or by its client. Only the first copy takes effect.
+//! A request may thus reach the log several times, sent again by the gateway or by its client. Only the first
+//! copy takes effect.
 //!
-//! 1. **All attempts have the same id,** the envelope's signer and nonce ([`EnvelopeRef`]). The expiry time and the signature may differ.
+//! 1. **All attempts have the same id,** the envelope's signer and nonce ([`EnvelopeRef`]). The expiry time
+//!    and the signature may differ.
 //!    - A client that signs its own envelopes repeats its nonce.
-//!    - For an unsigned request, the signer is the gateway key, which all nodes share. The nonce is a hash of the request's idempotency
-//!      key ([`protocol::input::nonce::from_idempotency_key`]), so the client may retry on any node.
-//!    - Without such a key the nonce is random. It then covers the gateway's own attempts ([`delivery`]), but a client's retry is a new
-//!      request.
-//! 2. **The ledger decides,** when it applies an envelope. It stores the action's digest and outcome under the id, until the envelope's
-//!    expiry time `not_after` ([`Ledger::remembered`]). A later envelope with that id isn't executed. If it has the same action, it
-//!    gets the stored outcome in a [`Receipt`] marked `duplicate`; otherwise it is refused as `NonceReused`. The table is replicated
-//!    state, so it survives restarts and changes of leader.
-//! 3. **The outcome reaches every attempt** that waits on this node with the same action, because [`Waiters`] are found by the id.
+//!    - For an unsigned request, the signer is the gateway key, which all nodes share. The nonce is a hash of
+//!      the request's idempotency key ([`protocol::input::nonce::from_idempotency_key`]), so the client may
+//!      retry on any node.
+//!    - Without such a key the nonce is random. It then covers the gateway's own attempts ([`delivery`]), but
+//!      a client's retry is a new request.
+//! 2. **The ledger decides,** when it applies an envelope. It stores the action's digest and outcome under
+//!    the id, until the envelope's expiry time `not_after` ([`Ledger::remembered`]). A later envelope with
+//!    that id isn't executed. If it has the same action, it gets the stored outcome in a [`Receipt`] marked
+//!    `duplicate`; otherwise it is refused as `NonceReused`. The table is replicated state, so it survives
+//!    restarts and changes of leader.
+//! 3. **The outcome reaches every attempt** that waits on this node with the same action, because [`Waiters`]
+//!    are found by the id.
 //!
-//! An expiry time is at most 15 minutes ahead, and a retry with a later one extends the record. Once the record is dropped, a copy of the
-//! old envelope is refused as expired, but a newly signed one counts as a new request. So does the retry of a request that was turned
-//! away without using up its nonce, for example by a rate limit.
+//! An expiry time is at most 15 minutes ahead, and a retry with a later one extends the record. Once the
+//! record is dropped, a copy of the old envelope is refused as expired, but a newly signed one counts as a
+//! new request. So does the retry of a request that was turned away without using up its nonce, for example
+//! by a rate limit.
 //!
-//! The gateway keeps no record of finished requests, but it can answer a retry from the ledger's table in two cases. If the signer has
-//! a rate limit, the retry gets the stored outcome, usually without a log entry, so that it isn't turned away by a limit that the first
-//! attempt has passed ([`admission`]). If a time jump has expired a client's envelope while its outcome is still stored, that outcome
-//! replaces the refusal.
+//! The gateway keeps no record of finished requests, but it can answer a retry from the ledger's table in two
+//! cases. If the signer has a rate limit, the retry gets the stored outcome, usually without a log entry, so
+//! that it isn't turned away by a limit that the first attempt has passed ([`admission`]). If a time jump has
+//! expired a client's envelope while its outcome is still stored, that outcome replaces the refusal.
 
 mod admin_commands;
 mod admission;
@@ -154,7 +161,8 @@ pub(crate) struct Inner {
     /// Checks membership changes on the leader, and holds the prober.
     pub(crate) peers: Arc<PeerService>,
     pub(crate) node_key: SigningKey,
-    /// The key that signs the scheduler's actions and unsigned requests; `None` if the cluster doesn't know this gateway.
+    /// The key that signs the scheduler's actions and unsigned requests; `None` if the cluster doesn't know
+    /// this gateway.
     pub(crate) gateway_key: Option<SigningKey>,
     /// The settings that apply while the log has no sealing policy.
     pub(crate) sealing: Sealing,
@@ -216,7 +224,8 @@ impl Gateway {
         let _ = self.inner.parent.set(parent);
     }
 
-    /// Updates the host status shown in the node's status, notices and metrics. `now` is the host's wall-clock time.
+    /// Updates the host status shown in the node's status, notices and metrics. `now` is the host's
+    /// wall-clock time.
     pub fn report_host(&self, host: HostStatus, now: ledger::Timestamp) {
         let node = self.inner.replica.status().id;
         let notices = &self.inner.notices;
@@ -227,7 +236,8 @@ impl Gateway {
         self.report_shortage(host.low_on);
     }
 
-    /// Records the API address of a member that has joined or moved since this node started, so that `cluster.nodes` can query it.
+    /// Records the API address of a member that has joined or moved since this node started, so that
+    /// `cluster.nodes` can query it.
     #[doc(hidden)]
     pub fn report_member_api(&self, node: ledger::NodeId, api: String) {
         self.inner.joined_apis.lock().insert(node, api);
@@ -252,8 +262,8 @@ impl Gateway {
         }
     }
 
-    /// Fails if this node was removed or its disk hangs. It gets no more entries, so it would serve stale data and never
-    /// learn a write's outcome.
+    /// Fails if this node was removed or its disk hangs. It gets no more entries, so it would serve stale
+    /// data and never learn a write's outcome.
     fn check_member(&self) -> Result<(), RequestError> {
         if self.prober().is_removed() {
             return Err(RequestError::Removed);
@@ -302,8 +312,9 @@ impl Gateway {
         &self.inner.alarms
     }
 
-    /// All requests waiting for an outcome on this node, each with a number unique in this process and whether the ledger has the
-    /// outcome. A request that was waiting when its outcome arrived must be notified immediately.
+    /// All requests waiting for an outcome on this node, each with a number unique in this process and
+    /// whether the ledger has the outcome. A request that was waiting when its outcome arrived must be
+    /// notified immediately.
     pub fn waiting(&self) -> Vec<(u64, bool)> {
         let ledger = self.inner.ledger.read();
         let action = |envelope: &EnvelopeRef| ledger.remembered(envelope).map(|(action, _)| action);

@@ -12,7 +12,8 @@ pub(crate) struct Offer {
     pub(crate) envelopes: Vec<Bytes>,
     /// Encoded `ledger::log::block::Attestation`s.
     pub(crate) attestations: Vec<Bytes>,
-    /// Whether the offer came from another node. It isn't forwarded again, or nodes that take each other for leader would loop.
+    /// Whether the offer came from another node. It isn't forwarded again, or nodes that take each other for
+    /// leader would loop.
     pub(crate) forwarded: bool,
     /// Reports the result of proposing.
     pub(crate) answer: oneshot::Sender<Result<(), NotProposed>>,

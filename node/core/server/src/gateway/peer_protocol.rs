@@ -1,7 +1,7 @@
 //! Requests between nodes besides Raft's own: forwarded proposals, read points and clock probes.
 //!
-//! Without TLS a peer is authenticated only by the shared secret (crate `raft`). Payloads are signed separately, so a peer can drop or replay
-//! an envelope but not forge one.
+//! Without TLS a peer is authenticated only by the shared secret (crate `raft`). Payloads are signed
+//! separately, so a peer can drop or replay an envelope but not forge one.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -19,9 +19,11 @@ pub(crate) enum Request {
         /// `ledger::log::block::Attestation`s.
         attestations: Vec<Bytes>,
     },
-    /// Requests a read point: an index that, once applied, reflects every write acknowledged before this request.
+    /// Requests a read point: an index that, once applied, reflects every write acknowledged before this
+    /// request.
     ReadPoint,
-    /// Check and propose this `ledger::Envelope` with an admin action. Builds without a check of it answer `Malformed`.
+    /// Check and propose this `ledger::Envelope` with an admin action. Builds without a check of it answer
+    /// `Malformed`.
     ChangeMembers(Bytes),
     /// Asks any voter to assemble this bill and sign its reference. Builds without bills answer `Malformed`.
     ConfirmBill(Query),
@@ -31,23 +33,28 @@ pub(crate) enum Request {
     ConfirmBillWith(Query, Caveats),
     /// Asks any voter to compute this billing run and sign its header.
     ConfirmRun(crate::community::Query),
-    /// Tells any member what the sender is low on, if anything. It is answered like a probe, and not sent to older builds.
+    /// Tells any member what the sender is low on, if anything. It is answered like a probe, and not sent to
+    /// older builds.
     Shortage(Option<crate::runtime::host::Resource>),
-    /// Asks the leader to log a checkpoint, unless there is one at this index or later. Sent only under rules 4.
+    /// Asks the leader to log a checkpoint, unless there is one at this index or later. Sent only under
+    /// rules 4.
     Checkpoint(u64),
-    /// Asks any member for the signatures that it has under the checkpoint at this index. Sent only under rules 4.
+    /// Asks any member for the signatures that it has under the checkpoint at this index. Sent only under
+    /// rules 4.
     CheckpointSignatures(u64),
     /// Asks any member whether its rules require certified snapshots. Older builds answer `Malformed`.
     RequiresCertificates,
-    /// Asks any member for the newest entry version that it has seen all members read. Older builds answer `Malformed`.
+    /// Asks any member for the newest entry version that it has seen all members read. Older builds answer
+    /// `Malformed`.
     SeenVersion,
-    /// Asks a member that only dials out for its `cluster.status`. Older builds have no link with such a member.
+    /// Asks a member that only dials out for its `cluster.status`. Older builds have no link with such a
+    /// member.
     Status,
 }
 
 impl Request {
-    /// Asks any member for its [`Report`]. It is an empty proposal because builds without reports answer that with `Busy`, while they
-    /// would log a warning for every request of an unknown kind.
+    /// Asks any member for its [`Report`]. It is an empty proposal because builds without reports answer that
+    /// with `Busy`, while they would log a warning for every request of an unknown kind.
     pub(crate) const PROBE: Request = Request::Propose {
         envelopes: Vec::new(),
         attestations: Vec::new(),
@@ -99,7 +106,8 @@ pub(crate) enum Response {
     Report(Report),
     /// The membership change was not proposed. Sent only in response to [`Request::ChangeMembers`].
     ChangeRefused(ChangeRefusal),
-    /// The answer to [`Request::ConfirmBill`] and [`Request::ConfirmRun`]; a node that doesn't sign answers `Busy`.
+    /// The answer to [`Request::ConfirmBill`] and [`Request::ConfirmRun`]; a node that doesn't sign answers
+    /// `Busy`.
     BillConfirmed(ledger::Signature),
     /// The answer to [`Request::Progress`]; a node that is starting answers `Busy`.
     Progress(Progress),
@@ -117,7 +125,8 @@ const VERSION: u8 = 1;
 
 /// Encodes a request or response.
 pub(crate) fn encode(message: &impl Serialize) -> Bytes {
-    // Serializing these types into a vector can't fail. If it did, the receiver would reject the empty message.
+    // Serializing these types into a vector can't fail. If it did, the receiver would reject the empty
+    // message.
     postcard::to_extend(message, vec![VERSION])
         .map(Bytes::from)
         .unwrap_or_default()

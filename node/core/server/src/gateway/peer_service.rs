@@ -1,7 +1,7 @@
 //! Serves the requests of other nodes, mostly on the leader.
 //!
-//! A peer may have proved no more than that it knows the shared secret, so the leader accepts from peers only what it would accept from
-//! clients.
+//! A peer may have proved no more than that it knows the shared secret, so the leader accepts from peers only
+//! what it would accept from clients.
 
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -34,8 +34,9 @@ pub(crate) struct PeerService {
     replica: Arc<OnceLock<Replica>>,
     pub(crate) prober: Arc<PeerProber>,
     pub(crate) callers: Callers,
-    /// Held from the check of an admin action until it is applied: two may each be harmless, and together stop the cluster or open a
-    /// needless request. If the caller gives up meanwhile, this keeps the batcher's outstanding answer.
+    /// Held from the check of an admin action until it is applied: two may each be harmless, and together
+    /// stop the cluster or open a needless request. If the caller gives up meanwhile, this keeps the
+    /// batcher's outstanding answer.
     changing: Mutex<Option<Answer>>,
     /// Confirms bills, once the node has started.
     pub(super) gateway: OnceLock<Weak<Inner>>,
@@ -43,7 +44,8 @@ pub(crate) struct PeerService {
     pub(crate) status_json: OnceLock<fn(&dyn Backend) -> Bytes>,
     /// Limits the bills that are assembled for peers at once.
     pub(super) confirming: Semaphore,
-    /// Limits the bills that are assembled for clients at once. With a shared limit, two nodes could wait for each other.
+    /// Limits the bills that are assembled for clients at once. With a shared limit, two nodes could wait for
+    /// each other.
     pub(super) billing: Semaphore,
     pub(super) runs: Runs,
     pub(super) shortages: Shortages,
@@ -60,7 +62,8 @@ enum Intake {
     Check(Box<Envelope>),
     /// Drop the envelope, because it would load archived epochs that it may not.
     LeaveOut,
-    /// Respond with `Busy`, because a member may be unable to decode the envelope. The sender's view or this node's is outdated.
+    /// Respond with `Busy`, because a member may be unable to decode the envelope. The sender's view or this
+    /// node's is outdated.
     Defer,
 }
 
@@ -100,7 +103,8 @@ impl PeerService {
             return None;
         }
 
-        // Drop envelopes that exceed the archive budget, or that load archived epochs for an unknown signer. The ledger judges the rest.
+        // Drop envelopes that exceed the archive budget, or that load archived epochs for an unknown signer.
+        // The ledger judges the rest.
         let is_stranger = refusal.is_some() && !ledger.knows_signer(&envelope);
         let is_affordable = match archive_budget::needed(&ledger, &envelope.action) {
             Ok(shares) => shares == 0 || !is_stranger,
@@ -131,8 +135,9 @@ impl PeerService {
 
     /// Proposes a batch that a follower has forwarded.
     async fn propose(&self, from: u64, envelopes: Vec<Bytes>, attestations: Vec<Bytes>) -> Response {
-        // A node may offer only its own signatures. A signature of a different header can't be verified without that header,
-        // so a node that forged a quorum of them in other nodes' names could raise an alarm on every node.
+        // A node may offer only its own signatures. A signature of a different header can't be verified
+        // without that header, so a node that forged a quorum of them in other nodes' names could raise an
+        // alarm on every node.
         let is_own = |bytes: &Bytes| Attestation::from_bytes(bytes).is_ok_and(|signed| signed.node == from);
         if !attestations.iter().all(is_own) {
             return Response::Malformed;
@@ -166,7 +171,8 @@ impl PeerService {
             });
         }
 
-        // One response covers the whole batch. If the results differ it is `Unknown`, and the sender retries everything.
+        // One response covers the whole batch. If the results differ it is `Unknown`, and the sender retries
+        // everything.
         let merge = |one, other| if one == other { one } else { Response::Unknown };
         responses.into_iter().reduce(merge).unwrap_or(Response::Busy)
     }
@@ -190,12 +196,14 @@ impl PeerService {
         Ok(outcome)
     }
 
-    /// On the leader: checks an admin action and proposes it. Every one that needs a check passes here, whichever node a client gave it to.
+    /// On the leader: checks an admin action and proposes it. Every one that needs a check passes here,
+    /// whichever node a client gave it to.
     pub(super) async fn change_members(&self, envelope: &Envelope) -> Result<(), NotProposed> {
         let replica = self.replica.get().ok_or(NotProposed::NoLeader)?;
         let mut turn = self.changing.try_lock().map_err(|_| NotProposed::Busy)?;
 
-        // The previous caller has given up, but its change may still commit. The check must see its effect, so wait for it.
+        // The previous caller has given up, but its change may still commit. The check must see its effect,
+        // so wait for it.
         if let Some(abandoned) = turn.as_mut() {
             let _ = abandoned.await;
             *turn = None;
@@ -494,7 +502,8 @@ mod tests {
             envelope(&stranger, 8, 2_000, settle(&[1])),
             envelope(&key, 8, 2_000, settle(&[1, 2])),
         ];
-        // An expired envelope, and an unknown signer's that needs no archived epoch, are proposed for the ledger to refuse.
+        // An expired envelope, and an unknown signer's that needs no archived epoch, are proposed for the
+        // ledger to refuse.
         let others = [
             good,
             envelope(&key, 8, 999, settle(&[1])),

@@ -1,7 +1,7 @@
 //! Linearizable reads: one ReadIndex round serves all readers that were waiting when it began.
 //!
-//! A reader joins the *next* round. A round that began earlier may have fixed its index before a write that the reader's client
-//! already saw acknowledged.
+//! A reader joins the *next* round. A round that began earlier may have fixed its index before a write that
+//! the reader's client already saw acknowledged.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,8 +25,8 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// A reader that waits for a read point.
 pub(crate) type Reader = oneshot::Sender<Result<u64, RequestError>>;
 
-/// Runs barrier rounds against the leader until the queue closes. Failed rounds are retried; requests older than `patience` then
-/// get a no-leader error.
+/// Runs barrier rounds against the leader until the queue closes. Failed rounds are retried; requests older
+/// than `patience` then get a no-leader error.
 async fn run(
     mut readers: mpsc::Receiver<Reader>,
     replica: Replica,
@@ -104,7 +104,8 @@ async fn ask_leader(
         return remote(replica, leader, patience).await;
     }
 
-    // After an outage, wait for the time jump, or nodes would report ready while their ledger's time is far behind.
+    // After an outage, wait for the time jump, or nodes would report ready while their ledger's time is far
+    // behind.
     if !prober.is_on_time() {
         return Err(Retry::WhenChanged);
     }
@@ -176,8 +177,8 @@ impl Gateway {
         Ok(())
     }
 
-    /// Repeatedly checks whether a majority responds. The first response gives the commit index at startup, which determines when the
-    /// node is ready. Later ones show whether its entries arrive.
+    /// Repeatedly checks whether a majority responds. The first response gives the commit index at startup,
+    /// which determines when the node is ready. Later ones show whether its entries arrive.
     pub(crate) async fn listen(&self) {
         let mut awaited = AwaitedEntry::default();
         loop {

@@ -1,8 +1,8 @@
-//! On the leader, seals the due epochs that no new statement brings to the scheduler's attention: those whose terms have changed, those
-//! with only firm contracts, and held ones whose obstacle is gone.
+//! On the leader, seals the due epochs that no new statement brings to the scheduler's attention: those whose
+//! terms have changed, those with only firm contracts, and held ones whose obstacle is gone.
 //!
-//! It takes a [wave](super::seal_waves) of epochs at a time, and proposes only what a dry run shows to be needed. All that it knows comes from the ledger, so
-//! another leader continues the work.
+//! It takes a [wave](super::seal_waves) of epochs at a time, and proposes only what a dry run shows to be
+//! needed. All that it knows comes from the ledger, so another leader continues the work.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,7 +19,8 @@ use crate::runtime::status;
 const IDLE: Duration = Duration::from_secs(2);
 /// The number of epochs to process before checking for more urgent ones.
 const BATCH: usize = MAX_WAVE_EPOCHS;
-/// Resealing pauses while this many seals lack certificates, because their epochs can't return to the archive.
+/// Resealing pauses while this many seals lack certificates, because their epochs can't return to the
+/// archive.
 const MAX_UNCERTIFIED: u64 = 20_000;
 /// How long an unchanged epoch that is held or unreadable is skipped at most.
 const RETRY: Duration = Duration::from_secs(900);
@@ -137,7 +138,8 @@ impl Gateway {
         let mut needed = Vec::new();
         let mut revisions = Vec::new();
         for &epoch in epochs {
-            // Read the revision before the check, so that a change during it makes the epoch be checked again.
+            // Read the revision before the check, so that a change during it makes the epoch be checked
+            // again.
             let revision = self.inner.view.read().revision(epoch);
             match self.needs_seal(epoch).await {
                 Some(true) => {
@@ -166,7 +168,8 @@ impl Gateway {
         Ok(outcomes.iter().all(|outcome| outcome.refusal().is_none()))
     }
 
-    /// Whether sealing would make a seal, or tell the nodes that the epoch is held or no longer is. `None` if it can't be read.
+    /// Whether sealing would make a seal, or tell the nodes that the epoch is held or no longer is. `None` if
+    /// it can't be read.
     async fn needs_seal(&self, epoch: Epoch) -> Option<bool> {
         let archive = &self.inner.archive;
         let prepared = archive.dry_run(epoch).await;
@@ -183,7 +186,8 @@ impl Gateway {
     }
 }
 
-/// The most urgent epochs before `end` to check. Among equals the oldest is first, so that it gets a lifetime cap's energy.
+/// The most urgent epochs before `end` to check. Among equals the oldest is first, so that it gets a lifetime
+/// cap's energy.
 fn next_batch(ledger: &Ledger, end: u64, stuck: &Stuck) -> Vec<Epoch> {
     let is_not_stuck = |epoch: &Epoch| {
         stuck

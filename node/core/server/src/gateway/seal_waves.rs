@@ -1,10 +1,12 @@
-//! Seals due epochs in *waves*: several with one offer, so that they share syncs, round trips and, if they are small, blocks.
+//! Seals due epochs in *waves*: several with one offer, so that they share syncs, round trips and, if they
+//! are small, blocks.
 //!
-//! An offer's envelopes enter the log in their order, and only a prefix of them can be committed. So older epochs get a lifetime cap's
-//! energy first, which separate retries wouldn't ensure.
+//! An offer's envelopes enter the log in their order, and only a prefix of them can be committed. So older
+//! epochs get a lifetime cap's energy first, which separate retries wouldn't ensure.
 //!
-//! A wave with an unknown outcome isn't offered again. The leader applies its whole log instead, and then finds out from the ledger what
-//! is left. It must not seal an epoch twice, because each seal can move the shares of a pool with a lifetime cap.
+//! A wave with an unknown outcome isn't offered again. The leader applies its whole log instead, and then
+//! finds out from the ledger what is left. It must not seal an epoch twice, because each seal can move the
+//! shares of a pool with a lifetime cap.
 
 use std::time::Duration;
 
@@ -22,7 +24,8 @@ use crate::keys::identity::sign_envelope;
 
 /// The maximum number of epochs in a wave.
 pub(crate) const MAX_WAVE_EPOCHS: usize = 64;
-/// The maximum number of statements in a wave, unless its first epoch has more. Other requests wait while it is applied.
+/// The maximum number of statements in a wave, unless its first epoch has more. Other requests wait while it
+/// is applied.
 const MAX_WAVE_STATEMENTS: u64 = 20_000;
 /// The pause before a wave is offered again to a leader that isn't ready yet.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
@@ -68,7 +71,8 @@ impl Gateway {
         Ok(caught_up)
     }
 
-    /// Seals these epochs in this order, and returns their outcomes. After an error, prepare the next wave anew.
+    /// Seals these epochs in this order, and returns their outcomes. After an error, prepare the next wave
+    /// anew.
     pub(crate) async fn seal_wave(
         &self,
         caught_up: CaughtUp,
@@ -109,7 +113,8 @@ impl Gateway {
             receipts.push(receipt.ok().and_then(Result::ok).ok_or(RequestError::Unknown)?);
         }
 
-        // The ledger seals faster than the actors recompute, and a node refuses new values while its actors lag far behind.
+        // The ledger seals faster than the actors recompute, and a node refuses new values while its actors
+        // lag far behind.
         if let Some(index) = receipts.iter().rev().find_map(block_of) {
             self.signed(index).await;
         }
@@ -127,7 +132,8 @@ impl Gateway {
             .ok_or(RequestError::UnsignedRefused)
     }
 
-    /// Gets a wave committed. It awaits each answer without a deadline, so that no offer is still queued when the next wave is prepared.
+    /// Gets a wave committed. It awaits each answer without a deadline, so that no offer is still queued when
+    /// the next wave is prepared.
     async fn offer_wave(
         &self,
         caught_up: CaughtUp,

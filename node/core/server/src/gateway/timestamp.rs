@@ -1,8 +1,8 @@
 //! The leader's timestamps: the time that a majority of the voters' clocks have reached.
 //!
-//! One wrong clock, even the leader's, has no effect. The next entry closes a small gap. A large gap after an outage takes a
-//! [`ledger::Body::Jump`], which keeps idempotency keys alive. While older builds are members there are no jumps, and the gap
-//! closes at twice the speed of the leader's monotonic clock.
+//! One wrong clock, even the leader's, has no effect. The next entry closes a small gap. A large gap after an
+//! outage takes a [`ledger::Body::Jump`], which keeps idempotency keys alive. While older builds are members
+//! there are no jumps, and the gap closes at twice the speed of the leader's monotonic clock.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,10 +10,12 @@ use std::time::Duration;
 use ledger::{NodeId, Timestamp};
 use tokio::time::Instant;
 
-/// The maximum advance of ledger time by an ordinary entry, in milliseconds. It exceeds the lag under an idle leader.
+/// The maximum advance of ledger time by an ordinary entry, in milliseconds. It exceeds the lag under an idle
+/// leader.
 const STEP_MS: u64 = 30_000;
 
-/// The latest time that the clocks of a majority of every configuration have reached; `None` if too few clocks are known.
+/// The latest time that the clocks of a majority of every configuration have reached; `None` if too few
+/// clocks are known.
 pub(super) fn majority_time(
     configs: &[BTreeSet<NodeId>],
     clock: impl Fn(NodeId) -> Option<Timestamp>,
@@ -105,17 +107,20 @@ impl Stamper {
 
     /// Updates the policy and the timestamp at `moment`, when the ledger's time is `now`.
     pub(super) fn update(&mut self, policy: TimePolicy, now: Timestamp, moment: Instant) {
-        // Count whole milliseconds and carry the remainder over, because calls may be less than a millisecond apart.
+        // Count whole milliseconds and carry the remainder over, because calls may be less than a millisecond
+        // apart.
         let passed = millis(moment.saturating_duration_since(self.counted_until));
         self.counted_until += Duration::from_millis(passed);
         self.policy = policy;
 
-        // The ledger's time may overtake the last timestamp while a new leader applies its predecessor's entries.
+        // The ledger's time may overtake the last timestamp while a new leader applies its predecessor's
+        // entries.
         let base = self.reached.max(now);
         let wanted = match policy {
             TimePolicy::Follow(time) => time,
             TimePolicy::Creep(time) => time.min(base.plus(passed.saturating_mul(2))),
-            // Only the jump itself may carry the new time, or an entry that overtakes it would expire all nonces.
+            // Only the jump itself may carry the new time, or an entry that overtakes it would expire all
+            // nonces.
             TimePolicy::Jump(_) | TimePolicy::Wait => now,
         };
         self.reached = wanted.clamp(now, now.plus(STEP_MS));

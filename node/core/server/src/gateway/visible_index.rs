@@ -1,8 +1,10 @@
-//! Lets a linearizable read pass entries that are committed, but that no member has applied yet, such as a large seal.
+//! Lets a linearizable read pass entries that are committed, but that no member has applied yet, such as a
+//! large seal.
 //!
-//! A client learns of an entry only from a node that has applied it. A read that reflects the highest index applied by any member,
-//! asked after the read began, is therefore linearizable. This needs an answer from every member, learners included, and no other
-//! node may have the entries in question. Otherwise the read waits for its read index as usual.
+//! A client learns of an entry only from a node that has applied it. A read that reflects the highest index
+//! applied by any member, asked after the read began, is therefore linearizable. This needs an answer from
+//! every member, learners included, and no other node may have the entries in question. Otherwise the read
+//! waits for its read index as usual.
 
 use std::time::Duration;
 
@@ -13,7 +15,8 @@ use tokio::time::{Instant, sleep};
 use super::Gateway;
 use super::peer_protocol::{self, Progress, Request, Response};
 
-/// The polling interval, and the delay before members are queried. Most entries are applied sooner and cause no request.
+/// The polling interval, and the delay before members are queried. Most entries are applied sooner and cause
+/// no request.
 const POLL: Duration = Duration::from_millis(10);
 /// How long a member may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -35,9 +38,11 @@ impl Gateway {
         }
     }
 
-    /// The progress that this node reports to members; `None` until it has heard from a leader since its start.
+    /// The progress that this node reports to members; `None` until it has heard from a leader since its
+    /// start.
     pub(super) fn progress(&self) -> Option<Progress> {
-        // Before a restart, this node may have applied entries up to the commit index that it learned at startup.
+        // Before a restart, this node may have applied entries up to the commit index that it learned at
+        // startup.
         let before_start = (*self.inner.ready_at.borrow())?;
         let status = self.replica().status();
         Some(Progress {
@@ -63,7 +68,8 @@ impl Gateway {
             return None;
         }
 
-        // If the term and the membership are stable, all unapplied entries come from the current leader, and only these members have them.
+        // If the term and the membership are stable, all unapplied entries come from the current leader, and
+        // only these members have them.
         let status = self.replica().status();
         let is_stable = status.addrs.contains_key(&status.leader?)
             && status.membership_at <= status.applied

@@ -45,7 +45,8 @@ impl HttpsIdentity {
     /// Reads both files again, for new connections.
     ///
     /// # Errors
-    /// As [`HttpsIdentity::load`], or the new certificate is not valid now. The previous one then stays in use.
+    /// As [`HttpsIdentity::load`], or the new certificate is not valid now. The previous one then stays in
+    /// use.
     pub fn reload(&self, files: &HttpsFiles) -> Result<(), String> {
         self.reload_for(files, None)
     }
@@ -118,7 +119,8 @@ impl HttpsIdentity {
     }
 }
 
-/// The first error from verifying a certificate at a Unix time without any trusted root. rustls reveals its validity period only there.
+/// The first error from verifying a certificate at a Unix time without any trusted root. rustls reveals its
+/// validity period only there.
 fn error_at(certificate: &CertificateDer<'_>, time: Duration) -> Option<CertificateError> {
     let parsed = certificate.try_into().ok()?;
     let time = UnixTime::since_unix_epoch(time);

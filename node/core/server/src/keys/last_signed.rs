@@ -1,7 +1,8 @@
 //! The last header that this node signed, made durable before the signature is sent.
 //!
-//! It keeps a node from signing blocks of two chains, even after a crash and whatever it is sent. Two slots are written in
-//! turn, each with a checksum and a sequence number, so a torn write never destroys the newest synced slot.
+//! It keeps a node from signing blocks of two chains, even after a crash and whatever it is sent. Two slots
+//! are written in turn, each with a checksum and a sequence number, so a torn write never destroys the newest
+//! synced slot.
 //!
 //! ```text
 //! slot, at 0 and 4096:  magic "GSSIGND2" | sequence u64 | index u64 | header digest 32 | first u64 | CRC32C u32
@@ -56,8 +57,8 @@ impl SignedRange {
         }
     }
 
-    /// Extends the range by the next verified header. After a gap (an installed snapshot) a new range starts, since this node
-    /// never computed the skipped blocks.
+    /// Extends the range by the next verified header. After a gap (an installed snapshot) a new range starts,
+    /// since this node never computed the skipped blocks.
     pub(crate) fn and(before: Option<SignedRange>, header: &Header) -> SignedRange {
         let next = SignedRange {
             first: header.index,
@@ -65,7 +66,8 @@ impl SignedRange {
             header: header.digest(),
         };
         match before {
-            // After a restart, the node recomputes the blocks since the newest snapshot, which the range already covers.
+            // After a restart, the node recomputes the blocks since the newest snapshot, which the range
+            // already covers.
             Some(own) if header.index <= own.last => own,
             Some(own) if header.previous == own.header => SignedRange {
                 first: own.first,
@@ -100,13 +102,13 @@ impl LastSigned {
     /// Reads the record, or creates an empty one.
     ///
     /// # Errors
-    /// A disk error, or `InvalidData` if the file has been written but no slot is readable. The last signed header is then unknown,
-    /// so nothing may be signed.
+    /// A disk error, or `InvalidData` if the file has been written but no slot is readable. The last signed
+    /// header is then unknown, so nothing may be signed.
     pub(crate) async fn open(disk: Arc<dyn Disk>) -> io::Result<Self> {
         disk.create_dir(DIR).await?;
         disk.open(FILE, true).await?;
-        // After a failed sync, the name or the newest slot may be in the page cache only. The next write would then overwrite the
-        // only durable slot.
+        // After a failed sync, the name or the newest slot may be in the page cache only. The next write
+        // would then overwrite the only durable slot.
         raft::rewrite_dir(&*disk, DIR, |name| name == "last").await?;
         let file = disk.open(FILE, false).await?;
         match newest_slot(&*file).await? {
@@ -145,7 +147,8 @@ impl LastSigned {
     /// Records a header as signed; when this returns, it is durable.
     ///
     /// # Errors
-    /// Returns any disk error. Nothing may be signed afterwards, because it is unknown which slots are durable.
+    /// Returns any disk error. Nothing may be signed afterwards, because it is unknown which slots are
+    /// durable.
     pub(crate) async fn put(&mut self, signed: Signed) -> io::Result<()> {
         self.sequence += 1;
         let slot = slot_of(self.sequence);
@@ -185,7 +188,8 @@ async fn newest_slot(file: &dyn DiskFile) -> io::Result<Option<(u64, Signed)>> {
     Ok(newest)
 }
 
-/// The first record goes into the first slot, so that a torn one can be told from two damaged ones by the size.
+/// The first record goes into the first slot, so that a torn one can be told from two damaged ones by the
+/// size.
 fn slot_of(sequence: u64) -> u64 {
     (sequence.wrapping_sub(1) % 2) * SLOT
 }
@@ -271,8 +275,8 @@ mod tests {
             Some(signed(3))
         );
 
-        // Each start rewrites the newest record, so the first slot holds sequence 5 and the second 4. With the first one torn nothing
-        // is lost.
+        // Each start rewrites the newest record, so the first slot holds sequence 5 and the second 4. With
+        // the first one torn nothing is lost.
         let path = dir.path().join(FILE);
         let mut bytes = std::fs::read(&path).expect("the file");
         bytes[20] ^= 1;
@@ -333,7 +337,8 @@ mod tests {
             own,
             "after a start it vouches for as much"
         );
-        // After installing a snapshot up to index 90, the next block doesn't follow the last one that this node computed.
+        // After installing a snapshot up to index 90, the next block doesn't follow the last one that this
+        // node computed.
         let beyond = header(95, Digest([8; 32]));
         let own = SignedRange::and(Some(own), &beyond);
         assert_eq!(

@@ -7,7 +7,8 @@ use raft::{KeyRegistry, PeerTls};
 #[derive(Default)]
 pub(crate) struct PeerKeys {
     tls: Option<PeerTls>,
-    /// The number of keys, revoked keys and removed nodes when they were last passed on. Every change raises it.
+    /// The number of keys, revoked keys and removed nodes when they were last passed on. Every change raises
+    /// it.
     published: usize,
 }
 

@@ -71,8 +71,9 @@ async fn has_quick_disk(replica: &Replica, voter: NodeId) -> bool {
     is_quick
 }
 
-/// Whether a voter syncs a new entry within an election timeout after the majority. A slower one would still be storing its own vote
-/// when the others elect another leader. The entry also exposes a hung disk in an idle cluster.
+/// Whether a voter syncs a new entry within an election timeout after the majority. A slower one would still
+/// be storing its own vote when the others elect another leader. The entry also exposes a hung disk in an
+/// idle cluster.
 async fn keeps_up(replica: &Replica, voter: NodeId) -> bool {
     // A leader that can't commit the entry may still hand over.
     let _ = timeout(replica.timing().append, roll_call(replica, |_| true)).await;

@@ -1,19 +1,23 @@
-//! Measures how much later than the other voters this node applies committed entries. It is part of the policy's state.
+//! Measures how much later than the other voters this node applies committed entries. It is part of the
+//! policy's state.
 //!
-//! An entry's age proves nothing, because a large seal takes long everywhere. Nor does a voter's report, which may be a lie. So a node
-//! lags only if an entry that it knows to be committed stays unapplied for long after another voter has reported it applied.
+//! An entry's age proves nothing, because a large seal takes long everywhere. Nor does a voter's report,
+//! which may be a lie. So a node lags only if an entry that it knows to be committed stays unapplied for long
+//! after another voter has reported it applied.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ledger::NodeId;
 
-/// How long an entry waits before the other voters are asked about it. Nearly all are applied sooner, and cause no traffic.
+/// How long an entry waits before the other voters are asked about it. Nearly all are applied sooner, and
+/// cause no traffic.
 const ASK_AFTER: Duration = Duration::from_secs(1);
-/// How much later than another voter a leader may always apply an entry. It doesn't grow with the network's timeouts, because applying
-/// needs no network.
+/// How much later than another voter a leader may always apply an entry. It doesn't grow with the network's
+/// timeouts, because applying needs no network.
 const MAX_LAG: Duration = Duration::from_secs(5);
-/// The lag that slow disks everywhere don't explain. Such nodes wait for their archives at different times, and overtake each other.
+/// The lag that slow disks everywhere don't explain. Such nodes wait for their archives at different times,
+/// and overtake each other.
 const FAR_AHEAD: Duration = Duration::from_secs(15);
 
 /// A voter behind which this node lags.
@@ -35,8 +39,8 @@ pub(super) struct Applying {
     pub(super) reports: BTreeMap<NodeId, u64>,
 }
 
-/// Follows one entry until it is applied, and then the newest committed one. Following the oldest would miss a node that applies
-/// steadily, but ever later.
+/// Follows one entry until it is applied, and then the newest committed one. Following the oldest would miss
+/// a node that applies steadily, but ever later.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Lag(Option<Unapplied>);
 
@@ -92,7 +96,8 @@ impl Lag {
 
         let mut quicker = Vec::new();
         for (&voter, &reported_at) in &entry.reported_at {
-            // Over a long computation, even similar machines drift apart by seconds, so the voter must also be twice as quick.
+            // Over a long computation, even similar machines drift apart by seconds, so the voter must also
+            // be twice as quick.
             let took = reported_at.saturating_sub(entry.since);
             if now >= reported_at + MAX_LAG.max(took) {
                 quicker.push(QuickerVoter {

@@ -1,7 +1,7 @@
 //! The actor that makes a leader hand over by itself. Only an admin's command and a shutdown also do that.
 //!
-//! It observes the node four times a second, asks the pure [`policy`] what to do, and runs one [`attempt`] at a time. Observing causes
-//! traffic only while a committed entry waits to be applied.
+//! It observes the node four times a second, asks the pure [`policy`] what to do, and runs one [`attempt`] at
+//! a time. Observing causes traffic only while a committed entry waits to be applied.
 
 mod attempt;
 mod lag;

@@ -2,11 +2,13 @@
 //!
 //! # Leadership comes to rest
 //!
-//! The replica checks every successor. It refuses one with an alarm or a hung disk, and replaces an undiallable leader only by a node
-//! that a majority can dial, so none of these faults is passed on. A handover for [`Reason::Links`] raises a rank. A handover can
-//! also fail, which is paced here by counts that outlast terms. No check foresees that a successor is [`Reason::Stalled`] too, so a
-//! node that gave way stays out until some leader has committed an entry. The nodes behind one faulty path then lead at most once each.
-//! Only if the whole network loses large packets does each leader give way in turn, after [`Limits::stall`].
+//! The replica checks every successor. It refuses one with an alarm or a hung disk, and replaces an
+//! undiallable leader only by a node that a majority can dial, so none of these faults is passed on. A
+//! handover for [`Reason::Links`] raises a rank. A handover can also fail, which is paced here by counts that
+//! outlast terms. No check foresees that a successor is [`Reason::Stalled`] too, so a node that gave way
+//! stays out until some leader has committed an entry. The nodes behind one faulty path then lead at most
+//! once each. Only if the whole network loses large packets does each leader give way in turn, after
+//! [`Limits::stall`].
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,32 +18,36 @@ use raft::Candidacy;
 
 use super::lag::{Applying, Lag, QuickerVoter};
 
-/// How long a hung disk has been reported before the leader hands over. That lets the requests in flight finish: the node can't store
-/// its vote for a successor, so it won't learn their outcomes later.
+/// How long a hung disk has been reported before the leader hands over. That lets the requests in flight
+/// finish: the node can't store its vote for a successor, so it won't learn their outcomes later.
 const HUNG_GRACE: Duration = Duration::from_millis(500);
-/// The pause after no successor was found for a leader with a fault. Each attempt tests the links of all voters.
+/// The pause after no successor was found for a leader with a fault. Each attempt tests the links of all
+/// voters.
 const RETRY: Duration = Duration::from_millis(500);
 /// The first and the longest pause after a leader with a fault has handed over, and was elected again.
 const AFTER_FAULT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(4));
 
-/// The most stall periods for which a node withdraws. Its own fault may have ended, and a stalled leader may have no other successor.
+/// The most stall periods for which a node withdraws. Its own fault may have ended, and a stalled leader may
+/// have no other successor.
 const MAX_WITHDRAWN_STALLS: u32 = 6;
 /// How long a node that lagged as the leader must keep up before it accepts a handover.
 const PROBATION: Duration = Duration::from_secs(20);
 /// How long a node says why it gave way. Its fault may not show while it follows.
 const EXPLAIN_FOR: Duration = Duration::from_secs(600);
 
-/// How long a node lacks a link before it looks for a successor, if it leads. Restarts and short outages cause no election.
+/// How long a node lacks a link before it looks for a successor, if it leads. Restarts and short outages
+/// cause no election.
 const FIRST_SEARCH: Duration = Duration::from_secs(10);
-/// The first and the longest pause between searches. A member that gets entries again after a handover needs the first to notice a hung
-/// disk. Each search tests all links, and the member may simply be down.
+/// The first and the longest pause between searches. A member that gets entries again after a handover needs
+/// the first to notice a hung disk. Each search tests all links, and the member may simply be down.
 const AFTER_SEARCH: (Duration, Duration) = (Duration::from_secs(6), Duration::from_secs(60));
-/// The first and the longest pause after a handover for better links, if this node leads again and gets no certificates.
+/// The first and the longest pause after a handover for better links, if this node leads again and gets no
+/// certificates.
 const WITHOUT_CERTIFICATES: (Duration, Duration) = (Duration::from_secs(6), Duration::from_secs(24));
 /// The same if it gets them. A handover then interrupts a working cluster.
 const WITH_CERTIFICATES: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(86_400));
-/// The pause after a search or a handover, if this node and a member both only dial out. That member gets no log while this node
-/// leads, and no wait will bring their link about, so the pause hardly grows.
+/// The pause after a search or a handover, if this node and a member both only dial out. That member gets no
+/// log while this node leads, and no wait will bring their link about, so the pause hardly grows.
 const WHILE_UNLINKABLE: (Duration, Duration) = (AFTER_SEARCH.0, FIRST_SEARCH);
 /// How long all links must work before those handovers are forgotten.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
@@ -49,14 +55,16 @@ const FORGET_AFTER: Duration = Duration::from_secs(600);
 /// Why a leader hands over. All but the last are faults of its own, and are tried in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reason {
-    /// Its entries reach no majority. This comes first, because the others need a successor that has its entries.
+    /// Its entries reach no majority. This comes first, because the others need a successor that has its
+    /// entries.
     Stalled,
     Alarm,
     HungDisk,
-    /// It reaches a majority, but no majority can call it. Raft needs only the leader's connections, so it would stay in office while no
-    /// follower could forward a request.
+    /// It reaches a majority, but no majority can call it. Raft needs only the leader's connections, so it
+    /// would stay in office while no follower could forward a request.
     Undiallable,
-    /// It applies committed entries much later than another voter. It answers requests only once it has applied them.
+    /// It applies committed entries much later than another voter. It answers requests only once it has
+    /// applied them.
     Lagging,
     /// It lacks a link that another voter may have. Nodes don't relay.
     Links,
@@ -84,8 +92,8 @@ pub(super) enum Outcome {
 /// The times that depend on the cluster's timing.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
-    /// How long nothing is committed before a leader whose appends fail gives way. Certification counts as stopped once a block
-    /// has waited this long while no other was certified.
+    /// How long nothing is committed before a leader whose appends fail gives way. Certification counts as
+    /// stopped once a block has waited this long while no other was certified.
     pub(super) stall: Duration,
     /// How long followers may need to call again after a start, a pause or a partition.
     pub(super) reconnect: Duration,
@@ -109,7 +117,8 @@ pub(super) struct Observation {
     pub(super) is_uncalled: bool,
     /// Whether appends time out, break off or get no connection, and the voters that remain are no majority.
     pub(super) has_failed_appends: bool,
-    /// Whether the voters that this node can't connect to are a majority. They may be able to elect a leader, but can't be asked to.
+    /// Whether the voters that this node can't connect to are a majority. They may be able to elect a leader,
+    /// but can't be asked to.
     pub(super) is_majority_undiallable: bool,
     /// The index of the first entry that isn't committed yet.
     pub(super) first_uncommitted: Option<u64>,
@@ -154,7 +163,8 @@ pub(super) struct State {
     gave_way: Option<GaveWay>,
     /// The running attempt, and the term in which it began.
     running: Option<(Reason, u64)>,
-    /// The last term in which this node resigned. It may seem to lead on in it, if it can't hear or store its successor's vote.
+    /// The last term in which this node resigned. It may seem to lead on in it, if it can't hear or store its
+    /// successor's vote.
     resigned_in: Option<u64>,
     /// For each of [`Reason::FAULTS`], when it may be tried again.
     retry_at: [Duration; Reason::FAULTS.len()],
@@ -163,7 +173,8 @@ pub(super) struct State {
     links: Links,
 }
 
-/// The one decision about handing over: from what is remembered and what is seen at `now`, to what is remembered next and what to do.
+/// The one decision about handing over: from what is remembered and what is seen at `now`, to what is
+/// remembered next and what to do.
 pub(super) fn decide(
     mut state: State,
     seen: &Observation,
@@ -194,7 +205,8 @@ pub(super) fn decide(
         let is_due = in_office && is_sound && running.is_none() && state.links.is_due(seen, certifies, now);
         is_due.then_some(Reason::Links)
     } else {
-        // A search for better links takes seconds, so a fault interrupts it. The fault that has waited longest is next.
+        // A search for better links takes seconds, so a fault interrupts it. The fault that has waited
+        // longest is next.
         let is_free =
             matches!(running, None | Some(Reason::Links)) && state.fault_handovers.is_over(AFTER_FAULT, now);
         let retry_at = |reason: &Reason| state.retry_at[*reason as usize];
@@ -270,7 +282,8 @@ impl State {
     }
 }
 
-/// A resignation for a fault that the check of a successor can't see, so that the node itself must keep the leadership from returning.
+/// A resignation for a fault that the check of a successor can't see, so that the node itself must keep the
+/// leadership from returning.
 #[derive(Clone, Debug)]
 struct GaveWay {
     reason: Reason,
@@ -314,7 +327,8 @@ impl GaveWay {
 
 /// Paces the searches for a better connected voter, and the handovers that they lead to.
 ///
-/// Followers keep track of their links too. A leader that was only a step towards a better one therefore hands over without delay.
+/// Followers keep track of their links too. A leader that was only a step towards a better one therefore
+/// hands over without delay.
 #[derive(Clone, Debug, Default)]
 struct Links {
     unlinked: BTreeSet<NodeId>,

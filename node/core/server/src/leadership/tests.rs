@@ -300,7 +300,8 @@ fn span(decisions: &[Decision], test: impl Fn(&Decision) -> bool) -> Option<(usi
     ))
 }
 
-/// The decisions of a node that gives way for a reason, and from second 11 on sees what `change` makes of a follower's observation.
+/// The decisions of a node that gives way for a reason, and from second 11 on sees what `change` makes of a
+/// follower's observation.
 fn after_giving_way(reason: Reason, change: fn(&mut Observation, u64)) -> Vec<Decision> {
     decisions(700, Outcome::Resigned, |second| {
         if second <= 10 {
@@ -384,7 +385,8 @@ fn a_leader_without_a_successor_keeps_its_candidacy_and_interrupts_heartbeats_on
     }
 }
 
-/// The decisions of a leader, given each second's committed index, its own applied index, and the one that node 2 reports.
+/// The decisions of a leader, given each second's committed index, its own applied index, and the one that
+/// node 2 reports.
 fn while_applying(indexes: impl Fn(u64) -> (u64, u64, u64)) -> Vec<Decision> {
     decisions(60, Outcome::Resigned, |second| {
         let (committed, applied, reported) = indexes(second);

@@ -1,7 +1,9 @@
-//! The rate limit of a key's writes: leaky buckets for requests, bytes, and the bytes of writes that the ledger refused.
+//! The rate limit of a key's writes: leaky buckets for requests, bytes, and the bytes of writes that the
+//! ledger refused.
 //!
-//! Every node fills the buckets as it applies the log. The limit therefore holds for the whole cluster without any messages, and a
-//! client can't avoid it by disconnecting. Buckets drain by the entries' timestamps, so catching up doesn't look like a burst.
+//! Every node fills the buckets as it applies the log. The limit therefore holds for the whole cluster
+//! without any messages, and a client can't avoid it by disconnecting. Buckets drain by the entries'
+//! timestamps, so catching up doesn't look like a burst.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -107,7 +109,8 @@ impl Account {
         let size = size as f64;
         let [request_rate, byte_rate, refused_rate] = self.rate.of_buckets();
         let for_requests = (requests + self.open_requests as f64 + 1.0) / request_rate - BURST_SECONDS;
-        // Require at most half a burst, so that even an oversized write is admitted eventually. It is still charged in full.
+        // Require at most half a burst, so that even an oversized write is admitted eventually. It is still
+        // charged in full.
         let needed = size.min(byte_rate * BURST_SECONDS / 2.0);
         let for_bytes = (bytes + self.open_bytes as f64 + needed) / byte_rate - BURST_SECONDS;
         let for_refused = (refused + size.min(REFUSED_BYTES) - REFUSED_BYTES) / refused_rate;
@@ -193,7 +196,8 @@ impl RateLimiter {
         })
     }
 
-    /// How far the ledger's time `now` has fallen behind this node's timer since the key's last entry; zero if that is unknown.
+    /// How far the ledger's time `now` has fallen behind this node's timer since the key's last entry; zero
+    /// if that is unknown.
     pub(crate) fn lag(&self, key: &PublicKey, now: Timestamp) -> Duration {
         self.0.lock().by_key.get(key).map_or(Duration::ZERO, |account| {
             account.applied.elapsed().saturating_sub(account.since_stamp(now))
@@ -209,13 +213,15 @@ impl RateLimiter {
             return;
         }
         let stored = match outcome {
-            // Count only the held assets: the list of seals is shared, so storing the outcome doesn't copy it.
+            // Count only the held assets: the list of seals is shared, so storing the outcome doesn't copy
+            // it.
             Outcome::EpochSealed { held, .. } => size_of_val(&held[..]),
             _ => outcome.to_bytes().len(),
         };
         let requests = (1 + stored / OUTCOME_BYTES) as f64;
         let bytes = envelope.to_bytes().len() as f64;
-        // Temporary refusals, as when another write took the rest of a budget, are not the client's mistake and carry no penalty.
+        // Temporary refusals, as when another write took the rest of a budget, are not the client's mistake
+        // and carry no penalty.
         let is_wasted = refusal.is_some_and(|refusal| refusal.retry_after_seconds().is_none());
         let cost = [requests, bytes, if is_wasted { bytes } else { 0.0 }];
         self.charge(envelope.signer, rate, cost, ledger.now());
@@ -262,7 +268,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_client_that_honours_retry_after_gets_its_full_rate_after_a_burst() {
-        // The expected times end when the last write is admitted, not when its cost has drained from the bucket.
+        // The expected times end when the last write is admitted, not when its cost has drained from the
+        // bucket.
         for (bytes, seconds) in [(1, 40), (2_000, 190), (50_000, 4_945)] {
             let (limiter, began) = (RateLimiter::default(), Instant::now());
             for _ in 0..100 {

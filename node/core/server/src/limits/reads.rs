@@ -1,4 +1,5 @@
-//! Limits a key's concurrent reads on one node, so that it can't take all connections or all memory for responses.
+//! Limits a key's concurrent reads on one node, so that it can't take all connections or all memory for
+//! responses.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

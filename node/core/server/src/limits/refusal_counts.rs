@@ -1,4 +1,5 @@
-//! Names the keys whose requests this node refuses, in its log and for its metrics. Both stay bounded, however many keys there are.
+//! Names the keys whose requests this node refuses, in its log and for its metrics. Both stay bounded,
+//! however many keys there are.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

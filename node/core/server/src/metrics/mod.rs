@@ -1,7 +1,8 @@
 //! Prometheus metrics. Each node has its own registry, so many nodes can share a process.
 //!
-//! Requests are counted on completion; everything else is read from the node at scrape time, so it can't drift. Labels come from
-//! fixed lists (actions, statuses, members) or a bounded list of keys, so clients can't create series without limit.
+//! Requests are counted on completion; everything else is read from the node at scrape time, so it can't
+//! drift. Labels come from fixed lists (actions, statuses, members) or a bounded list of keys, so clients
+//! can't create series without limit.
 
 mod site;
 
@@ -30,7 +31,8 @@ const BUCKETS: [f64; 14] = [
 
 type Number = Gauge<u64, AtomicU64>;
 
-/// A count that the node keeps itself. It is exported as a counter, and as the gauge under whose name it was first released.
+/// A count that the node keeps itself. It is exported as a counter, and as the gauge under whose name it was
+/// first released.
 #[derive(Default)]
 struct Total {
     counter: Counter,
@@ -64,7 +66,8 @@ impl MetricConstructor<Histogram> for Buckets {
     }
 }
 
-/// Counters over the blocks before index `next`. They are updated incrementally, because blocks are only appended.
+/// Counters over the blocks before index `next`. They are updated incrementally, because blocks are only
+/// appended.
 #[derive(Clone, Copy, Debug, Default)]
 struct Chain {
     next: u64,
@@ -433,7 +436,8 @@ fn seconds(ms: Option<i64>) -> f64 {
     })
 }
 
-/// Converts OpenMetrics text to Prometheus's text format 0.0.4, in which `HELP` and `TYPE` name a counter with its `_total`.
+/// Converts OpenMetrics text to Prometheus's text format 0.0.4, in which `HELP` and `TYPE` name a counter
+/// with its `_total`.
 pub(crate) fn prometheus_text(open_metrics: &str) -> String {
     let counters = open_metrics
         .lines()

@@ -1,4 +1,5 @@
-//! Metrics of a node's site: its links to the other members, its resources, its certificate, its checkpoints and the keys that it refuses.
+//! Metrics of a node's site: its links to the other members, its resources, its certificate, its checkpoints
+//! and the keys that it refuses.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -162,7 +163,8 @@ impl SiteMetrics {
         self.low_resources.set(host.low_on.is_some().into());
         self.refusing_values.set(health.refusing_values.is_some().into());
         self.key_refusals.clear();
-        // An empty family isn't exported, so a node without refusals would look like one that lacks the metric.
+        // An empty family isn't exported, so a node without refusals would look like one that lacks the
+        // metric.
         let baseline = [("key", "other".to_owned()), ("code", "rate_limited".to_owned())];
         self.key_refusals.get_or_create(&baseline).inc_by(0);
         for (key, code, count) in &health.refused_keys {

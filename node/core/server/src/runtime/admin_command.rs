@@ -1,15 +1,17 @@
-//! Signed admin commands to one node ("orders" on the wire). They change no replicated state, so they bypass the log.
+//! Signed admin commands to one node ("orders" on the wire). They change no replicated state, so they bypass
+//! the log.
 //!
-//! A command is a compact JWS (RFC 7515, EdDSA per RFC 8037) with its own `typ`, so that no other signature can pass for one:
+//! A command is a compact JWS (RFC 7515, EdDSA per RFC 8037) with its own `typ`, so that no other signature
+//! can pass for one:
 //!
 //! ```text
 //! header   {"alg":"EdDSA","kid":<RFC 7638 thumbprint>,"typ":"gridseal-order+jws"}
 //! payload  {"cluster": …, "node": 2, "order": {"do": "transfer", "to": 3}, "not_after": …, "nonce": …}
 //! ```
 //!
-//! It is valid for one node of one cluster, until `not_after`, and once per process. It must be signed by any one admin
-//! or, in a development cluster, by a gateway key. The node's own key may ask for a repair, because `gridseal backup` runs where
-//! that key is, and an admin's may be kept elsewhere.
+//! It is valid for one node of one cluster, until `not_after`, and once per process. It must be signed by any
+//! one admin or, in a development cluster, by a gateway key. The node's own key may ask for a repair, because
+//! `gridseal backup` runs where that key is, and an admin's may be kept elsewhere.
 
 use ledger::crypto::jws::{base64url, base64url_decode, protected};
 use ledger::{ClusterId, Digest, Genesis, NodeId, PublicKey, Refusal, Signature, Timestamp};
@@ -112,8 +114,8 @@ pub fn issue(order: &AdminCommand, key: &PublicKey, sign: impl FnOnce(&[u8]) -> 
 /// Parses and verifies an admin command for a node. `now` is the ledger's time.
 ///
 /// # Errors
-/// The command is not signed by an authorized key, has expired, or expires too far ahead. An inner `None` means that it is not a
-/// command for this node.
+/// The command is not signed by an authorized key, has expired, or expires too far ahead. An inner `None`
+/// means that it is not a command for this node.
 pub fn read(
     token: &str,
     node: NodeId,
@@ -123,7 +125,8 @@ pub fn read(
     read_from(token, node, genesis, [&genesis.admins, &genesis.gateways], now)
 }
 
-/// [`read`] for a repair that is signed with the node's `own` key. `None` if another key has signed the command, or it has another task.
+/// [`read`] for a repair that is signed with the node's `own` key. `None` if another key has signed the
+/// command, or it has another task.
 pub(crate) fn read_repair(
     token: &str,
     node: NodeId,

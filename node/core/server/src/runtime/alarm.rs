@@ -1,7 +1,8 @@
 //! Alarms: the recomputation or a quorum contradicts this node's ledger, or a supervised task has exited.
 //!
-//! An alarm stays until the process ends. The node then signs nothing, gives up leadership, sends no snapshots and refuses sealed
-//! reads. After a contradiction the node must be replaced (empty disk, new id); after a task's exit a restart is enough.
+//! An alarm stays until the process ends. The node then signs nothing, gives up leadership, sends no
+//! snapshots and refuses sealed reads. After a contradiction the node must be replaced (empty disk, new id);
+//! after a task's exit a restart is enough.
 
 use std::sync::Arc;
 
@@ -36,7 +37,8 @@ impl Default for Alarms {
 }
 
 impl Alarms {
-    /// Creates an empty set of alarms. With private reads their text is only logged: it may quote statements, and alarms are public.
+    /// Creates an empty set of alarms. With private reads their text is only logged: it may quote statements,
+    /// and alarms are public.
     pub(crate) fn new(is_private: bool) -> Alarms {
         Alarms {
             list: Arc::default(),

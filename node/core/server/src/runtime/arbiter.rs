@@ -1,4 +1,5 @@
-//! Where actors run: each on an actix arbiter (a thread with an event loop) of its own, or all on the node's `LocalSet`.
+//! Where actors run: each on an actix arbiter (a thread with an event loop) of its own, or all on the node's
+//! `LocalSet`.
 
 use std::io;
 
@@ -26,7 +27,8 @@ impl Placement {
         }
     }
 
-    /// Runs the task that `make` returns. Its arbiter ends with it, and so do the actors that it started there.
+    /// Runs the task that `make` returns. Its arbiter ends with it, and so do the actors that it started
+    /// there.
     ///
     /// # Errors
     /// The operating system refused a thread.
@@ -40,7 +42,8 @@ impl Placement {
             return Ok(());
         }
         let run = move || match Builder::new_current_thread().enable_time().build() {
-            // `Arbiter::new` needs a system on the calling thread; a system of its own has one arbiter, on this thread.
+            // `Arbiter::new` needs a system on the calling thread; a system of its own has one arbiter, on
+            // this thread.
             Ok(runtime) => actix::System::with_tokio_rt(|| runtime).block_on(async {
                 // As a task, so that a panic is caught before the actor is dropped.
                 let _ = tokio::task::spawn_local(make()).await;

@@ -1,4 +1,5 @@
-//! What a node knows about checkpoints, shared by its state machine, its certifier and the service for its peers.
+//! What a node knows about checkpoints, shared by its state machine, its certifier and the service for its
+//! peers.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -22,7 +23,8 @@ pub(crate) static ENTRY: LazyLock<Bytes> = LazyLock::new(|| {
 
 /// The number of checkpoints whose signatures are kept for slower nodes.
 const REMEMBERED: usize = 64;
-/// The maximum number of senders in the notice of refusals, and the characters of each reason, which may quote the sender.
+/// The maximum number of senders in the notice of refusals, and the characters of each reason, which may
+/// quote the sender.
 const MAX_SENDERS: usize = 16;
 const REASON_CHARS: usize = 300;
 
@@ -131,8 +133,9 @@ impl Checkpoints {
         }
     }
 
-    /// On the leader: logs a checkpoint, unless there is one at `from` or later. One that is under way is superseded only once the
-    /// leader has signed it or is stalled: the node that asks has its certificate by then, or couldn't capture it.
+    /// On the leader: logs a checkpoint, unless there is one at `from` or later. One that is under way is
+    /// superseded only once the leader has signed it or is stalled: the node that asks has its certificate by
+    /// then, or couldn't capture it.
     pub(crate) async fn propose(&self, replica: &Replica, from: u64) {
         let Ok(_alone) = self.proposing.try_lock() else {
             return;

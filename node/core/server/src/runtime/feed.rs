@@ -1,7 +1,7 @@
 //! The events that the state machine sends to the actors, and backpressure on their backlog.
 //!
-//! The backlog is held in memory. A node refuses requests before it grows large; a follower applying other nodes' entries waits
-//! here.
+//! The backlog is held in memory. A node refuses requests before it grows large; a follower applying other
+//! nodes' entries waits here.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -30,7 +30,8 @@ pub(crate) enum ApplyEvent {
     Restored(RestorePoint),
     /// An epoch was evicted to the archive, after the entry at `index`.
     Evicted { index: u64, epoch: Epoch },
-    /// An epoch was loaded from the archive after the entry at `index`, and must be rebuilt in the shadow ledger.
+    /// An epoch was loaded from the archive after the entry at `index`, and must be rebuilt in the shadow
+    /// ledger.
     Loaded {
         index: u64,
         epoch: Epoch,
@@ -103,8 +104,8 @@ pub(crate) struct Backlog {
 }
 
 impl Backlog {
-    /// A backlog sized for requests of up to `body_bytes`. Start its consumer first: replaying the log at startup may exceed its
-    /// capacity.
+    /// A backlog sized for requests of up to `body_bytes`. Start its consumer first: replaying the log at
+    /// startup may exceed its capacity.
     pub(crate) fn new(body_bytes: usize) -> Arc<Self> {
         Arc::new(Backlog {
             most: MAX_BYTES.min(REQUESTS.saturating_mul(body_bytes as u64)),
@@ -136,7 +137,8 @@ impl Backlog {
         self.less.notify_waiters();
     }
 
-    /// Pauses the actors until [`Self::resume`] or until the backlog is full, so that a starting node can replay its log first.
+    /// Pauses the actors until [`Self::resume`] or until the backlog is full, so that a starting node can
+    /// replay its log first.
     pub(crate) fn pause(&self) {
         self.paused.send_replace(true);
     }

@@ -1,10 +1,12 @@
-//! The status known only to a node's process: free disk space and memory, its certificate, and its log output.
+//! The status known only to a node's process: free disk space and memory, its certificate, and its log
+//! output.
 
 use ledger::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The free disk space in bytes that counts as low. The log alone may grow by this much between two snapshots.
+/// The free disk space in bytes that counts as low. The log alone may grow by this much between two
+/// snapshots.
 const LOW_DISK_BYTES: u64 = 500_000_000;
 const RENEW_WITHIN_MS: u64 = 14 * 86_400_000;
 

@@ -22,11 +22,12 @@ use tokio::time::{Sleep, sleep};
 use super::https;
 use crate::keys::https::HttpsIdentity;
 
-/// The maximum number of open connections; further ones wait in the listen backlog. Equal to the default limit of waiting
-/// requests.
+/// The maximum number of open connections; further ones wait in the listen backlog. Equal to the default
+/// limit of waiting requests.
 const CONNECTIONS: usize = 4096;
 
-/// How long a client may take to send a request's head or a stream's next request. Longer than clients usually keep idle connections.
+/// How long a client may take to send a request's head or a stream's next request. Longer than clients
+/// usually keep idle connections.
 pub(crate) const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// How long a client may leave a response unread before the connection is closed and its memory freed.
@@ -220,7 +221,8 @@ mod tests {
         }
     }
 
-    /// Connects to a server that responds to `GET /` after a second. The returned closure stops it and waits for its end.
+    /// Connects to a server that responds to `GET /` after a second. The returned closure stops it and waits
+    /// for its end.
     async fn connect() -> (DuplexStream, impl AsyncFnOnce()) {
         connect_to(None).await
     }

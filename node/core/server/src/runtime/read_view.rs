@@ -1,7 +1,8 @@
 //! Gives queries the ledger, or a copy of it while the state machine holds it for a long step.
 //!
-//! The copy is the state just before that step, and is withdrawn before anything of the step becomes visible. A reader therefore
-//! can't tell it from the ledger. As with the ledger, a reader must not take a second guard while it holds one.
+//! The copy is the state just before that step, and is withdrawn before anything of the step becomes visible.
+//! A reader therefore can't tell it from the ledger. As with the ledger, a reader must not take a second
+//! guard while it holds one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,12 +57,14 @@ impl ReadView {
         std::mem::replace(&mut copy, new.unwrap_or_default())
     }
 
-    /// The state for a query, with the limits of [`Ledger::read_copy`]. Not for actors, which can't leave their thread.
+    /// The state for a query, with the limits of [`Ledger::read_copy`]. Not for actors, which can't leave
+    /// their thread.
     pub(crate) fn read(&self) -> RwLockReadGuard<'_, Ledger> {
         self.lock(READ_ATTEMPT, RwLock::try_read_for)
     }
 
-    /// Like [`Self::read`], but locks for writing, to cache an archived epoch. What is cached in the copy is dropped with it.
+    /// Like [`Self::read`], but locks for writing, to cache an archived epoch. What is cached in the copy is
+    /// dropped with it.
     pub(crate) fn write_cache(&self) -> RwLockWriteGuard<'_, Ledger> {
         self.lock(WRITE_ATTEMPT, RwLock::try_write_for)
     }

@@ -1,7 +1,7 @@
 //! The ledger's status, readable without its lock, and ways to take that lock without stalling other tasks.
 //!
-//! Sealing a large epoch holds the lock for seconds, and health checks must not wait for that. The state machine publishes the
-//! status after each entry, before it delivers the entry's outcomes.
+//! Sealing a large epoch holds the lock for seconds, and health checks must not wait for that. The state
+//! machine publishes the status after each entry, before it delivers the entry's outcomes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -136,7 +136,8 @@ impl StatusCell {
 pub(crate) struct CachedCount<T>(Mutex<Option<T>>);
 
 impl<T: Clone> CachedCount<T> {
-    /// Updates the figure from its last value, or returns that value if the ledger stays locked. Only the first call blocks.
+    /// Updates the figure from its last value, or returns that value if the ledger stays locked. Only the
+    /// first call blocks.
     pub(crate) fn count(&self, ledger: &RwLock<Ledger>, count: impl FnOnce(&Ledger, Option<T>) -> T) -> T {
         let ledger = match ledger.try_read_for(MOMENT) {
             Some(ledger) => ledger,
@@ -155,7 +156,8 @@ impl<T: Clone> CachedCount<T> {
     }
 }
 
-/// Takes the read lock. A long wait moves off the executor, so heartbeats continue. Not for actors, which can't leave their thread.
+/// Takes the read lock. A long wait moves off the executor, so heartbeats continue. Not for actors, which
+/// can't leave their thread.
 pub(crate) fn read(ledger: &RwLock<Ledger>) -> RwLockReadGuard<'_, Ledger> {
     let soon = ledger.try_read_for(MOMENT);
     soon.unwrap_or_else(|| raft::block_in_place(|| ledger.read()))

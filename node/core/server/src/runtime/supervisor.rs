@@ -1,7 +1,8 @@
 //! Spawns and supervises the tasks and actors that a node can't run without.
 //!
-//! If one panics or exits early, an alarm names it. The node then refuses writes, signs nothing, hands over leadership and is not
-//! ready until it is restarted. Tasks that serve a single client or peer are not supervised.
+//! If one panics or exits early, an alarm names it. The node then refuses writes, signs nothing, hands over
+//! leadership and is not ready until it is restarted. Tasks that serve a single client or peer are not
+//! supervised.
 
 use std::any::Any;
 use std::panic::AssertUnwindSafe;
@@ -112,7 +113,8 @@ impl Supervisor {
         let mut task = Box::pin(AssertUnwindSafe(task).catch_unwind());
         let ended = (&mut task).await;
         if let Err(panic) = ended {
-            // Raise the alarm before dropping the task: an actor runs once more when dropped, and may panic again.
+            // Raise the alarm before dropping the task: an actor runs once more when dropped, and may panic
+            // again.
             self.panicked(name, &*panic);
         }
         // Release the task's channels and locks before waiting below.

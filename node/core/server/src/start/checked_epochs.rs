@@ -1,7 +1,8 @@
 //! A cache file with the epochs that need no seal, so that a restart doesn't repeat their dry runs.
 //!
-//! The file counts only for the state that it names, which the node passes again as it replays its log. If it is missing, damaged or
-//! older than the snapshot, the node does the dry runs. So it is never synced, and no error stops the node.
+//! The file counts only for the state that it names, which the node passes again as it replays its log. If it
+//! is missing, damaged or older than the snapshot, the node does the dry runs. So it is never synced, and no
+//! error stops the node.
 
 use std::io;
 use std::time::Duration;

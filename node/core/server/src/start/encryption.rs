@@ -24,7 +24,8 @@ pub struct Encryption {
     pub peers: PeerTlsMode,
     /// Node keys that are accepted unless the ledger has revoked them.
     pub pinned: BTreeMap<NodeId, PublicKey>,
-    /// After a recovery, the keys of its members. Until the node has a ledger they count in place of the genesis's.
+    /// After a recovery, the keys of its members. Until the node has a ledger they count in place of the
+    /// genesis's.
     pub generation_keys: BTreeMap<NodeId, PublicKey>,
     /// This node's previous and next key, for peers that don't accept the one it was started with.
     pub spare_keys: Option<watch::Receiver<Vec<SigningKey>>>,

@@ -1,7 +1,7 @@
 //! Starts a node, for `main` and for the simulator.
 //!
-//! [`start`] opens the disk and log, the last-signed record and the HTTP port, in that order, then joins the cluster. Its tasks
-//! end when the [`Node`] shuts down, or with the runtime, as in a crash.
+//! [`start`] opens the disk and log, the last-signed record and the HTTP port, in that order, then joins the
+//! cluster. Its tasks end when the [`Node`] shuts down, or with the runtime, as in a crash.
 //!
 //! The future is boxed so that it is compiled once, in this crate.
 
@@ -64,7 +64,8 @@ pub struct NodeConfig {
 pub struct Home {
     /// The generation of the cluster that the node belongs to.
     pub lineage: Lineage,
-    /// The directory in which the node records that it has run. Without it, only its peers notice that it has lost its disk.
+    /// The directory in which the node records that it has run. Without it, only its peers notice that it has
+    /// lost its disk.
     pub directory: Option<Arc<dyn Disk>>,
 }
 
@@ -209,8 +210,8 @@ impl Node {
         &self.api_addr
     }
 
-    /// Waits until the node fails, and returns the reason: its disk failed or was lost, its log is another cluster's, or its
-    /// generation was superseded.
+    /// Waits until the node fails, and returns the reason: its disk failed or was lost, its log is another
+    /// cluster's, or its generation was superseded.
     pub async fn stopped(&self) -> String {
         let mut foreign_reason = self.foreign.clone();
         let fault = async {
@@ -233,7 +234,8 @@ impl Node {
         }
     }
 
-    /// Stops accepting requests, finishes those in flight, transfers leadership if this node leads, and closes the log.
+    /// Stops accepting requests, finishes those in flight, transfers leadership if this node leads, and
+    /// closes the log.
     ///
     /// # Errors
     /// Returns the fatal error that stopped the replica, if any.

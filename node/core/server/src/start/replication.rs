@@ -1,4 +1,5 @@
-//! The third phase of a start: starts the Raft replica, which replays the log, and the tasks that accompany it.
+//! The third phase of a start: starts the Raft replica, which replays the log, and the tasks that accompany
+//! it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -34,7 +35,8 @@ pub(super) struct Replication {
     pub(super) verified: mpsc::UnboundedReceiver<Header>,
 }
 
-/// Starts the tasks that the replay needs, then the replica, then the certifier. Stops them all if the replica can't start.
+/// Starts the tasks that the replay needs, then the replica, then the certifier. Stops them all if the
+/// replica can't start.
 pub(super) async fn start(
     setup: &Setup,
     state: &SharedState,
@@ -204,7 +206,8 @@ pub(super) fn join_cluster(setup: Setup, state: SharedState, replica: Replica) {
     });
 }
 
-/// The founders' peer addresses. The cluster file takes precedence, so a move must be entered there on every node.
+/// The founders' peer addresses. The cluster file takes precedence, so a move must be entered there on every
+/// node.
 fn founders(cluster: &Cluster, genesis: &Genesis) -> BTreeMap<NodeId, PeerAddr> {
     let founder_ids: BTreeSet<NodeId> = genesis.nodes.iter().map(|(id, _)| *id).collect();
     let founders = cluster

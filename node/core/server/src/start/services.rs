@@ -98,7 +98,8 @@ async fn listen(setup: &Setup) -> Result<HttpListener, StartError> {
     Ok(HttpListener::new(listener, setup.encryption.https.clone()))
 }
 
-/// A new founder's cluster file must list all founders. Otherwise the listed ones would form a separate Raft group.
+/// A new founder's cluster file must list all founders. Otherwise the listed ones would form a separate Raft
+/// group.
 fn check_founders(setup: &Setup, replica: &Replica) -> Result<(), StartError> {
     if !setup.is_founder() || !replica.started_empty() {
         return Ok(());

@@ -82,7 +82,8 @@ impl Setup {
         })
     }
 
-    /// Whether the node forms the group when its log is empty. After a recovery none does, because the group exists already.
+    /// Whether the node forms the group when its log is empty. After a recovery none does, because the group
+    /// exists already.
     pub(super) fn is_founder(&self) -> bool {
         let NodeConfig { id, genesis, .. } = &self.config;
         self.home.lineage.number() == 0 && genesis.nodes.iter().any(|(founder, _)| founder == id)

@@ -171,7 +171,8 @@ impl SharedState {
     }
 }
 
-/// Creates the event stream. On a copied disk, it records the index after which the history may differ from the original's.
+/// Creates the event stream. On a copied disk, it records the index after which the history may differ from
+/// the original's.
 async fn event_stream(setup: &Setup) -> io::Result<Events> {
     let events = Events::default();
     let disk = &*setup.seams.disk;

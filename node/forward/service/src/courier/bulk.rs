@@ -35,8 +35,8 @@ impl<'a> BulkReader<'a> {
         }
     }
 
-    /// Returns the journals of ascending epochs by meter, including the empty ones. It leaves out those that it can't read this way:
-    /// the key lacks a role, the node is too old, or the journal is too long.
+    /// Returns the journals of ascending epochs by meter, including the empty ones. It leaves out those that
+    /// it can't read this way: the key lacks a role, the node is too old, or the journal is too long.
     pub(super) async fn read(
         &mut self,
         meters: &BTreeSet<String>,

@@ -65,7 +65,8 @@ impl Courier<'_> {
         Ok(changes)
     }
 
-    /// Reads the journals of the totals that are sent again. Their epochs aren't new, so each would otherwise cost a request.
+    /// Reads the journals of the totals that are sent again. Their epochs aren't new, so each would otherwise
+    /// cost a request.
     async fn read_resent(
         &self,
         by_meter: &BTreeMap<String, Vec<Due>>,

@@ -1,4 +1,5 @@
-//! Delivers totals that are older than the correction window, with one request for the counterparties' consent to all of them.
+//! Delivers totals that are older than the correction window, with one request for the counterparties'
+//! consent to all of them.
 
 use std::collections::BTreeMap;
 
@@ -53,7 +54,8 @@ impl Courier<'_> {
         Ok(())
     }
 
-    /// Replaces a pending batch with a request for all unsent totals. Returns the digest to approve, unless nobody has to.
+    /// Replaces a pending batch with a request for all unsent totals. Returns the digest to approve, unless
+    /// nobody has to.
     async fn ask(&self, batch: &PendingBatch<'_>) -> Result<Option<String>, Error> {
         // Rules 2 have no allowances, so the batch itself is approved.
         if self.rules < 3 {

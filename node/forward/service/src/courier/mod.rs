@@ -1,4 +1,5 @@
-//! Delivers the totals that are due, in rounds: compare them with the ledger, send the differences, and hold what is refused.
+//! Delivers the totals that are due, in rounds: compare them with the ledger, send the differences, and hold
+//! what is refused.
 //!
 //! Holds are kept only in memory, so a restart retries everything.
 
@@ -30,7 +31,8 @@ use recovery::Comparison;
 const IDLE: Duration = Duration::from_secs(25);
 /// A refused total is retried after as long as it has been held, up to this.
 const LONGEST_HOLD: Duration = Duration::from_secs(15 * 60);
-/// After a recovery, about this many totals are due at once. A due total takes far more memory than a kept one.
+/// After a recovery, about this many totals are due at once. A due total takes far more memory than a kept
+/// one.
 const RESENT_AT_ONCE: usize = 6_000;
 
 /// A total to send.
@@ -82,7 +84,8 @@ impl<'a> Courier<'a> {
         }
     }
 
-    /// Delivers what it can, and reports what still waits. Returns the failure that ended it early, which it has logged.
+    /// Delivers what it can, and reports what still waits. Returns the failure that ended it early, which it
+    /// has logged.
     pub(crate) async fn round(&mut self, has_ended: bool) -> Option<Error> {
         let resent_before = self.recorder.lock().report().resent;
         let mut failure = self.pass(has_ended).await;
@@ -164,7 +167,8 @@ impl<'a> Courier<'a> {
         let oldest = self.look(due.last().map_or(0, |due| due.epoch)).await?;
         // One old value would make its whole batch wait for consent.
         let (old, current) = due.split_at(due.partition_point(|due| due.epoch < oldest));
-        // A gap that begins before the correction window must be balanced as a whole before its current part is sent.
+        // A gap that begins before the correction window must be balanced as a whole before its current part
+        // is sent.
         let has_gap = current
             .iter()
             .any(|due| due.epoch == oldest && due.total.is_estimate && self.is_ready(due));
@@ -183,7 +187,8 @@ impl<'a> Courier<'a> {
         self.deliver_old(old).await
     }
 
-    /// Reads the cluster's time, settings and generation, and returns the oldest epoch of its correction window.
+    /// Reads the cluster's time, settings and generation, and returns the oldest epoch of its correction
+    /// window.
     async fn look(&mut self, newest_epoch: i64) -> Result<i64, Error> {
         // The read is linearizable, so the node that answers reaches a majority.
         let response = self
@@ -228,8 +233,8 @@ impl<'a> Courier<'a> {
         }))
     }
 
-    /// The ledger's time stands still during an outage, so it sets the site's clock only if it has just advanced. Fails if totals
-    /// lie in its future.
+    /// The ledger's time stands still during an outage, so it sets the site's clock only if it has just
+    /// advanced. Fails if totals lie in its future.
     fn check_clock(&mut self, ledger_ms: i64, newest_epoch: i64) -> Result<(), Error> {
         let before = self.seen.replace((Instant::now(), ledger_ms));
         let mut recorder = self.recorder.lock();

@@ -1,4 +1,5 @@
-//! Notices that the ledger is no longer the one that got the earlier totals, and finds those that a recovery has lost.
+//! Notices that the ledger is no longer the one that got the earlier totals, and finds those that a recovery
+//! has lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,11 +12,13 @@ use super::Courier;
 use super::bulk::{BulkReader, epochs_at_once};
 use crate::clock::show;
 
-/// The number of different epochs in which the registers' newest totals are looked for. Older ones belong to registers that have been
-/// silent while the others went on, so a rollback that loses them shows in the newer ones too.
+/// The number of different epochs in which the registers' newest totals are looked for. Older ones belong to
+/// registers that have been silent while the others went on, so a rollback that loses them shows in the newer
+/// ones too.
 const MAX_PROBED_EPOCHS: usize = 8;
 
-/// How far the kept totals have been compared with a ledger. After a network failure, the comparison continues there.
+/// How far the kept totals have been compared with a ledger. After a network failure, the comparison
+/// continues there.
 #[derive(Clone, Copy)]
 pub(super) struct Comparison {
     ledger: LedgerId,
@@ -59,8 +62,9 @@ impl Courier<'_> {
         Ok(())
     }
 
-    /// Whether the ledger lacks a register's newest delivered total. A plain copy that was put back keeps its generation, so only this
-    /// reveals it. It has to precede each delivery, which would make another total the newest.
+    /// Whether the ledger lacks a register's newest delivered total. A plain copy that was put back keeps its
+    /// generation, so only this reveals it. It has to precede each delivery, which would make another total
+    /// the newest.
     async fn has_lost_newest(&self) -> Result<bool, Error> {
         let newest = newest_delivered(self.recorder.lock().site());
         let mut reader = BulkReader::new(self.client, self.node);
@@ -81,8 +85,8 @@ impl Courier<'_> {
         Ok(false)
     }
 
-    /// Notes the kept totals that the ledger lacks. Those that can't be read in bulk count as missing, so that their delivery reads
-    /// them singly or reports the refusal.
+    /// Notes the kept totals that the ledger lacks. Those that can't be read in bulk count as missing, so
+    /// that their delivery reads them singly or reports the refusal.
     async fn compare_kept(&mut self, ledger: LedgerId) -> Result<(), Error> {
         let Some(since) = kept_since(self.recorder.lock().site()) else {
             return Ok(());

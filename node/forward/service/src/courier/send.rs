@@ -1,4 +1,5 @@
-//! Sends totals in batches. A batch is all or nothing, so a refused one is split until the refused totals stand alone.
+//! Sends totals in batches. A batch is all or nothing, so a refused one is split until the refused totals
+//! stand alone.
 
 use gridseal_client::{ApiRequest, Error};
 use protocol::Call as _;

@@ -11,7 +11,8 @@ fn source(topic: &str) -> Source {
     }
 }
 
-/// Restarts with these meters and sources. The device on topic `a` counts 450 Wh in each of the epochs, and any other 200 Wh.
+/// Restarts with these meters and sources. The device on topic `a` counts 450 Wh in each of the epochs, and
+/// any other 200 Wh.
 fn run(rig: &mut Rig, meters: &[(&str, Source)], epochs: std::ops::RangeInclusive<i64>) -> Vec<Edit> {
     rig.restart();
     let mut define = |(meter, source): &(&str, Source)| {

@@ -78,7 +78,8 @@ fn neither_a_week_nor_a_flood_makes_the_state_large() {
     }
 }
 
-/// The file has a snapshot with closed and open epochs, a further reading, and the delivery of all totals. It must open in every later build.
+/// The file has a snapshot with closed and open epochs, a further reading, and the delivery of all totals. It
+/// must open in every later build.
 #[test]
 fn a_journal_of_the_first_format_opens() {
     let mut rig = Rig::new();

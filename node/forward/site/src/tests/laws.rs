@@ -81,7 +81,8 @@ fn advance(series: &[(i64, i64)]) -> i64 {
 proptest! {
     #![proptest_config(ProptestConfig { cases: test_size::quick_or_full(24, 256), rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// Each epoch has its true energy, whether the register is read at its start, and the label under which a file has booked it.
+    /// Each epoch has its true energy, whether the register is read at its start, and the label under which a
+    /// file has booked it.
     #[test]
     fn imported_and_forwarded_totals_add_up_to_the_advance(
         epochs in vec(

@@ -119,7 +119,8 @@ impl Rig {
         }
     }
 
-    /// Delivers everything. Returns the ledger's epochs, counted from `START`, with their energy and whether it is an estimate.
+    /// Delivers everything. Returns the ledger's epochs, counted from `START`, with their energy and whether
+    /// it is an estimate.
     fn totals(&mut self) -> Vec<(i64, i64, bool)> {
         self.deliver(LATER + 4 * EPOCH);
         let totals = self.ledger.iter().map(|(epoch, journal)| {

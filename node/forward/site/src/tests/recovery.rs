@@ -13,7 +13,8 @@ const FIRST: i64 = START / EPOCH;
 const DAY: i64 = 96;
 
 impl Rig {
-    /// Reads a register that rises by 100 Wh in each epoch at the start of these epochs, and delivers the totals.
+    /// Reads a register that rises by 100 Wh in each epoch at the start of these epochs, and delivers the
+    /// totals.
     fn run(&mut self, epochs: impl IntoIterator<Item = i64>) {
         for epoch in epochs {
             self.read((epoch * EPOCH, 5_000_001 + 100 * epoch));
@@ -199,8 +200,8 @@ proptest! {
         }
     }
 
-    /// Each epoch has its true energy, whether the register is read at its end, and the label under which a file has it. That file
-    /// may be imported for the lost epochs before the loss, after it, or both.
+    /// Each epoch has its true energy, whether the register is read at its end, and the label under which a
+    /// file has it. That file may be imported for the lost epochs before the loss, after it, or both.
     #[test]
     fn an_interrupted_resend_restores_the_energy(
         epochs in vec((prop_oneof![0..2_i64, 0..900_i64], any::<bool>(), select(vec![None, None, Some(LABEL), Some("logger")])), 2..250),

@@ -1,8 +1,9 @@
 //! Journals of release 0.5.0, whose rules gave other totals for the same readings.
 //!
-//! In both files, a plug of up to 2.5 kW reports each minute for 30 hours. Each hour, its register steps by 1,500 Wh, which that release
-//! took for jumps. It delivered the totals of the first 28 hours, and found no node for the last two. In `steps-appended`, all of this
-//! follows an empty snapshot; `steps-restarted` is the snapshot of its next start.
+//! In both files, a plug of up to 2.5 kW reports each minute for 30 hours. Each hour, its register steps by
+//! 1,500 Wh, which that release took for jumps. It delivered the totals of the first 28 hours, and found no
+//! node for the last two. In `steps-appended`, all of this follows an empty snapshot; `steps-restarted` is
+//! the snapshot of its next start.
 
 use super::*;
 

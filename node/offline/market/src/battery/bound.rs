@@ -1,14 +1,16 @@
 //! A lower bound on the community's cost, by Lagrangian relaxation.
 //!
-//! If every battery trades alone at an internal price, the problem falls apart into one for each battery. Any series of internal prices
-//! gives a valid bound. The prices at which the batteries' demand balances the net load give a tight one.
+//! If every battery trades alone at an internal price, the problem falls apart into one for each battery. Any
+//! series of internal prices gives a valid bound. The prices at which the batteries' demand balances the net
+//! load give a tight one.
 
 use super::model::{ONE, Status};
 use super::pieces::Piece;
 use super::plan::Fleet;
 use super::prices::Prices;
 
-/// A cost that no valid schedules can go below. `values` holds each fleet's value of stored energy; it affects only the tightness.
+/// A cost that no valid schedules can go below. `values` holds each fleet's value of stored energy; it
+/// affects only the tightness.
 pub(super) fn lower_bound(
     fleets: &[Fleet<'_>],
     values: &[Vec<i128>],
@@ -18,7 +20,8 @@ pub(super) fn lower_bound(
     let internal = internal_prices(fleets, values, net, prices);
     let power: i64 = fleets.iter().map(|fleet| fleet.battery.power * fleet.count).sum();
     let supplier = net.iter().enumerate().map(|(step, &net)| {
-        // The cost is linear on each side of 0, so the minimum is at one of three loads, whichever of buy and sell is higher.
+        // The cost is linear on each side of 0, so the minimum is at one of three loads, whichever of buy and
+        // sell is higher.
         let cost =
             |load: i64| prices.step_cost(step, load) - i128::from(internal[step]) * i128::from(load - net);
         cost(net - power)
@@ -32,7 +35,8 @@ pub(super) fn lower_bound(
             .sum::<i128>()
 }
 
-/// In each step, the lowest price from sell to buy at which the batteries' demand and the net load add up to at most 0.
+/// In each step, the lowest price from sell to buy at which the batteries' demand and the net load add up to
+/// at most 0.
 fn internal_prices(fleets: &[Fleet<'_>], values: &[Vec<i128>], net: &[i64], prices: Prices<'_>) -> Vec<i64> {
     // The prices at which a fleet stops charging or starts discharging, each with the fall in demand.
     let mut thresholds = Vec::new();

@@ -1,8 +1,9 @@
 //! Schedules that lower the bill of a whole community.
 //!
-//! Identical batteries are planned as one. Different ones take turns, each planning against the others' latest plans. On the real bill
-//! such turns stall, because the price jumps from sell to buy at a net load of 0 and no battery gains by moving alone. The first turns
-//! therefore spread the jump over a band of net loads, which is then narrowed to nothing.
+//! Identical batteries are planned as one. Different ones take turns, each planning against the others'
+//! latest plans. On the real bill such turns stall, because the price jumps from sell to buy at a net load of
+//! 0 and no battery gains by moving alone. The first turns therefore spread the jump over a band of net
+//! loads, which is then narrowed to nothing.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -50,14 +51,17 @@ impl CommunityPlan {
 
 /// Lowers the cost of the community's total net load at `prices`, knowing the future.
 ///
-/// `net` is the sum over all members, without these batteries. `start` has a valid schedule for each battery; it is returned unchanged
-/// unless cheaper ones are found. For identical batteries and 0 ≤ sell ≤ buy the result is optimal up to rounding.
+/// `net` is the sum over all members, without these batteries. `start` has a valid schedule for each battery;
+/// it is returned unchanged unless cheaper ones are found. For identical batteries and 0 ≤ sell ≤ buy the
+/// result is optimal up to rounding.
 ///
-/// The objective treats the community as one customer, so it leaves out fees on shared energy. For members with different tariffs, use
-/// [`PooledPrices`](super::PooledPrices); the costs and the bound then refer to the pooled prices, not to the sum of the members' bills.
+/// The objective treats the community as one customer, so it leaves out fees on shared energy. For members
+/// with different tariffs, use [`PooledPrices`](super::PooledPrices); the costs and the bound then refer to
+/// the pooled prices, not to the sum of the members' bills.
 ///
-/// The time grows with steps × different batteries; with more than one kind, each is planned about 35 times. With flexible loads,
-/// six times are enough if the lower bound then shows that at most another 1 % of the savings can be gained.
+/// The time grows with steps × different batteries; with more than one kind, each is planned about 35 times.
+/// With flexible loads, six times are enough if the lower bound then shows that at most another 1 % of the
+/// savings can be gained.
 pub fn community(
     batteries: &[Battery],
     start: Vec<Vec<i32>>,
@@ -67,10 +71,11 @@ pub fn community(
     plan(batteries, start, net, prices, &[])
 }
 
-/// Like [`community`], behind a connection. `limits` has the lowest and the highest net load that it carries in each step.
+/// Like [`community`], behind a connection. `limits` has the lowest and the highest net load that it carries
+/// in each step.
 ///
-/// The schedules first minimise the load above the limits, and then the cost, to which surplus beyond them adds nothing. `start` is
-/// returned unless they are better in that order.
+/// The schedules first minimise the load above the limits, and then the cost, to which surplus beyond them
+/// adds nothing. `start` is returned unless they are better in that order.
 pub fn community_within(
     batteries: &[Battery],
     start: Vec<Vec<i32>>,
@@ -186,7 +191,8 @@ impl Turns<'_> {
     fn run(&mut self, start_cost: i128) -> i128 {
         let mut bound = i128::MIN;
 
-        // Every flexible load is a kind of its own, so a street of them takes long. Within limits, no bound could vouch for a draft.
+        // Every flexible load is a kind of its own, so a street of them takes long. Within limits, no bound
+        // could vouch for a draft.
         let has_loads = self.fleets.iter().any(|fleet| fleet.battery.load.is_some());
         if has_loads && self.fleets.len() > 1 && self.connection.is_none() {
             for band in DRAFT_BANDS {

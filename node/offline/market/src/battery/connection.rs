@@ -1,4 +1,5 @@
-//! The limits of a community's connection, as prices: load above them is lost, and surplus beyond them earns nothing.
+//! The limits of a community's connection, as prices: load above them is lost, and surplus beyond them earns
+//! nothing.
 
 use super::model::ONE;
 use super::plan::{Fleet, Level};
@@ -15,12 +16,14 @@ pub(super) struct Connection<'a> {
     limits: &'a [[i64; 2]],
     prices: Prices<'a>,
     lost_load_price: i64,
-    /// The Wh by which plans stay below the upper limit, because each lossy battery rounds its share of a fleet's plan.
+    /// The Wh by which plans stay below the upper limit, because each lossy battery rounds its share of a
+    /// fleet's plan.
     margin: i64,
 }
 
 impl<'a> Connection<'a> {
-    /// Returns `None` if the fleets can't reach a limit. Such limits must not change a plan, not even through a band around them.
+    /// Returns `None` if the fleets can't reach a limit. Such limits must not change a plan, not even through
+    /// a band around them.
     pub(super) fn new(
         limits: &'a [[i64; 2]],
         fleets: &[Fleet<'_>],
@@ -40,14 +43,15 @@ impl<'a> Connection<'a> {
         Some(Self {
             limits,
             prices,
-            // Serving load must pay at any price and with any losses. At most 3·10¹⁶, this still fits into a piece's slope.
+            // Serving load must pay at any price and with any losses. At most 3·10¹⁶, this still fits into a
+            // piece's slope.
             lost_load_price: 3 * dearest * (ONE * ONE / (efficiency * efficiency)),
             margin: rounded.map(|fleet| fleet.count).sum(),
         })
     }
 
-    /// Returns a step's price levels. The price jumps at both limits and at 0, and each jump is spread over `N / 3` levels within
-    /// `half_width` of it.
+    /// Returns a step's price levels. The price jumps at both limits and at 0, and each jump is spread over
+    /// `N / 3` levels within `half_width` of it.
     pub(super) fn levels<const N: usize>(&self, step: usize, half_width: i64) -> [Level; N] {
         let buy = self.prices.buy[step];
         let sell = self.prices.sell[step];

@@ -8,7 +8,8 @@ use super::prices::{Prices, check_net, check_steps};
 /// A piece has 8 bits for its level.
 const MAX_LEVELS: usize = 256;
 
-/// Stores any surplus and covers any need, as far as possible. A car also charges what its next departures need, as late as it can.
+/// Stores any surplus and covers any need, as far as possible. A car also charges what its next departures
+/// need, as late as it can.
 pub fn own_use(battery: &Battery, net: &[i64]) -> Result<Vec<i32>, Error> {
     check_net(net)?;
     let mut operation = battery.start();
@@ -24,9 +25,10 @@ pub fn charge_on_arrival(battery: &Battery, steps: usize) -> Result<Vec<i32>, Er
 
 /// The schedule with the lowest bill for the owner alone, knowing all future loads and prices.
 ///
-/// It is optimal, up to the rounding to whole Wh at the terminals, if 0 ≤ sell ≤ buy in every step. With negative prices, or sell above
-/// buy, the problem is not convex. The schedule then minimises a convex upper bound of the bill that is exact for an idle battery:
-/// it may miss a gain, but up to rounding a stationary battery never raises the bill.
+/// It is optimal, up to the rounding to whole Wh at the terminals, if 0 ≤ sell ≤ buy in every step. With
+/// negative prices, or sell above buy, the problem is not convex. The schedule then minimises a convex upper
+/// bound of the bill that is exact for an idle battery: it may miss a gain, but up to rounding a stationary
+/// battery never raises the bill.
 pub fn own_bill(battery: &Battery, net: &[i64], prices: Prices<'_>) -> Result<Vec<i32>, Error> {
     prices.check(net)?;
     let fleet = Fleet { battery, count: 1 };
@@ -36,8 +38,8 @@ pub fn own_bill(battery: &Battery, net: &[i64], prices: Prices<'_>) -> Result<Ve
     Ok(fleet.schedule(&plan, 0))
 }
 
-/// Like [`own_bill`], for prices that depend on the level of the net load. `levels` is given a step and an empty list, and must add
-/// at least one level, in ascending order.
+/// Like [`own_bill`], for prices that depend on the level of the net load. `levels` is given a step and an
+/// empty list, and must add at least one level, in ascending order.
 pub fn at_levels(
     battery: &Battery,
     net: &[i64],

@@ -1,8 +1,8 @@
 //! Schedules for batteries, electric cars and flexible loads.
 //!
-//! The caller chooses the length of a step; power is in Wh per step. *Net load* is use minus production. A *schedule* is the energy
-//! at the terminals in each step, positive for charging, so it adds to the net load. Costs are in billionths of the currency
-//! (Wh × millionths per kWh). Steps count from 0.
+//! The caller chooses the length of a step; power is in Wh per step. *Net load* is use minus production. A
+//! *schedule* is the energy at the terminals in each step, positive for charging, so it adds to the net load.
+//! Costs are in billionths of the currency (Wh × millionths per kWh). Steps count from 0.
 //!
 //! | Control | Function | Knows the future |
 //! | --- | --- | --- |

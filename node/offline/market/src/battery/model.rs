@@ -1,4 +1,5 @@
-//! What a battery can do: its limits, its losses, the trips of a car, and the demand on a flexible load's store.
+//! What a battery can do: its limits, its losses, the trips of a car, and the demand on a flexible load's
+//! store.
 
 use std::sync::Arc;
 
@@ -30,9 +31,11 @@ impl Trip {
     }
 }
 
-/// A stationary battery, an electric car or the store of a flexible load. Every value of this type has a feasible schedule.
+/// A stationary battery, an electric car or the store of a flexible load. Every value of this type has a
+/// feasible schedule.
 ///
-/// With efficiency η, charging e Wh at the terminals stores ⌊e·η⌋, and discharging e Wh takes ⌈e/η⌉ from the state.
+/// With efficiency η, charging e Wh at the terminals stores ⌊e·η⌋, and discharging e Wh takes ⌈e/η⌉ from the
+/// state.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Battery {
     pub(super) capacity: i64,
@@ -66,8 +69,8 @@ pub(super) enum Status {
 }
 
 impl Battery {
-    /// An empty stationary battery: `capacity` in Wh, `power` in Wh per step at the terminals, and `efficiency` each way in millionths,
-    /// from 1 % to 100 %.
+    /// An empty stationary battery: `capacity` in Wh, `power` in Wh per step at the terminals, and
+    /// `efficiency` each way in millionths, from 1 % to 100 %.
     pub fn new(capacity: i64, power: i64, efficiency: i64) -> Result<Self, Error> {
         check_range("the capacity in Wh", None, capacity.into(), 0, MAX_BATTERY_WH)?;
         check_range("the power in Wh per step", None, power.into(), 0, MAX_BATTERY_WH)?;
@@ -95,7 +98,8 @@ impl Battery {
 
     /// This battery in a car that starts with `initial` Wh and makes `trips`, which are in order of time.
     ///
-    /// A trip that departs after the last step of a schedule still counts: the schedule must leave it reachable.
+    /// A trip that departs after the last step of a schedule still counts: the schedule must leave it
+    /// reachable.
     pub fn into_car(mut self, initial: i64, trips: &[Trip], feeds_back: bool) -> Result<Self, Error> {
         check_range("the initial state in Wh", None, initial.into(), 0, self.capacity)?;
         let mut reachable = initial;
@@ -143,8 +147,8 @@ impl Battery {
         Ok(self)
     }
 
-    /// A lossless store that begins full, never feeds back, and loses `demand` Wh in each step. Charging on arrival thus draws
-    /// exactly the demand. With `ends_full`, every schedule draws as much in all.
+    /// A lossless store that begins full, never feeds back, and loses `demand` Wh in each step. Charging on
+    /// arrival thus draws exactly the demand. With `ends_full`, every schedule draws as much in all.
     #[doc(hidden)]
     pub fn flexible_load(
         capacity: i64,
@@ -189,7 +193,8 @@ impl Battery {
         }
     }
 
-    /// Checks a schedule, and returns the state in Wh after each step. The error names the first step that violates a limit.
+    /// Checks a schedule, and returns the state in Wh after each step. The error names the first step that
+    /// violates a limit.
     pub fn states<T: Copy + Into<i64>>(&self, schedule: &[T]) -> Result<Vec<i64>, Error> {
         let mut states = Vec::with_capacity(schedule.len());
         let mut state = self.initial;
@@ -275,7 +280,8 @@ impl Battery {
         })
     }
 
-    /// [`Operation::apply`] for a step that begins with `state`. Returns the energy at the terminals, and the state afterwards.
+    /// [`Operation::apply`] for a step that begins with `state`. Returns the energy at the terminals, and the
+    /// state afterwards.
     #[doc(hidden)]
     #[inline]
     pub fn step_from(&self, step: usize, state: i64, wanted: i64) -> (i64, i64) {
@@ -353,16 +359,19 @@ impl Operation {
         self.battery.allows(self.step, self.state, energy)
     }
 
-    /// Takes one step with `wanted` Wh at the terminals, clipped to what is possible, and returns the energy at the terminals.
+    /// Takes one step with `wanted` Wh at the terminals, clipped to what is possible, and returns the energy
+    /// at the terminals.
     ///
-    /// A car charges more than wanted if it would otherwise miss a departure. The results always form a valid schedule.
+    /// A car charges more than wanted if it would otherwise miss a departure. The results always form a valid
+    /// schedule.
     pub fn apply(&mut self, wanted: i64) -> i32 {
         let power = self.battery.power;
         let change = self.battery.change(wanted.clamp(-power, power));
         self.move_to(self.state - self.battery.demand(self.step) + change)
     }
 
-    /// Takes one step towards the state `target`. A discharge stops short of it by what would not yield a whole Wh.
+    /// Takes one step towards the state `target`. A discharge stops short of it by what would not yield a
+    /// whole Wh.
     #[inline]
     pub(super) fn move_to(&mut self, target: i64) -> i32 {
         let (energy, state) = self.battery.towards(self.step, self.state, target);

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeSet;
 
-/// Beyond this many pieces, a tree is faster than a sorted list. Only storage for many days of different prices gets there.
+/// Beyond this many pieces, a tree is faster than a sorted list. Only storage for many days of different
+/// prices gets there.
 const MAX_LISTED: usize = 512;
 
 /// An option to raise the state by up to `length` Wh in one step, by charging more or by discharging less.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Piece {
-    /// From the high bits down: the slope, whether it charges (1 bit), the step (23 bits), and a rank within the step (8 bits).
-    /// At equal slopes, not discharging thus comes before charging, so the battery never cycles for nothing.
+    /// From the high bits down: the slope, whether it charges (1 bit), the step (23 bits), and a rank within
+    /// the step (8 bits). At equal slopes, not discharging thus comes before charging, so the battery never
+    /// cycles for nothing.
     key: i128,
     pub(super) length: i64,
 }
@@ -39,7 +41,8 @@ impl Piece {
 
 /// Pieces in order of slope. At most one of the list and the tree is in use at a time.
 pub(super) struct Pieces {
-    /// A ring buffer with `listed` pieces from position `first`. With a fixed size, indexing is a single mask.
+    /// A ring buffer with `listed` pieces from position `first`. With a fixed size, indexing is a single
+    /// mask.
     list: [Piece; MAX_LISTED],
     first: usize,
     listed: usize,

@@ -1,8 +1,9 @@
 //! The cheapest course of the state when the cost of each step is convex and piecewise linear.
 //!
-//! The least cost of reaching a state is itself convex, so a sorted list of its linear pieces describes it. Each step starts at full
-//! discharge and adds its pieces to the list. The cheapest pieces are committed until the state reaches its lower limit, and the
-//! dearest are dropped until it can't exceed the capacity. Each piece enters and leaves once, so n steps take O(n log n) time.
+//! The least cost of reaching a state is itself convex, so a sorted list of its linear pieces describes it.
+//! Each step starts at full discharge and adds its pieces to the list. The cheapest pieces are committed
+//! until the state reaches its lower limit, and the dearest are dropped until it can't exceed the capacity.
+//! Each piece enters and leaves once, so n steps take O(n log n) time.
 //!
 //! Slopes are costs per Wh of state, times η·10⁶ (η in millionths), which makes them exact integers.
 
@@ -45,8 +46,9 @@ impl Fleet<'_> {
 
     /// Plans against a net load whose price in each step depends on its level.
     ///
-    /// Where a step's cost is not convex, slopes are raised for charging and lowered for discharging until it is. This overstates the
-    /// cost of any action and is exact for doing nothing, so the plan never counts on a gain that isn't real.
+    /// Where a step's cost is not convex, slopes are raised for charging and lowered for discharging until it
+    /// is. This overstates the cost of any action and is exact for doing nothing, so the plan never counts on
+    /// a gain that isn't real.
     pub(super) fn plan<const N: usize>(
         self,
         net: &[i64],
@@ -117,7 +119,8 @@ impl Fleet<'_> {
         }
     }
 
-    /// Finds the cheapest plan. In each step plugged in, `offer` inserts pieces that span full discharge to full charge.
+    /// Finds the cheapest plan. In each step plugged in, `offer` inserts pieces that span full discharge to
+    /// full charge.
     pub(super) fn solve(
         self,
         steps: usize,

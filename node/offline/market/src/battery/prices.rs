@@ -16,7 +16,8 @@ pub struct Prices<'a> {
 }
 
 impl<'a> Prices<'a> {
-    /// `buy` is all that a kWh drawn costs, including fees and taxes; `sell` is what a kWh fed in earns. Either may be negative.
+    /// `buy` is all that a kWh drawn costs, including fees and taxes; `sell` is what a kWh fed in earns.
+    /// Either may be negative.
     pub fn new(buy: &'a [i64], sell: &'a [i64]) -> Result<Self, Error> {
         check_length("the series of sell prices", sell.len(), buy.len())?;
         check_series("the buy price in millionths per kWh", buy, MAX_PRICE)?;
@@ -65,9 +66,10 @@ fn check_series(what: &'static str, series: &[i64], max: i64) -> Result<(), Erro
 
 /// One pair of price series for members with different tariffs.
 ///
-/// In each step, the buy price is the members' mean weighted by their need, and the sell price is the mean weighted by their surplus,
-/// both before batteries. That is what the community pays or earns per kWh if it shares in proportion to need and surplus. Where no
-/// member has a need (or a surplus), the plain mean is used. A single tariff stays as it is.
+/// In each step, the buy price is the members' mean weighted by their need, and the sell price is the mean
+/// weighted by their surplus, both before batteries. That is what the community pays or earns per kWh if it
+/// shares in proportion to need and surplus. Where no member has a need (or a surplus), the plain mean is
+/// used. A single tariff stays as it is.
 #[derive(Clone, Debug)]
 pub struct PooledPrices {
     members: i128,

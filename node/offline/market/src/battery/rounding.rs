@@ -1,10 +1,12 @@
-//! Fits a schedule that was planned in real numbers to a battery, which rounds its losses up to whole watt-hours.
+//! Fits a schedule that was planned in real numbers to a battery, which rounds its losses up to whole
+//! watt-hours.
 
 use super::error::{Error, Violation};
 use super::model::{Battery, ONE, Status};
 
 impl Battery {
-    /// Returns `schedule`, adjusted where only rounding keeps the battery from following it. Any other violation is an error.
+    /// Returns `schedule`, adjusted where only rounding keeps the battery from following it. Any other
+    /// violation is an error.
     ///
     /// `most` is the real power limit in Wh per step, rounded up.
     pub fn fit(&self, schedule: &[i32], most: i64) -> Result<Vec<i32>, Error> {
@@ -32,8 +34,8 @@ impl Battery {
     /// Checks a schedule without rounding the losses.
     fn check_exactly(&self, schedule: &[i32], most: i64) -> Result<(), Error> {
         let efficiency = self.efficiency as f64 / ONE as f64;
-        // The schedule's running total is within half a Wh of the plan. Each change of direction can move that much between charging
-        // and discharging.
+        // The schedule's running total is within half a Wh of the plan. Each change of direction can move
+        // that much between charging and discharging.
         let mut state = self.initial as f64;
         let mut tolerance = 0.5 / efficiency;
         let mut direction = 0;

@@ -1,7 +1,8 @@
 //! The costs of all coalitions, and exact Shapley values.
 //!
-//! A coalition is a set of bits. Its low bits choose a column and its high bits a row, so its net load in a step is the column's plus the
-//! row's. The loop over a row's columns is then one that the compiler vectorises.
+//! A coalition is a set of bits. Its low bits choose a column and its high bits a row, so its net load in a
+//! step is the column's plus the row's. The loop over a row's columns is then one that the compiler
+//! vectorises.
 
 use std::ops::Add;
 
@@ -97,7 +98,8 @@ impl Game {
 }
 
 impl Analysis {
-    /// Analyses any game from the costs of all its coalitions, indexed by their members as bits. The first cost is ignored.
+    /// Analyses any game from the costs of all its coalitions, indexed by their members as bits. The first
+    /// cost is ignored.
     ///
     /// # Errors
     /// Unless there are 2ⁿ costs for 1 to [`MAX_EXACT_MEMBERS`] members, or if they are too large.
@@ -167,7 +169,8 @@ fn add_pro_rata(steps: &[Vec<Entry>], bits: usize, first: usize, rows: &mut [i12
     }
 }
 
-/// The inner loop. It is not inlined so that the compiler sees a 32 × 32 bit product of slices that don't overlap.
+/// The inner loop. It is not inlined so that the compiler sees a 32 × 32 bit product of slices that don't
+/// overlap.
 #[inline(never)]
 fn add_imports(sums: &mut [u64], columns: &[i32], row: i32, saving: u32) {
     for (sum, column) in sums.iter_mut().zip(columns) {
@@ -195,7 +198,8 @@ fn shapley_numerators(costs: &[i128], members: usize) -> Vec<i128> {
     for size in 1..members {
         weights[size] = weights[size - 1] * size as i128 / (members - size) as i128;
     }
-    // A cost counts against everyone as the coalition joined. For its members that is undone, and it counts as the coalition formed.
+    // A cost counts against everyone as the coalition joined. For its members that is undone, and it counts
+    // as the coalition formed.
     let mut numerators = vec![0; members];
     let mut joined = 0;
     for (coalition, cost) in costs.iter().enumerate().skip(1) {

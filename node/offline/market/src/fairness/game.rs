@@ -1,7 +1,8 @@
 //! The cost of every coalition, built step by step.
 //!
-//! If a coalition needs D and has a surplus of G in a step, it shares min(D, G) = D − max(D − G, 0), and each shared kWh saves
-//! `buy − shared − sell`. So its cost is a sum over its members, plus saving × max(net load, 0) for each step with both need and surplus.
+//! If a coalition needs D and has a surplus of G in a step, it shares min(D, G) = D − max(D − G, 0), and each
+//! shared kWh saves `buy − shared − sell`. So its cost is a sum over its members, plus saving × max(net
+//! load, 0) for each step with both need and surplus.
 
 use super::pro_rata::{self, Entry};
 use super::rounding::{PER_MILLIONTH, to_millionths};
@@ -23,12 +24,15 @@ pub struct Prices {
     pub shared: i64,
 }
 
-/// The cost of each coalition: what its members pay to supplier and grid if they share among themselves alone.
+/// The cost of each coalition: what its members pay to supplier and grid if they share among themselves
+/// alone.
 ///
-/// - A coalition shares all it can in every step, even where fees make that a loss. The price between members cancels out.
-/// - Net loads are the same in every coalition. That holds for batteries run for their owner, but not for those run for the community.
-/// - For [`Game::add_step`], all with a need must have the same `buy − shared`, and all with a surplus the same `sell`, if the step has
-///   both. [`Game::add_step_pro_rata`] takes any tariffs.
+/// - A coalition shares all it can in every step, even where fees make that a loss. The price between members
+///   cancels out.
+/// - Net loads are the same in every coalition. That holds for batteries run for their owner, but not for
+///   those run for the community.
+/// - For [`Game::add_step`], all with a need must have the same `buy − shared`, and all with a surplus the
+///   same `sell`, if the step has both. [`Game::add_step_pro_rata`] takes any tariffs.
 /// - A cost is summed exactly and rounded once to a millionth, halves away from zero.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Game {
@@ -65,8 +69,8 @@ impl Game {
         })
     }
 
-    /// Adds a step. `net` has each member's use minus production in watt-hours, and `prices` returns a member's prices, the same on
-    /// every call.
+    /// Adds a step. `net` has each member's use minus production in watt-hours, and `prices` returns a
+    /// member's prices, the same on every call.
     ///
     /// # Errors
     /// If tariffs differ where it matters or a limit is exceeded. The game is then unchanged.
@@ -106,8 +110,8 @@ impl Game {
         Ok(())
     }
 
-    /// Like [`Self::add_step`], for any tariffs. A coalition divides the shared energy in proportion to its members' need and surplus.
-    /// Where tariffs differ, the saving has the precision of `f64`.
+    /// Like [`Self::add_step`], for any tariffs. A coalition divides the shared energy in proportion to its
+    /// members' need and surplus. Where tariffs differ, the saving has the precision of `f64`.
     ///
     /// # Errors
     /// If a limit is exceeded. The game is then unchanged.

@@ -1,7 +1,8 @@
 //! Fair shares of a community's bill: Shapley values, and the coalitions that would do better alone.
 //!
-//! A [`Game`] defines the cost of every coalition. [`Game::exact`] computes all of them and [`Game::sample`] some. Both return an
-//! [`Analysis`], against which any number of bills can be assessed. Money is in millionths of the currency.
+//! A [`Game`] defines the cost of every coalition. [`Game::exact`] computes all of them and [`Game::sample`]
+//! some. Both return an [`Analysis`], against which any number of bills can be assessed. Money is in
+//! millionths of the currency.
 
 mod error;
 mod exact;
@@ -27,7 +28,8 @@ const MAX_MONEY: i128 = 1_000_000_000_000_000_000;
 /// The Shapley values of a game, and the costs of the coalitions that were examined.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Analysis {
-    /// By member. They add up to `total` exactly. Exact values are less than a millionth from the true fractions.
+    /// By member. They add up to `total` exactly. Exact values are less than a millionth from the true
+    /// fractions.
     pub shapley: Vec<i64>,
     /// By member, rounded down; `None` if the values are exact.
     pub standard_errors: Option<Vec<i64>>,
@@ -45,9 +47,10 @@ enum Coalitions {
 
 /// How fair some bills are.
 ///
-/// With samples, the coalitions examined are each member alone and every beginning and end of a sampled permutation, each counted once.
-/// `better_alone` and the gain of `worst` are then lower bounds. Since every size of coalition is drawn equally often,
-/// `better_alone / examined` does not estimate the share among all coalitions.
+/// With samples, the coalitions examined are each member alone and every beginning and end of a sampled
+/// permutation, each counted once. `better_alone` and the gain of `worst` are then lower bounds. Since every
+/// size of coalition is drawn equally often, `better_alone / examined` does not estimate the share among all
+/// coalitions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assessment {
     /// The sum over members of |bill − Shapley value|.
@@ -72,8 +75,8 @@ pub struct Coalition {
 impl Analysis {
     /// Compares the members' bills with the Shapley values and the coalitions' costs.
     ///
-    /// A coalition does better alone if it saves more than `tolerance`. Its cost is rounded once, so for bills that are rounded in every
-    /// step, the tolerance should cover their rounding.
+    /// A coalition does better alone if it saves more than `tolerance`. Its cost is rounded once, so for
+    /// bills that are rounded in every step, the tolerance should cover their rounding.
     ///
     /// # Errors
     /// If there is not one bill for each member, or the bills are too large.
@@ -117,7 +120,8 @@ impl Assessment {
     }
 }
 
-/// Splits `rows` of `width` values among at most `threads` threads. `work` gets the index of its first row, and its rows.
+/// Splits `rows` of `width` values among at most `threads` threads. `work` gets the index of its first row,
+/// and its rows.
 fn in_parallel<T: Send>(rows: &mut [T], width: usize, threads: usize, work: impl Fn(usize, &mut [T]) + Sync) {
     let each = (rows.len() / width).div_ceil(threads.clamp(1, 256));
     std::thread::scope(|scope| {

@@ -1,7 +1,8 @@
 //! Steps in which a shared kWh is worth different amounts to members on the same side.
 //!
-//! A coalition divides the shared energy in proportion to need and surplus, so each kWh saves the buyers' weighted mean worth less
-//! the sellers'. That takes a division for each coalition, which is done in floating point and in a fixed order.
+//! A coalition divides the shared energy in proportion to need and surplus, so each kWh saves the buyers'
+//! weighted mean worth less the sellers'. That takes a division for each coalition, which is done in floating
+//! point and in a fixed order.
 
 use std::ops::Add;
 

@@ -10,8 +10,8 @@ pub(super) fn to_millionths(cost: i128) -> i64 {
     ((cost + cost.signum() * PER_MILLIONTH / 2) / PER_MILLIONTH) as i64
 }
 
-/// Rounds fractions of either sign so that they add up to `total`, their rounded sum. The largest remainders are rounded up, and among
-/// equal ones the first.
+/// Rounds fractions of either sign so that they add up to `total`, their rounded sum. The largest remainders
+/// are rounded up, and among equal ones the first.
 pub(super) fn round_shares(numerators: &[i128], denominator: i128, total: i64) -> Vec<i64> {
     let mut shares: Vec<i64> = numerators
         .iter()

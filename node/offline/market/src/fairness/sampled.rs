@@ -13,12 +13,14 @@ use super::{
 pub(super) struct Samples {
     seed: u64,
     alone: Vec<i64>,
-    /// For each sample and each k from 0 to n: the cost of the permutation's first k members, and that of the others.
+    /// For each sample and each k from 0 to n: the cost of the permutation's first k members, and that of the
+    /// others.
     cuts: Vec<(i64, i64)>,
 }
 
 impl Game {
-    /// Estimates Shapley values. A sample is one permutation and its reverse. The result doesn't depend on `threads`.
+    /// Estimates Shapley values. A sample is one permutation and its reverse. The result doesn't depend on
+    /// `threads`.
     ///
     /// # Errors
     /// At once, for fewer than 2 samples or beyond [`MAX_SAMPLED_MEMBERS`] or [`MAX_SAMPLED_WORK`].
@@ -120,7 +122,8 @@ impl Samples {
             .collect()
     }
 
-    /// Compares the bills with the cost of every coalition met. A 128-bit hash recognises those that were met before.
+    /// Compares the bills with the cost of every coalition met. A 128-bit hash recognises those that were met
+    /// before.
     pub(super) fn examine(&self, bills: &[i64], tolerance: i64, assessment: &mut Assessment) {
         let hash_of = |member: usize| {
             u128::from(splitmix64(2 * member as u64)) << 64 | u128::from(splitmix64(2 * member as u64 + 1))

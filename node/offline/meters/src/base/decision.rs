@@ -123,7 +123,8 @@ pub struct Assumption {
 }
 
 impl Assumption {
-    /// A guess that strict reading refuses too. Saved layouts identify it by `what`, so that wording is part of their format.
+    /// A guess that strict reading refuses too. Saved layouts identify it by `what`, so that wording is part
+    /// of their format.
     pub(crate) fn inferred(point: impl Into<Point>, what: impl Into<String>, advice: Advice) -> Self {
         Self {
             what: what.into(),

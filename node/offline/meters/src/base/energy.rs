@@ -6,7 +6,8 @@ pub use crate::base::unit::Unit;
 /// Length of an epoch in seconds: the market's quarter-hour.
 pub const EPOCH_SECONDS: i64 = 900;
 
-/// Billionths of a watt-second: fine enough for any power times any time, and for every decimal that meters give.
+/// Billionths of a watt-second: fine enough for any power times any time, and for every decimal that meters
+/// give.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Energy(pub(crate) i128);
 
@@ -35,7 +36,8 @@ impl Energy {
         i64::try_from(divide_rounded(self.0, WATT_HOUR)).unwrap_or(i64::MAX)
     }
 
-    /// Whole watt-hours, halves upwards: what is left is never more than half of one, and adding it changes no direction.
+    /// Whole watt-hours, halves upwards: what is left is never more than half of one, and adding it changes
+    /// no direction.
     pub(crate) fn nearest(self) -> i64 {
         // Without the factors of 2, even a counter's reading fits into 64 bits, which divide much faster.
         const TWOS: u32 = WATT_HOUR.trailing_zeros();
@@ -94,7 +96,8 @@ impl Unit {
             .then_some(Energy(amount))
     }
 
-    /// [`Self::energy`] for a quarter-hour, of a number that it [accepts](Self::accepts). Usual numbers need only one multiplication.
+    /// [`Self::energy`] for a quarter-hour, of a number that it [accepts](Self::accepts). Usual numbers need
+    /// only one multiplication.
     #[inline]
     pub(crate) fn accepted_energy(self, number: Simple) -> Option<Energy> {
         let Simple::Some { mantissa, scale } = number else {
@@ -142,8 +145,8 @@ pub(crate) fn span_of(epoch: i64) -> (i64, i64) {
     (epoch * EPOCH_SECONDS, (epoch + 1) * EPOCH_SECONDS)
 }
 
-/// What an amount from `start` to `end` gives to each epoch. If it took longer than an epoch, each part is whole watt-hours; the parts
-/// add up to the amount, rounded once. Else they stay exact: others add to them.
+/// What an amount from `start` to `end` gives to each epoch. If it took longer than an epoch, each part is
+/// whole watt-hours; the parts add up to the amount, rounded once. Else they stay exact: others add to them.
 pub(crate) fn spread(start: i64, end: i64, amount: Energy) -> impl Iterator<Item = (i64, Energy)> {
     let first = epoch_of(start);
     let last = epoch_of(end - 1).max(epoch_of(start));

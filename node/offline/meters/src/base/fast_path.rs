@@ -1,6 +1,7 @@
 //! The switch with which tests compare the fast paths with the general code.
 //!
-//! A fast path handles only the most common input, gives exactly the general code's result, and leaves everything else to it.
+//! A fast path handles only the most common input, gives exactly the general code's result, and leaves
+//! everything else to it.
 
 #[cfg(test)]
 thread_local! {

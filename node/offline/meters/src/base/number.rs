@@ -95,7 +95,8 @@ pub(crate) fn is_filled(cell: &str) -> bool {
         )
 }
 
-/// Whether a cell of a column of values has something in it. Portals have many ways to write that a value is missing.
+/// Whether a cell of a column of values has something in it. Portals have many ways to write that a value is
+/// missing.
 pub(crate) fn is_present(cell: &str) -> bool {
     const MISSING: &[&str] = &[
         "n.v.",

@@ -10,7 +10,8 @@ pub(crate) fn named(name: &str) -> Option<TimeZone> {
     known.or_else(|| fixed_offset(name).map(TimeZone::fixed))
 }
 
-/// Translates an offset of whole hours to its IANA zone, whose sign is the opposite: `UTC-6` is `Etc/GMT+6`. Other names stay.
+/// Translates an offset of whole hours to its IANA zone, whose sign is the opposite: `UTC-6` is `Etc/GMT+6`.
+/// Other names stay.
 pub fn iana_zone(name: &str) -> String {
     match fixed_offset(name).map(Offset::seconds) {
         Some(seconds) if seconds % 3_600 == 0 => format!("Etc/GMT{:+}", -seconds / 3_600),

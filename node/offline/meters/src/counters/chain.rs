@@ -73,7 +73,8 @@ impl<'a> Chain<'a> {
 
     fn after(&self, last: i64, wanted: usize) -> Option<Seam> {
         let later = &self.0[self.0.partition_point(|run| run.last() <= last)..];
-        // Where files overlap, both keep their whole quarter-hours, so that differences between them are still noticed.
+        // Where files overlap, both keep their whole quarter-hours, so that differences between them are
+        // still noticed.
         let at = rounded_up(later.first()?.first()).max(span_of(epoch_of(last)).0);
         let mut context = Vec::<Count>::new();
         for run in later {

@@ -1,4 +1,5 @@
-//! Keeps the first and the last readings of a file's counters, which are all that the neighbouring files need.
+//! Keeps the first and the last readings of a file's counters, which are all that the neighbouring files
+//! need.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -7,12 +8,14 @@ use super::seams::Seams;
 use super::{Count, CounterId};
 use crate::base::energy::{EPOCH_SECONDS, epoch_of, span_of};
 
-/// Bounds the memory for rows in disorder. Further runs of a counter are merged, and so aren't continued within their file.
+/// Bounds the memory for rows in disorder. Further runs of a counter are merged, and so aren't continued
+/// within their file.
 const MAX_RUNS: usize = 50_000;
 /// The most readings of a neighbouring file that a counter sees.
 pub(crate) const MAX_CONTEXT: usize = 300;
 
-/// The ends of consecutive readings, in order of time. Neither is empty, and each has all readings of a short run.
+/// The ends of consecutive readings, in order of time. Neither is empty, and each has all readings of a short
+/// run.
 #[derive(Clone, Debug)]
 pub(super) struct Run {
     pub(super) head: Vec<Count>,
@@ -38,7 +41,8 @@ impl Run {
     }
 }
 
-/// The ends of the counters in one file. A counter has several runs if its readings are in several sheets or files of an archive.
+/// The ends of the counters in one file. A counter has several runs if its readings are in several sheets or
+/// files of an archive.
 #[derive(Clone, Debug, Default)]
 pub struct CounterEnds {
     /// In order of time, and without overlaps.
@@ -50,7 +54,8 @@ pub struct CounterEnds {
 }
 
 impl CounterEnds {
-    /// The number of readings beyond a file's end by which a glitch there is judged. Many counters share one budget.
+    /// The number of readings beyond a file's end by which a glitch there is judged. Many counters share one
+    /// budget.
     pub(super) fn context(&self) -> usize {
         (4_096 / self.runs.len().max(1)).clamp(4, MAX_CONTEXT)
     }

@@ -1,4 +1,5 @@
-//! What is known about a file's counters besides their readings: what the user states, and how other files continue them.
+//! What is known about a file's counters besides their readings: what the user states, and how other files
+//! continue them.
 
 mod chain;
 pub(crate) mod ends;
@@ -50,7 +51,8 @@ pub struct CounterOptions {
     pub(crate) accepted: BTreeSet<String>,
 }
 
-/// Files that are read together may take two passes, because only the first shows for certain which of them continue each other.
+/// Files that are read together may take two passes, because only the first shows for certain which of them
+/// continue each other.
 #[derive(Clone, Debug, Default)]
 pub(crate) enum Pass {
     #[default]
@@ -60,7 +62,8 @@ pub(crate) enum Pass {
 }
 
 impl CounterOptions {
-    /// Lets reports collect what [`Seams::between`] needs. Questions that another file may settle wait for the second pass.
+    /// Lets reports collect what [`Seams::between`] needs. Questions that another file may settle wait for
+    /// the second pass.
     pub fn begin_first_pass(&mut self, forecast: Seams) {
         self.pass = Pass::First(forecast);
     }

@@ -1,7 +1,8 @@
 //! Continues a counter from one file to the next.
 //!
-//! Each file is explained together with the nearest readings of its neighbours, and books the time up to a *seam*. A seam lies between
-//! two quarter-hours, because two files' values for one quarter-hour would replace each other instead of adding up.
+//! Each file is explained together with the nearest readings of its neighbours, and books the time up to a
+//! *seam*. A seam lies between two quarter-hours, because two files' values for one quarter-hour would
+//! replace each other instead of adding up.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

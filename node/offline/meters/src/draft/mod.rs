@@ -1,8 +1,9 @@
 //! Collects all open points of a file in one draft layout.
 //!
-//! Reading stops at the first question. So the draft notes each question, makes up an answer, and reads again until nothing new
-//! comes up. Some points depend on the answers, so it then does the same for the other things that open numbers may be. The made-up
-//! answers are never shown, and no value that is read with them is used.
+//! Reading stops at the first question. So the draft notes each question, makes up an answer, and reads again
+//! until nothing new comes up. Some points depend on the answers, so it then does the same for the other
+//! things that open numbers may be. The made-up answers are never shown, and no value that is read with them
+//! is used.
 
 mod text;
 
@@ -23,7 +24,8 @@ use crate::output::outline::Outline;
 use crate::output::report::Report;
 use crate::saved::{Layout, OPEN_OFFSET};
 
-/// How often a file is read at most for each kind of [`Numbers`]. Each reading but the last finds a new point.
+/// How often a file is read at most for each kind of [`Numbers`]. Each reading but the last finds a new
+/// point.
 const MAX_READINGS: usize = 20;
 
 /// What the made-up answers say of numbers whose unit or form is open.
@@ -58,7 +60,8 @@ pub struct Draft {
     confirmations: BTreeMap<String, String>,
     /// Types of row, and their watt-hours.
     registers: BTreeMap<String, Option<f64>>,
-    /// The columns that may be energy. A layout reads only those that it lists, so the draft has all of them if any is open.
+    /// The columns that may be energy. A layout reads only those that it lists, so the draft has all of them
+    /// if any is open.
     columns: Vec<Outline>,
     open_columns: BTreeSet<String>,
     /// The columns whose negative numbers may be drawn.
@@ -122,7 +125,8 @@ impl Draft {
                 continue;
             }
             self.numbers = numbers;
-            // `stamp` came up only because counters were tried as amounts. If they need it too, it comes up again.
+            // `stamp` came up only because counters were tried as amounts. If they need it too, it comes up
+            // again.
             let drops_stamp = numbers == Numbers::Readings
                 && !had_stamp
                 && self.columns.iter().all(|one| one.total.is_counter)
@@ -168,7 +172,8 @@ impl Draft {
         let before = self.open_points();
         let mut report = Report::default();
         let result = file::read_into(name, input, &self.trial, &mut |_| (), &mut report);
-        // The other kinds of numbers add only points about time and counters. All else would be about a file that doesn't exist.
+        // The other kinds of numbers add only points about time and counters. All else would be about a file
+        // that doesn't exist.
         let is_first = self.numbers == Numbers::Amounts;
         if is_first {
             self.add_columns(std::mem::take(&mut report.outlines));

@@ -22,7 +22,8 @@ const COLUMNS: &str = r#"# For a separate meter, add meter = "NAME". A unit is "
 const SIGNS: &str = r#"# A column with `negative` is nearly always below 0. Say whether these numbers were "drawn" or "fed-in"."#;
 
 impl Draft {
-    /// The first question about a file, with this draft as the advice. Flags are advised only if they answer every point.
+    /// The first question about a file, with this draft as the advice. Flags are advised only if they answer
+    /// every point.
     pub(crate) fn question(&self, first: Question) -> Error {
         if self.open_points() == 0 {
             return Error::Question(Box::new(first)).published(self.given.syntax);

@@ -195,7 +195,8 @@ fn table(random: &mut StdRng) -> (String, Options) {
     (text, options)
 }
 
-/// Reads a file with and without the fast paths, and returns the number of values and the report if both agree.
+/// Reads a file with and without the fast paths, and returns the number of values and the report if both
+/// agree.
 fn compare(seed: u64, text: &str, options: &Options) -> (usize, Result<Report, Error>) {
     let read = || {
         let mut values = Vec::new();
@@ -228,7 +229,8 @@ fn tables_give_the_same_values_in_the_same_order_and_the_same_report() {
     );
 }
 
-/// The starts of many quarter-hours, mostly in order: with gaps, single odd times, and downloads that overlap.
+/// The starts of many quarter-hours, mostly in order: with gaps, single odd times, and downloads that
+/// overlap.
 fn long_starts(random: &mut StdRng, change: i64) -> Vec<i64> {
     let mut start = change + pick(random, &[-900, -900, -300, -150, 110]) * 900;
     let odd = pick(random, &[0.0, 0.01, 0.03]);
@@ -255,7 +257,8 @@ fn long_starts(random: &mut StdRng, change: i64) -> Vec<i64> {
     starts
 }
 
-/// A table that is long and regular enough for blocks and longer than the lookahead, with everything that can end a run.
+/// A table that is long and regular enough for blocks and longer than the lookahead, with everything that can
+/// end a run.
 fn wide_table(random: &mut StdRng) -> (String, Options) {
     const ODD_CELLS: [&str; 14] = [
         "",
@@ -292,7 +295,8 @@ fn wide_table(random: &mut StdRng) -> (String, Options) {
             .map(|column| format!("House_{:02}_{}_{unit}", column / 2, ["load", "pv"][column % 2]))
             .collect(),
     };
-    // Some meters begin late or end early. The last column has no name that tells, and is empty as far as it is surveyed.
+    // Some meters begin late or end early. The last column has no name that tells, and is empty as far as it
+    // is surveyed.
     let mut life = || {
         pick(
             random,

@@ -56,7 +56,8 @@ impl<'a> Records<'a> {
         Decimal::parse(cell, mark).map(Decimal::lossy)
     }
 
-    /// The zone that a row of the `title` states for the times, or else `usual`. `None` also for an offset, which may change in summer.
+    /// The zone that a row of the `title` states for the times, or else `usual`. `None` also for an offset,
+    /// which may change in summer.
     pub fn zone(title: &[String], usual: Option<&str>) -> Option<TimeZone> {
         let is_about_times = |row: &&String| {
             let row = row.to_lowercase();
@@ -75,7 +76,8 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// The time in a cell, which is in `zone` unless it has an offset. `None` also if the date or the hour is ambiguous.
+    /// The time in a cell, which is in `zone` unless it has an offset. `None` also if the date or the hour is
+    /// ambiguous.
     pub fn time(cell: &str, zone: Option<&TimeZone>) -> Option<Timestamp> {
         match ParsedTime::parse(cell, None)
             .filter(|time| !time.either_way && !time.is_span)?

@@ -224,8 +224,8 @@ fn open(row: &Row, out: &mut Channels<'_>) -> Result<Option<Stream>, Error> {
     }))
 }
 
-/// The letter of a suffix gives the direction and the source (main meter, mean of main and check meter, check meter); the
-/// rest numbers the meter element.
+/// The letter of a suffix gives the direction and the source (main meter, mean of main and check meter, check
+/// meter); the rest numbers the meter element.
 fn channel(suffix: &str) -> Option<Channel> {
     let (letter, element) = suffix.split_at_checked(1)?;
     let (direction, preference) = match letter.to_ascii_uppercase().as_str() {

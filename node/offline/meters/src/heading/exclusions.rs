@@ -78,7 +78,8 @@ const MONEY: &[&str] = &[
     "pris", "hinta", "betrag", "bedrag", "montant", "importe", "coste", "costo", "cout", "eur", "euro",
     "chf", "usd", "gbp", "pln", "czk", "dkk", "sek", "nok",
 ];
-/// Other measurements. With a unit of energy beside them, these words may describe a load: `Water heater (kWh)`.
+/// Other measurements. With a unit of energy beside them, these words may describe a load:
+/// `Water heater (kWh)`.
 const MEASUREMENTS: &[&str] = &[
     "temp",
     "temperatur",
@@ -146,7 +147,8 @@ const WATER_AND_HEAT: &[&str] = &[
     "heat", "chaleur", "varme", "teplo", "cieplo", "steam",
 ];
 const HEAT: &[&str] = &["warme", "warmte", "heat", "chaleur", "varme", "teplo", "cieplo"];
-/// Words that may go with water or heat when it is what a meter counts, unlike `Heat pump` or `Haus am Wasser`.
+/// Words that may go with water or heat when it is what a meter counts, unlike `Heat pump` or
+/// `Haus am Wasser`.
 const OF_A_MEDIUM: &[&str] = &[
     "meter", "zahler", "sensor", "total", "hot", "cold", "warm", "kalt", "district", "volume", "energy",
     "m3", "l", "dl", "gj", "kwh", "mwh",
@@ -186,7 +188,8 @@ pub(crate) fn is_other_medium(words: &[String]) -> bool {
     (is_fuel(words) || is_water_or_heat) && !is_electricity(words)
 }
 
-/// Whether the words name hot water or heat that may be an electric heater's load, as on a controlled-load register.
+/// Whether the words name hot water or heat that may be an electric heater's load, as on a controlled-load
+/// register.
 pub(crate) fn may_be_heater(words: &[String]) -> bool {
     let is_warm = has(words, HEAT) || has(words, &["hot", "warm"]);
     let is_delivered = is_fuel(words) || has(words, &["district", "volume", "m3", "l", "dl", "gj"]);

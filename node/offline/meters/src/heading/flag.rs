@@ -38,7 +38,8 @@ pub(crate) fn is_estimate(flag: &str) -> Option<bool> {
     }
 }
 
-/// Whether a flag says that the quality is not known: `N/A`, `unknown`, `?`. A dash, `NULL` or `none` is like an empty cell.
+/// Whether a flag says that the quality is not known: `N/A`, `unknown`, `?`. A dash, `NULL` or `none` is like
+/// an empty cell.
 pub(crate) fn is_placeholder(flag: &str) -> bool {
     !is_present(flag)
         && flag.contains(|c: char| c.is_alphabetic() || c == '?')

@@ -99,7 +99,8 @@ impl<'a> Symbol<'a> {
     }
 }
 
-/// Whether a text by itself has such a unit in brackets. Other short texts may be names: `Garage (EV)`, `Flat (A)`.
+/// Whether a text by itself has such a unit in brackets. Other short texts may be names: `Garage (EV)`,
+/// `Flat (A)`.
 pub(super) fn is_in_brackets(text: &str, words: &[String]) -> bool {
     text.contains(['(', '['])
         && Symbol::of(text).is_some_and(|symbol| {
@@ -109,7 +110,8 @@ pub(super) fn is_in_brackets(text: &str, words: &[String]) -> bool {
         })
 }
 
-/// Excludes the columns of a table that have such a unit. The other columns show whether `A` and `V` are units or names.
+/// Excludes the columns of a table that have such a unit. The other columns show whether `A` and `V` are
+/// units or names.
 pub(super) fn exclude(names: &[String], headings: &mut [Heading]) {
     let symbols = names.iter().enumerate();
     let mut symbols: Vec<(usize, Symbol<'_>)> = symbols

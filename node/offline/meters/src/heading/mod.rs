@@ -23,7 +23,8 @@ use vocabulary::{
     MOMENTARY, PEAK, PERIOD, PLANNED, POWER, PRICE, QUALITY, REGISTER, RESOLUTION, START, UNIT, WHOSE,
 };
 
-/// What a heading says in plain words: `+A` and `P+` are drawn, `A-` is fed in, and `energiaVertida` is two words.
+/// What a heading says in plain words: `+A` and `P+` are drawn, `A-` is fed in, and `energiaVertida` is two
+/// words.
 fn spoken(text: &str) -> Vec<String> {
     let mut plain = String::with_capacity(text.len() + 8);
     for part in text.split_inclusive([' ', '/', '(', '[', '_', ',', ';']) {
@@ -57,7 +58,8 @@ fn spoken(text: &str) -> Vec<String> {
     said
 }
 
-/// Which way energy flowed, by the name of a file or a sheet, or a title. They are called `export` whatever is in them.
+/// Which way energy flowed, by the name of a file or a sheet, or a title. They are called `export` whatever
+/// is in them.
 pub(crate) fn flow_of_title(text: &str) -> Option<Flow> {
     match Obis::of(text) {
         Some(Obis::Energy(quantity, _)) => return Some(quantity.flow()),
@@ -182,7 +184,8 @@ impl Heading {
         self.quantity().map(Quantity::flow)
     }
 
-    /// What is left of its words without numbers, units, and tariffs: two columns that differ in nothing else are parts of a sum.
+    /// What is left of its words without numbers, units, and tariffs: two columns that differ in nothing else
+    /// are parts of a sum.
     pub(crate) fn subject(&self) -> Vec<&str> {
         let is_part = |word: &str| {
             word.bytes().any(|byte| byte.is_ascii_digit())
@@ -285,7 +288,8 @@ impl Heading {
         self.has(PLANNED) || self.words.iter().any(|word| word.ends_with("prognose"))
     }
 
-    /// Whether it has only words for a price and a direction: `Unit Rate` and `Export earnings`, but not `Rate 1`.
+    /// Whether it has only words for a price and a direction: `Unit Rate` and `Export earnings`, but not
+    /// `Rate 1`.
     pub(crate) fn is_only_price(&self) -> bool {
         let fits = |word: &String| {
             PRICE.contains(&word.as_str()) || word == "unit" || Quantity::of_word(word).is_some()
@@ -350,7 +354,8 @@ impl Heading {
         self.foreign == Some(Exclusion::Battery)
     }
 
-    /// Why rows of this type are no metered electricity. A long text, as a tariff's name, is not taken at its word.
+    /// Why rows of this type are no metered electricity. A long text, as a tariff's name, is not taken at its
+    /// word.
     pub(crate) fn other_kind(&self) -> Option<Exclusion> {
         let is_attribute =
             self.words.len() > 1 && matches!(self.foreign, Some(Exclusion::Price | Exclusion::NotEnergy));

@@ -32,7 +32,8 @@ impl Obis {
     }
 }
 
-/// How the first OBIS number of electric energy in a text expresses it, and whether it is a tariff rather than the total.
+/// How the first OBIS number of electric energy in a text expresses it, and whether it is a tariff rather
+/// than the total.
 pub(crate) fn form(text: &str) -> Option<(Form, bool)> {
     let word = text
         .split([' ', '(', ')', '[', ']', '_', ';'])

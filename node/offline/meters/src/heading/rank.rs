@@ -1,6 +1,7 @@
 //! Precedence among several measures of the same energy.
 
-/// Austrian operators give members of a community several measures of the same energy. The least one is the whole.
+/// Austrian operators give members of a community several measures of the same energy. The least one is the
+/// whole.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Measure {
     /// `G.01`, or no such code: what the meter counted
@@ -26,13 +27,15 @@ pub(crate) enum Form {
     Power,
 }
 
-/// Of a meter's values in one direction and quarter-hour, only those of the lowest rank are booked. Equal ranks add up.
+/// Of a meter's values in one direction and quarter-hour, only those of the lowest rank are booked. Equal
+/// ranks add up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Rank {
     /// From a table of days or months.
     pub(crate) is_daily: bool,
     pub(crate) measure: Measure,
-    /// Import or export, where consumption and production are there too; or the reverse; or netted beside what was measured.
+    /// Import or export, where consumption and production are there too; or the reverse; or netted beside
+    /// what was measured.
     pub(crate) is_other_pair: bool,
     pub(crate) form: Form,
     /// A tariff or a phase of a total.

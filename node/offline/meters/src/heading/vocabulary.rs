@@ -82,7 +82,8 @@ pub(super) const METER: &[&str] = &[
     "dataid",
     "mittauspisteen",
 ];
-/// Further ids of meters. A file with only one of them is named after the file, which users' ledgers depend on.
+/// Further ids of meters. A file with only one of them is named after the file, which users' ledgers depend
+/// on.
 pub(super) const METER_ID: &[&str] = &[
     "mpr", "mpxn", "nmi", "icp", "malo", "maloid", "melo", "meloid", "gsrn", "pdl", "ppe", "mpid",
 ];

@@ -122,7 +122,8 @@ impl<'a> Rows<'a> {
         Ok(true)
     }
 
-    /// The next row of a CSV file and its line, without taking it. `None` leaves the end or an error to [`Self::read`].
+    /// The next row of a CSV file and its line, without taking it. `None` leaves the end or an error to
+    /// [`Self::read`].
     pub(crate) fn peek(&mut self) -> Option<(u64, RawRow<'_>)> {
         match &mut self.source {
             Source::Csv(csv) if self.count < limits::ROWS.max => csv.peek(),
@@ -154,7 +155,8 @@ fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result
     text.by_ref().take(SNIFFED as u64).read_to_end(&mut start)?;
     let separator = separator(&start);
     let letters = letters(&start);
-    // The reader counts a line when it meets its last character, which after a return belongs to the next record.
+    // The reader counts a line when it meets its last character, which after a return belongs to the next
+    // record.
     let returns = start
         .iter()
         .position(|byte| *byte == b'\n')
@@ -252,8 +254,8 @@ impl Csv<'_> {
     }
 }
 
-/// The line that a record begins with, when the reader has counted `until` so many. It skips empty lines before a record, and counts the
-/// end of its own line with it, unless that is a return and a new line.
+/// The line that a record begins with, when the reader has counted `until` so many. It skips empty lines
+/// before a record, and counts the end of its own line with it, unless that is a return and a new line.
 fn line(record: &ByteRecord, until: u64, returns: bool) -> u64 {
     let within = memchr::memchr_iter(b'\n', record.as_slice()).count() as u64;
     let before = record.position().map_or(0, csv::Position::line);

@@ -6,7 +6,8 @@ use crate::base::error::Error;
 use crate::base::limits;
 
 pub(crate) struct Segment {
-    /// Counted from 1, without `UNA`. Messages use it as the line, because a whole interchange may be one line.
+    /// Counted from 1, without `UNA`. Messages use it as the line, because a whole interchange may be one
+    /// line.
     pub(crate) number: u64,
     elements: Vec<Vec<String>>,
 }
@@ -51,7 +52,8 @@ impl<R: BufRead> Segments<R> {
         }
     }
 
-    /// The next segment. Only the trailers may lack their terminator: any other segment has then been cut off.
+    /// The next segment. Only the trailers may lack their terminator: any other segment has then been cut
+    /// off.
     pub(crate) fn next(&mut self) -> Result<Option<Segment>, Error> {
         let mut elements = Vec::new();
         let mut components = Vec::new();

@@ -30,8 +30,9 @@ impl TypicalYear {
         self.first_day.year() + i16::from(is_next)
     }
 
-    /// The date of a column's next row. The year ends with the same time as it begins, so in a column of ends, `01/01 00:00` after
-    /// `12/31 23:00` is a year later. In a column of starts, it is the first row of the next meter.
+    /// The date of a column's next row. The year ends with the same time as it begins, so in a column of
+    /// ends, `01/01 00:00` after `12/31 23:00` is a year later. In a column of starts, it is the first row of
+    /// the next meter.
     pub(super) fn follow(&mut self, column: usize, date: Date, time: &str) -> Date {
         let is_turn = date == self.first_day && (time.is_empty() || time.starts_with(MIDNIGHT));
         let Some(column) = self.columns.get_mut(column) else {

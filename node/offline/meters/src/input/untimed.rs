@@ -1,6 +1,7 @@
 //! Gives times to a profile that has only numbers, by adding the start and the end of each row's interval.
 //!
-//! Only its place dates a row, so whatever could shift the rows is an error or a guess: a missing row, a leap day, a clock change.
+//! Only its place dates a row, so whatever could shift the rows is an error or a guess: a missing row, a leap
+//! day, a clock change.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -27,7 +28,8 @@ const REMEDY: &str =
     "Without times, every step needs a row with a number, or with NaN if its value is missing";
 const DAY_MINUTES: i64 = 24 * 60;
 
-/// Whether a row has only numbers and missing values. pandas writes `,0` as a heading, so the first cell must not be empty.
+/// Whether a row has only numbers and missing values. pandas writes `,0` as a heading, so the first cell must
+/// not be empty.
 pub(crate) fn has_only_numbers(row: &Row) -> bool {
     row.cells.first().is_some_and(|cell| !cell.trim().is_empty())
         && row.cells.iter().all(|cell| is_number(cell) || !is_present(cell))
@@ -313,7 +315,8 @@ impl MeterColumn {
         })
     }
 
-    /// Refuses a second meter. Each row takes the next step, so the meters would take turns and never coincide.
+    /// Refuses a second meter. Each row takes the next step, so the meters would take turns and never
+    /// coincide.
     fn check(&mut self, row: &Row) -> Result<(), Error> {
         let Some(id) = row.cells.get(self.place).filter(|cell| is_filled(cell)) else {
             return Ok(());

@@ -229,7 +229,8 @@ impl<'a> Candidate<'a> {
         cells.clone().filter(|cell| is_number(cell)).count() * 2 > cells.count()
     }
 
-    /// A column's number in each sampled row, for comparisons. Where the decimal mark is in doubt, both marks are decimal.
+    /// A column's number in each sampled row, for comparisons. Where the decimal mark is in doubt, both marks
+    /// are decimal.
     pub(super) fn numbers(&self, column: usize) -> Vec<Option<f64>> {
         self.numbers_in(column, 0..self.sample.rows.len())
     }

@@ -1,4 +1,5 @@
-//! Columns that accompany a metered column and must not be added to it: forecasts, extremes, running totals, an inverter's inputs.
+//! Columns that accompany a metered column and must not be added to it: forecasts, extremes, running totals,
+//! an inverter's inputs.
 
 use std::ops::Range;
 

@@ -1,4 +1,5 @@
-//! Columns that are left out because others contain their energy. The sample suggests that, and every row must confirm it.
+//! Columns that are left out because others contain their energy. The sample suggests that, and every row
+//! must confirm it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,7 +43,8 @@ pub(super) enum Relation {
     Subtotal(usize),
     /// They keep up with it over hours. Momentary values allow no closer comparison.
     Roughly,
-    /// They are a house's consumption and production, whose difference is that of the omitted import and export.
+    /// They are a house's consumption and production, whose difference is that of the omitted import and
+    /// export.
     Balance,
 }
 
@@ -87,7 +89,8 @@ pub(crate) struct Containment {
     pub(super) counter_slack: f64,
     /// Whether the taken columns may be empty where the omitted ones have energy.
     pub(super) allows_gaps: bool,
-    /// Whether the omitted counter is updated less often than the amounts, or the terms of a balance at different moments.
+    /// Whether the omitted counter is updated less often than the amounts, or the terms of a balance at
+    /// different moments.
     pub(super) lags: bool,
 }
 
@@ -146,7 +149,8 @@ impl Containment {
         check
     }
 
-    /// Sets the omitted column's unit to a multiple of the first taken one's, where the numbers have shown it.
+    /// Sets the omitted column's unit to a multiple of the first taken one's, where the numbers have shown
+    /// it.
     pub(super) fn with_unit_ratio(mut self, ratio: f64) -> Self {
         self.omitted[0].scale = self.taken[0].scale * ratio;
         self
@@ -167,7 +171,8 @@ impl Containment {
         )
     }
 
-    /// Counters need not start together and momentary power need not add up, so these are compared across rows.
+    /// Counters need not start together and momentary power need not add up, so these are compared across
+    /// rows.
     fn adapt(&mut self, table: &Candidate<'_>, counters: &Counters, step: i64) {
         let mut has_counter = false;
         for term in &mut self.taken {
@@ -377,7 +382,8 @@ impl Checks {
         balance.ask(names, Point::Columns, answer.option(&open), report)
     }
 
-    /// The question about a line that contradicts a check. Its answer is a layout with an open choice for the columns in doubt.
+    /// The question about a line that contradicts a check. Its answer is a layout with an open choice for the
+    /// columns in doubt.
     pub(crate) fn question(&self, check: &Containment, line: u64) -> Error {
         let [omitted, taken] = [&check.omitted, &check.taken].map(|terms| {
             let names: Vec<&str> = terms

@@ -78,7 +78,8 @@ impl Counters {
         all.next().filter(|first| all.all(|other| other == *first))
     }
 
-    /// Statistics give an interval's start with the count at its end, so a heading that says "start" leaves the count's time open.
+    /// Statistics give an interval's start with the count at its end, so a heading that says "start" leaves
+    /// the count's time open.
     pub(super) fn review_time(&self, table: &Candidate<'_>, when: &TimeColumns, notes: &mut Notes) {
         let has_only_starts =
             matches!(when, TimeColumns::One(..) | TimeColumns::Hour { .. }) && has_start_heading(table, when);
@@ -237,7 +238,8 @@ impl Evidence<'_, '_> {
         self.when.is_single()
     }
 
-    /// Counters never fall, and add little beside what they show; or they restart each day, where energy would rise and fall.
+    /// Counters never fall, and add little beside what they show; or they restart each day, where energy
+    /// would rise and fall.
     fn is_counter_like(&self, trend: &Trend) -> bool {
         let is_steady = trend.falls == 0 && trend.rises >= MIN_RISES && trend.starts_above(POSSIBLE_COUNTER);
         let covers_a_day =

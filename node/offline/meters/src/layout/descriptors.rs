@@ -126,7 +126,8 @@ impl Descriptors {
     }
 }
 
-/// Which of these describing columns belongs to a column of values. A single one describes all. Both lists are sorted.
+/// Which of these describing columns belongs to a column of values. A single one describes all. Both lists
+/// are sorted.
 pub(super) fn describing(columns: &[usize], value: usize, values: &[usize]) -> Option<usize> {
     // Each stands before its values if the first does, and none follows the last values.
     let is_before = match columns {

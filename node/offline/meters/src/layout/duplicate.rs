@@ -1,4 +1,5 @@
-//! Columns that count the same energy as another column: its power, its counter, its tariffs, its hourly sums.
+//! Columns that count the same energy as another column: its power, its counter, its tariffs, its hourly
+//! sums.
 
 use std::ops::Range;
 
@@ -12,7 +13,8 @@ use crate::base::energy::Flow;
 use crate::base::error::Error;
 use crate::heading::rank::{Form, Measure, Rank};
 
-/// A meter with more columns than this has them from a list of houses, and only those that name a quantity are compared.
+/// A meter with more columns than this has them from a list of houses, and only those that name a quantity
+/// are compared.
 const MAX_COMPARED: usize = 48;
 /// Two numbers agree if they differ by at most the first plus a typical one, divided by this.
 const AGREEMENT_DIVISOR: f64 = 50.0;
@@ -109,7 +111,8 @@ fn remove_grand_totals(table: &Candidate<'_>, series: &mut Vec<Series>, notes: &
     }
 }
 
-/// Whether a power without a direction may be something else than the drawn amounts beside it, by its name or its daily profile.
+/// Whether a power without a direction may be something else than the drawn amounts beside it, by its name or
+/// its daily profile.
 fn may_be_other_energy(table: &Candidate<'_>, power: &Series, drawn: &Series) -> bool {
     let heading = &table.headings[power.column];
     let is_named =
@@ -256,7 +259,8 @@ impl Comparison<'_, '_> {
         }
     }
 
-    /// If the sample shows that `power` is the mean power of `energy`, the ratio of their units: 0.001 for W beside kWh.
+    /// If the sample shows that `power` is the mean power of `energy`, the ratio of their units: 0.001 for W
+    /// beside kWh.
     fn unit_ratio(&self, power: &Series, energy: &Series) -> Option<f64> {
         let digit = self.table.resolution(energy.column);
         let own = self.table.numbers(power.column);
@@ -283,7 +287,8 @@ impl Comparison<'_, '_> {
         }
 
         taken.insert(0, of);
-        // Beside both directions, a further power is that of a device behind the meter. Beside the energy of days, it is a peak.
+        // Beside both directions, a further power is that of a device behind the meter. Beside the energy of
+        // days, it is a peak.
         let has = |flow| taken.iter().any(|other| other.flow == Some(flow));
         let is_other = has(Flow::Drawn) && has(Flow::FedIn) || self.step > HOUR;
         (!is_other).then(|| Containment::new(table, &[power], Relation::Roughly, &taken))
@@ -381,7 +386,8 @@ impl Comparison<'_, '_> {
         Ok(())
     }
 
-    /// OBIS codes say it: tariff 0 is the total of tariffs 1 to 9, and `x.9.0` is the same energy as `x.29.0`.
+    /// OBIS codes say it: tariff 0 is the total of tariffs 1 to 9, and `x.9.0` is the same energy as
+    /// `x.29.0`.
     fn remove_by_obis(&mut self) {
         let table = self.table;
         let rank = |one: &Series| {
@@ -499,7 +505,8 @@ impl Comparison<'_, '_> {
         }
     }
 
-    /// What a community's member still drew from the grid is all that the meter counted only while nothing is shared.
+    /// What a community's member still drew from the grid is all that the meter counted only while nothing is
+    /// shared.
     fn remove_remainders(&mut self, all: &[Series]) -> Result<(), Error> {
         let table = self.table;
         let is_rest = |one: &Series| table.headings[one.column].measure() == Measure::Rest && !one.is_listed;

@@ -1,5 +1,5 @@
-//! Selects one consistent pair of a meter's columns, consumption and production or import and export, to avoid double counting.
-//! The manual explains the choice under "A house with a battery".
+//! Selects one consistent pair of a meter's columns, consumption and production or import and export, to
+//! avoid double counting. The manual explains the choice under "A house with a battery".
 
 use std::collections::BTreeSet;
 
@@ -57,7 +57,8 @@ pub(super) struct Choice {
     pub(super) open: BTreeSet<Option<String>>,
 }
 
-/// Leaves one consistent pair of each meter's columns, or records a doubt. `meter` is the column that names meters.
+/// Leaves one consistent pair of each meter's columns, or records a doubt. `meter` is the column that names
+/// meters.
 pub(super) fn choose(
     table: &Candidate<'_>,
     series: &mut Vec<Series>,
@@ -197,7 +198,8 @@ fn omit_overlapping(table: &Candidate<'_>, one: &Series, chosen: &[Series], pair
     notes.omit(table, one.column, basis, format!("overlaps {pair}"));
 }
 
-/// The columns that most likely add up to a quantity that is not taken: its total, or else the first with its tariffs.
+/// The columns that most likely add up to a quantity that is not taken: its total, or else the first with its
+/// tariffs.
 fn whole<'a>(table: &Candidate<'_>, all: &'a [Series], quantity: Quantity) -> Vec<&'a Series> {
     let heading = |one: &Series| &table.headings[one.column];
     let mut same: Vec<&Series> = all.iter().filter(|one| one.quantity == Some(quantity)).collect();
@@ -290,8 +292,8 @@ fn are_of_different_periods(table: &Candidate<'_>, same: &[Series]) -> bool {
             || periods.all(is_recent))
 }
 
-/// Whether a meter's only column may be either way: `Energy (Wh)` may be a roof's. A plain `Value` beside a meter's number is what it
-/// drew, and numbers of both signs say which way themselves.
+/// Whether a meter's only column may be either way: `Energy (Wh)` may be a roof's. A plain `Value` beside a
+/// meter's number is what it drew, and numbers of both signs say which way themselves.
 fn is_unclear(table: &Candidate<'_>, one: &Series, meter: Option<usize>) -> bool {
     let heading = &table.headings[one.column];
     // A meter's name may give the direction, as `sensor.energy_export` does.

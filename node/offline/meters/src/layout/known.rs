@@ -1,4 +1,5 @@
-//! Layouts of known portals. Each is a file in `layouts/`, in the format that users write, with a sample and its result beside it.
+//! Layouts of known portals. Each is a file in `layouts/`, in the format that users write, with a sample and
+//! its result beside it.
 
 use std::sync::LazyLock;
 

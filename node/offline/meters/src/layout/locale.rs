@@ -120,7 +120,8 @@ fn ask_for_mark(table: &Candidate<'_>, cell: &str) -> Error {
     Error::ask(Key::Decimal, finding, Advice::choices(Key::Decimal))
 }
 
-/// Asks if `1,250` would be read as thousands only because an earlier file had decimal points, or the reverse.
+/// Asks if `1,250` would be read as thousands only because an earlier file had decimal points, or the
+/// reverse.
 fn check_saved_mark(table: &Candidate<'_>, own: &[usize], mark: DecimalMark) -> Result<(), Error> {
     let other = if mark == DecimalMark::Point { ',' } else { '.' };
     let is_ambiguous =
@@ -242,7 +243,8 @@ pub(super) fn zone(
     }
 
     let of_words = || Heading::read(&table.names.join(" ")).zone();
-    // A community states the zone of its meters. Prices are often published in Central European Time for other zones too.
+    // A community states the zone of its meters. Prices are often published in Central European Time for
+    // other zones too.
     let of_community = Reason::Stated.only_if(!table.is_series);
     match (of_meter, &table.options.usual_zone) {
         (Some(zone), usual) => assume(zone, of_community.only_if(usual.as_deref() == Some(zone))),

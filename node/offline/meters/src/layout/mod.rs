@@ -255,7 +255,8 @@ pub(crate) fn clean(cell: &str) -> String {
         .to_owned()
 }
 
-/// Whether a cell is meant as a date or a time: it begins with a digit, as no heading, legend or sum does, or with a weekday or a month.
+/// Whether a cell is meant as a date or a time: it begins with a digit, as no heading, legend or sum does, or
+/// with a weekday or a month.
 pub(crate) fn is_stamp(cell: &str) -> bool {
     starts_with_digit(cell) || ParsedTime::parse(cell, None).is_some()
 }

@@ -15,7 +15,8 @@ fn is_unassigned(table: &Candidate<'_>, column: usize) -> bool {
         && !table.options.columns.contains_key(table.names[column].trim())
 }
 
-/// Under a pattern like `*_load_Wh`: what the `*` stands for, unless that is a tariff, and the rest, which names a direction.
+/// Under a pattern like `*_load_Wh`: what the `*` stands for, unless that is a tariff, and the rest, which
+/// names a direction.
 fn split<'a>(table: &Candidate<'_>, heading: &'a str) -> Option<(&'a str, Heading)> {
     let heading = heading.trim();
     let suffix = table

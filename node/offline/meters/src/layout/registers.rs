@@ -114,7 +114,8 @@ pub(crate) struct Registers {
 }
 
 impl Registers {
-    /// `sample` has the types of row that the table has, and `heading` is the direction that its columns name.
+    /// `sample` has the types of row that the table has, and `heading` is the direction that its columns
+    /// name.
     pub(crate) fn new(
         listed: &BTreeMap<String, RegisterKind>,
         sample: &BTreeSet<RowType>,
@@ -214,7 +215,8 @@ impl Registers {
         pairs.house && pairs.grid && self.quantity(row).is_some_and(|own| pair.contains(&own))
     }
 
-    /// The names of a house's rows, if this one is of its battery or the grid, and the meter lacks the grid's pair.
+    /// The names of a house's rows, if this one is of its battery or the grid, and the meter lacks the grid's
+    /// pair.
     pub(crate) fn put_in_doubt_by(&self, row: &RowType) -> Vec<String> {
         let pairs = self.pairs(row);
         let is_witness = match self.counts(row) {
@@ -247,7 +249,8 @@ impl Registers {
         others.filter(may_count).chain([row]).map(RowType::name).collect()
     }
 
-    /// Whether a row has the grid's share of another row's energy, and the meter has no complete pair to choose.
+    /// Whether a row has the grid's share of another row's energy, and the meter has no complete pair to
+    /// choose.
     pub(crate) fn overlapping(&self, row: &RowType) -> bool {
         let whole = match self.quantity(row) {
             Some(Quantity::Imported) => Quantity::Used,
@@ -258,8 +261,9 @@ impl Registers {
         self.has(row, whole) && !pairs.house && !pairs.grid
     }
 
-    /// What a type of row counts. The error is the text in doubt: an unknown kind beside kinds of other media, hot water that may be
-    /// an electric load, or a register without a direction that the sample did not have.
+    /// What a type of row counts. The error is the text in doubt: an unknown kind beside kinds of other
+    /// media, hot water that may be an electric load, or a register without a direction that the sample did
+    /// not have.
     pub(crate) fn counts(&self, row: &RowType) -> Result<RowMeaning, String> {
         let nothing = |what: &String, reason| {
             Ok(RowMeaning::Nothing {
@@ -394,7 +398,8 @@ impl Registers {
         }
     }
 
-    /// Whether a register is a part of another one: `Afname Dag` of `Afname Totaal`, or `Bezug HT` and `Bezug NT` of `Bezug`.
+    /// Whether a register is a part of another one: `Afname Dag` of `Afname Totaal`, or `Bezug HT` and
+    /// `Bezug NT` of `Bezug`.
     fn has_total(&self, heading: &Heading, quantity: Quantity) -> bool {
         let same = || {
             self.texts

@@ -1,6 +1,7 @@
 //! Layouts that answer a question.
 //!
-//! An entry is filled in only if the file shows its role. The others are `"?"`, and such a template is refused until it is edited.
+//! An entry is filled in only if the file shows its role. The others are `"?"`, and such a template is
+//! refused until it is edited.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +22,8 @@ pub(super) fn flow_name(flow: Flow) -> &'static str {
     }
 }
 
-/// `--layout FILE with columns = { … }`: the `settled` columns, and an open choice for each other column in `open`.
+/// `--layout FILE with columns = { … }`: the `settled` columns, and an open choice for each other column in
+/// `open`.
 pub(super) fn layout(table: &Candidate<'_>, settled: &[Series], open: &[usize]) -> Advice {
     with(table, settled, open, |_| "")
 }

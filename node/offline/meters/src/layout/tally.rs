@@ -99,7 +99,8 @@ struct Verdict {
 
 /// The state of one check for one meter and register.
 ///
-/// A reading or a sum may come after its amounts or before them. One of these two alignments must hold in all rows.
+/// A reading or a sum may come after its amounts or before them. One of these two alignments must hold in all
+/// rows.
 #[derive(Clone, Default)]
 pub(crate) struct Tally {
     last: Option<LastRow>,
@@ -254,7 +255,8 @@ impl Tally {
             return;
         }
 
-        // A negative production is an inverter's standby consumption, unless the file writes all of it that way.
+        // A negative production is an inverter's standby consumption, unless the file writes all of it that
+        // way.
         let production = check.taken.iter().filter(|term| term.is_fed_in);
         let is_standby = production.filter_map(number).sum::<f64>() < 0.0 && imported - exported > used;
         let slack = Slack {
@@ -333,8 +335,8 @@ impl Tally {
     }
 }
 
-/// The watt-hours that an omitted source has shown beyond the taken ones. The two may be sampled at different moments, so only a
-/// difference that builds up over hours is a contradiction.
+/// The watt-hours that an omitted source has shown beyond the taken ones. The two may be sampled at different
+/// moments, so only a difference that builds up over hours is a contradiction.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Excess {
     sum: f64,
@@ -345,8 +347,8 @@ pub(crate) struct Excess {
 }
 
 impl Excess {
-    /// Adds an interval, and returns whether the taken energy may still contain the omitted. Rounding explains `slack` in each
-    /// interval, and `counter_slack` once.
+    /// Adds an interval, and returns whether the taken energy may still contain the omitted. Rounding
+    /// explains `slack` in each interval, and `counter_slack` once.
     pub(crate) fn add(
         &mut self,
         [omitted, taken]: [f64; 2],

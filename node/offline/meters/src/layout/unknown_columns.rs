@@ -36,7 +36,8 @@ enum Omission {
     Guessed(&'static str),
 }
 
-/// Lists the `others` as skipped, except those that may be energy that the `taken` columns do not have. Returns these.
+/// Lists the `others` as skipped, except those that may be energy that the `taken` columns do not have.
+/// Returns these.
 pub(super) fn account(
     table: &Candidate<'_>,
     taken: &[Series],
@@ -80,7 +81,8 @@ pub(super) fn account(
     doubtful
 }
 
-/// Whether a column mostly has values while a drawn column has none. A connection rarely draws and feeds in at the same time.
+/// Whether a column mostly has values while a drawn column has none. A connection rarely draws and feeds in
+/// at the same time.
 fn alternates(table: &Candidate<'_>, one: &Series, known: &[Series]) -> bool {
     let drawn = known.iter().filter(|other| other.flow == Some(Flow::Drawn));
     drawn.take(MAX_COMPARED_SINGLY).any(|other| {
@@ -187,7 +189,8 @@ fn may_be_unnamed_energy(table: &Candidate<'_>, one: &Series, taken: &[Series]) 
         return true;
     }
 
-    // Logs of inverters have many measurements beside their power, and a unit's column describes the one value beside it.
+    // Logs of inverters have many measurements beside their power, and a unit's column describes the one
+    // value beside it.
     let is_complete = has_both_ways(taken)
         || taken
             .iter()
@@ -196,8 +199,8 @@ fn may_be_unnamed_energy(table: &Candidate<'_>, one: &Series, taken: &[Series]) 
         return false;
     }
 
-    // Where the energy columns name their unit and their direction, a heading without either is something else. But feed-in shows
-    // under any name.
+    // Where the energy columns name their unit and their direction, a heading without either is something
+    // else. But feed-in shows under any name.
     let is_described =
         |other: &Series| table.headings[other.column].unit().is_some() && other.quantity.is_some();
     let may_be_missing_consumption = || !has_flow(taken, Flow::Drawn) && !table.is_diurnal(one.column);
@@ -256,7 +259,8 @@ pub(super) fn list_others(table: &Candidate<'_>, columns: &[usize], notes: &mut 
     empty
 }
 
-/// If no column accounts for a mention of gas, water or heat: asks about one in a title, and notes one in a name.
+/// If no column accounts for a mention of gas, water or heat: asks about one in a title, and notes one in a
+/// name.
 pub(super) fn ask_about_medium(
     table: &Candidate<'_>,
     series: &[Series],

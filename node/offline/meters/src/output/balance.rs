@@ -1,4 +1,5 @@
-//! Checks that a house's consumption less its production is what its meter counted. A battery makes the two differ.
+//! Checks that a house's consumption less its production is what its meter counted. A battery makes the two
+//! differ.
 
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Point};
@@ -27,7 +28,8 @@ pub(crate) struct Balance {
     rows: u64,
     /// The rows that added to `unexplained`.
     unbalanced_rows: u64,
-    /// Whether anything but the production was ever measured. An inverter without a meter writes 0 for the rest.
+    /// Whether anything but the production was ever measured. An inverter without a meter writes 0 for the
+    /// rest.
     has_meter: bool,
     /// The consumption and production in all rows, and the largest value.
     energy: f64,
@@ -57,7 +59,8 @@ impl Balance {
         !self.has_meter || self.unexplained <= self.energy * TOLERANCE
     }
 
-    /// Asks which pair to take, for a balance that doesn't hold. `house` and `grid` are the names of the two pairs.
+    /// Asks which pair to take, for a balance that doesn't hold. `house` and `grid` are the names of the two
+    /// pairs.
     pub(crate) fn ask(
         &self,
         [house, grid]: [Vec<String>; 2],
@@ -81,7 +84,8 @@ impl Balance {
     }
 }
 
-/// The guess and the question about a `house` whose balance can't be checked, and that has values of a battery or the grid in `other`.
+/// The guess and the question about a `house` whose balance can't be checked, and that has values of a
+/// battery or the grid in `other`.
 pub(crate) fn unmetered(house: &[String], other: &str) -> [String; 2] {
     let house = house.join(" and ");
     [

@@ -17,12 +17,12 @@ use crate::output::repeats::Repeats;
 use crate::output::report::Report;
 use crate::output::rounding::Rounding;
 
-/// Longest time that one reading may cover and still say what each quarter-hour was, not what it may have been.
-/// That is an hour, and the tenth by which a logger may be late.
+/// Longest time that one reading may cover and still say what each quarter-hour was, not what it may have
+/// been. That is an hour, and the tenth by which a logger may be late.
 const LONGEST_MEASURED: i64 = 3_600 + 360;
 
-/// Takes amounts in any order, adds up what falls into an epoch, and rounds once. An amount that comes again unchanged
-/// counts once.
+/// Takes amounts in any order, adds up what falls into an epoch, and rounds once. An amount that comes again
+/// unchanged counts once.
 pub(crate) struct Collector<'a> {
     sink: &'a mut dyn FnMut(&Value),
     series: Vec<Series>,
@@ -50,7 +50,8 @@ struct Series {
     sole: Option<Open>,
     /// From when to when the last amount was.
     last: (i64, i64),
-    /// The earliest and the latest start among the amounts that took no fast path, which takes only whole quarter-hours.
+    /// The earliest and the latest start among the amounts that took no fast path, which takes only whole
+    /// quarter-hours.
     starts: (i64, i64),
     seen: Epochs,
     /// The epochs with a share of an amount that covers a day or more.
@@ -285,8 +286,9 @@ impl<'a> Collector<'a> {
             && own.seen.last() < Some(epoch)
     }
 
-    /// The fast path of [`Self::add`] for a grid with a column for each of `series`, which all [`Self::can_append`]. The caller
-    /// also passes the grid to [`Self::repeats`], and its epochs to [`Self::mark_appended`].
+    /// The fast path of [`Self::add`] for a grid with a column for each of `series`, which all
+    /// [`Self::can_append`]. The caller also passes the grid to [`Self::repeats`], and its epochs to
+    /// [`Self::mark_appended`].
     pub(crate) fn append(&mut self, series: &[usize], grid: &Grid) {
         for row in grid.rows() {
             for (series, quarter) in series.iter().zip(row) {
@@ -315,7 +317,8 @@ impl<'a> Collector<'a> {
         self.series[series].seen.join(epochs);
     }
 
-    /// The number and the watt-hours of a series' readings in a span, if they fill it and are still remembered.
+    /// The number and the watt-hours of a series' readings in a span, if they fill it and are still
+    /// remembered.
     pub(crate) fn count(&mut self, series: usize, span: (i64, i64)) -> Option<(usize, f64)> {
         self.repeats.count(series, span)
     }

@@ -108,7 +108,8 @@ impl Epochs {
         }
     }
 
-    /// Runs of consecutive epochs, in order. A run may begin where the one before ends. Epochs before 1970 count as 0.
+    /// Runs of consecutive epochs, in order. A run may begin where the one before ends. Epochs before 1970
+    /// count as 0.
     fn runs(&self) -> impl Iterator<Item = Range<u64>> {
         self.words().flat_map(|(place, mut word)| {
             std::iter::from_fn(move || {
@@ -133,7 +134,8 @@ pub(crate) enum Way {
     Negative,
 }
 
-/// Which quarter-hours have values. Labels of one direction are parts of the same energy: one of them is enough.
+/// Which quarter-hours have values. Labels of one direction are parts of the same energy: one of them is
+/// enough.
 #[derive(Clone, Debug, Default)]
 pub struct Coverage {
     /// Drawn, fed in, idle.
@@ -205,7 +207,8 @@ impl Coverage {
         self.meters.keys()
     }
 
-    /// The parts of a time in which a meter has no values; twice if it lacks others in what it fed in than in what it drew.
+    /// The parts of a time in which a meter has no values; twice if it lacks others in what it fed in than in
+    /// what it drew.
     pub fn gaps(&self, meter: &str, time: &Range<u64>) -> Vec<Vec<Range<u64>>> {
         let Some([mut drawn, mut fed_in, idle]) = self.meters.get(meter).cloned() else {
             return Vec::new();

@@ -19,7 +19,8 @@ impl Quarter {
     }
 }
 
-/// A column for each series. Row by row, the amounts are in the order in which they would be booked one at a time.
+/// A column for each series. Row by row, the amounts are in the order in which they would be booked one at a
+/// time.
 #[derive(Default)]
 pub(crate) struct Grid {
     width: usize,

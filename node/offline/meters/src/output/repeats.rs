@@ -7,7 +7,8 @@ use crate::output::grid::Grid;
 
 /// Seconds covered by one block of readings.
 const BLOCK: i64 = 86_400;
-/// Readings kept for all series of a file together, at 16 bytes each. A repetition of a forgotten one is a bad row.
+/// Readings kept for all series of a file together, at 16 bytes each. A repetition of a forgotten one is a
+/// bad row.
 const MAX_STORED: usize = if cfg!(test) { 1 << 10 } else { 1 << 20 };
 /// Readings that are stored at once.
 const BATCH: usize = 512;
@@ -17,7 +18,8 @@ const BATCH: usize = 512;
 pub(crate) struct Repeats {
     series: Vec<Recent>,
     stored: usize,
-    /// Series, day and reading. In a wide table each store misses the cache, and a tight loop waits for many misses at once.
+    /// Series, day and reading. In a wide table each store misses the cache, and a tight loop waits for many
+    /// misses at once.
     pending: Vec<(usize, i64, Entry)>,
 }
 
@@ -51,7 +53,8 @@ impl Repeats {
 
     /// Does what [`Self::remember`] does for each amount of a grid with a column for each of `series`.
     ///
-    /// It goes row by row, because reading down a column of a large grid waits for one cache miss after another.
+    /// It goes row by row, because reading down a column of a large grid waits for one cache miss after
+    /// another.
     pub(crate) fn remember_grid(&mut self, series: &[usize], grid: &Grid) {
         self.store();
         let mut stored = self.stored;
@@ -134,7 +137,8 @@ impl Recent {
 
     #[inline(never)]
     fn turn_to(&mut self, day: i64) -> &mut Vec<Entry> {
-        // A day probably has as many readings as the one before, but a long block must not make many short ones large.
+        // A day probably has as many readings as the one before, but a long block must not make many short
+        // ones large.
         let before = self
             .current
             .as_ref()

@@ -152,7 +152,8 @@ impl Report {
         }
     }
 
-    /// Records a decision that is spelled out. If it is made again, it keeps the weaker reason and covers both cases.
+    /// Records a decision that is spelled out. If it is made again, it keeps the weaker reason and covers
+    /// both cases.
     pub(crate) fn decide(&mut self, mut new: Assumption) {
         let place = |all: &[Assumption], new: &Assumption| all.iter().position(|one| one.what == new.what);
         if self.assumed.len() >= Self::MAX_NOTES && place(&self.assumed, &new).is_none() {
@@ -209,7 +210,8 @@ impl Report {
         }
     }
 
-    /// Lines to print below the summary: what was skipped and why, and what was assumed. They contain text from the file.
+    /// Lines to print below the summary: what was skipped and why, and what was assumed. They contain text
+    /// from the file.
     pub fn notes(&self) -> Vec<String> {
         let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
         for Skipped { what, reason, .. } in &self.skipped {

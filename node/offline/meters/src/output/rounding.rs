@@ -10,14 +10,16 @@ use crate::base::energy::Energy;
 
 /// Carries the remainder of each rounding to the next value of the same meter, direction and day.
 ///
-/// A result is always the exact amount rounded up or down, so two downloads that overlap differ by at most 1 Wh per value.
+/// A result is always the exact amount rounded up or down, so two downloads that overlap differ by at most 1
+/// Wh per value.
 pub(crate) struct Rounding {
     zone: TimeZone,
     /// The day of the last lookup, in Unix seconds.
     day: Range<i64>,
     /// By meter, start of the day, and whether energy was fed in.
     remainders: BTreeMap<(usize, i64, bool), Energy>,
-    /// By meter and whether energy was fed in: the day that was rounded last, whose remainder is here instead.
+    /// By meter and whether energy was fed in: the day that was rounded last, whose remainder is here
+    /// instead.
     current: Vec<[Option<(i64, Energy)>; 2]>,
     /// Whether any amount was changed.
     pub(crate) has_rounded: bool,

@@ -1,7 +1,7 @@
 //! Notices a file that keeps standard time all year, but is read in a zone with summer time.
 //!
-//! Such a file has a value in the hour that the clocks skip. So do some portals' files, which fill that hour with zeros, but they also
-//! repeat an hour in autumn.
+//! Such a file has a value in the hour that the clocks skip. So do some portals' files, which fill that hour
+//! with zeros, but they also repeat an hour in autumn.
 
 use crate::base::advice::{Advice, Syntax};
 use crate::base::decision::{Assumption, Key, Point, Strict};
@@ -50,7 +50,8 @@ impl SkippedHour {
         }
     }
 
-    /// Adds the remedy to the first invalid row from here on. If times name ends, that is the later row with which this one collides.
+    /// Adds the remedy to the first invalid row from here on. If times name ends, that is the later row with
+    /// which this one collides.
     pub(crate) fn explain(&self, problems: &mut [Problem], syntax: Syntax) {
         let Some(problem) = problems.iter_mut().find(|problem| problem.line >= self.line) else {
             return;

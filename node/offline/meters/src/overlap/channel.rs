@@ -98,7 +98,8 @@ impl Channels {
     /// Returns the number of the value's channel. Numbers count from 0, in the order of first appearance.
     #[inline]
     pub fn record(&mut self, value: &Value) -> usize {
-        // Files go through their channels in turn, or finish one before the next, so the map is rarely needed.
+        // Files go through their channels in turn, or finish one before the next, so the map is rarely
+        // needed.
         let is_same =
             |seen: &Seen| Arc::ptr_eq(&seen.meter, &value.meter) && Arc::ptr_eq(&seen.label, &value.label);
         let is_at = |place: usize| self.seen.get(place).is_some_and(is_same);

@@ -39,8 +39,8 @@ const LOW: &[&str] = &[
 /// Words that are followed by the number of a tariff.
 const NUMBERED: &[&str] = &["tarif", "tariff", "tarief", "tarifa", "strefa", "rate"];
 
-/// A register that counts a part of the energy of one direction. Only parts of the same kind are known not to overlap: `HT` may be
-/// `1.8.1`.
+/// A register that counts a part of the energy of one direction. Only parts of the same kind are known not to
+/// overlap: `HT` may be `1.8.1`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
     /// High, middle or low tariff, in any language.

@@ -1,7 +1,8 @@
-//! Makes energy count once when several sources describe the same meter and quarter-hour, under whichever labels.
+//! Makes energy count once when several sources describe the same meter and quarter-hour, under whichever
+//! labels.
 //!
-//! The labels of one file add up. Labels of different sources describe the same energy if their direction is the same, unless they name
-//! different registers of one kind, such as `HT` and `NT`.
+//! The labels of one file add up. Labels of different sources describe the same energy if their direction is
+//! the same, unless they name different registers of one kind, such as `HT` and `NT`.
 
 mod channel;
 mod label;
@@ -32,7 +33,8 @@ impl Amount<'_> {
         }
     }
 
-    /// Whether this new amount describes some of the energy of a known one, so that it could confirm or replace it.
+    /// Whether this new amount describes some of the energy of a known one, so that it could confirm or
+    /// replace it.
     pub fn overlaps(&self, known: &Amount) -> bool {
         let own = self.channel;
         let other = known.channel;
@@ -86,7 +88,8 @@ pub struct Comparison {
     pub fates: Vec<(usize, Fate)>,
 }
 
-/// Compares what a new source has for one meter and quarter-hour with what is known. Rounded amounts may be off by 1 Wh each.
+/// Compares what a new source has for one meter and quarter-hour with what is known. Rounded amounts may be
+/// off by 1 Wh each.
 pub fn compare(known: &[Amount], new: &[Amount]) -> Comparison {
     let verdict = |amount: &Amount| match known.iter().find(|known| known.has_label_of(amount)) {
         None => Verdict::New,
@@ -162,7 +165,8 @@ fn compare_across_labels(known: &[Amount], new: &[Amount], flow: Flow, compariso
     let (verdict, fate) = if is_known {
         (Some(Verdict::Known), Fate::Confirmed)
     } else if already != 0 && own.iter().all(|amount| amount.drawn == 0 || booked(amount) != 0) {
-        // Both were there side by side. That is a duplicate if they are equal, and otherwise presumably intended.
+        // Both were there side by side. That is a duplicate if they are equal, and otherwise presumably
+        // intended.
         let is_copy = |place: &usize| known[*place].drawn == 0 || agree(known[*place].drawn, already);
         if nonzero > 0 && (agree(sum(&rivals), already) || rivals.iter().all(is_copy)) {
             (Some(Verdict::Correction), Fate::Replaced)

@@ -1,4 +1,5 @@
-//! Which of two values for the same energy counts, where the later one doesn't simply win. Amounts are given by their places.
+//! Which of two values for the same energy counts, where the later one doesn't simply win. Amounts are given
+//! by their places.
 
 use super::{Amount, Comparison, Fate, Verdict, compare};
 
@@ -24,9 +25,11 @@ impl Standing {
     }
 }
 
-/// For each new amount, whether it is left out because it would change a known one that `outranks(known, new)` it.
+/// For each new amount, whether it is left out because it would change a known one that
+/// `outranks(known, new)` it.
 ///
-/// The other registers of the same energy are left out with it: alone, they would replace a total with a part of it.
+/// The other registers of the same energy are left out with it: alone, they would replace a total with a part
+/// of it.
 pub fn yielding(known: &[Amount], new: &[Amount], outranks: impl Fn(usize, usize) -> bool) -> Vec<bool> {
     let mut yields = vec![false; new.len()];
     for (place, amount) in known.iter().enumerate() {

@@ -20,7 +20,8 @@ fn file(rows: &[Row], is_rounded: bool) -> Vec<Channel> {
     channels.finish(is_rounded)
 }
 
-/// Books the first row of a file over known amounts. Returns the sums drawn and fed in, and whether anything changed.
+/// Books the first row of a file over known amounts. Returns the sums drawn and fed in, and whether anything
+/// changed.
 fn book(known: Row, rows: &[Row], is_rounded: bool) -> ([i64; 2], bool) {
     let labels: Vec<Channel> = known.iter().map(|(label, _)| Channel::labelled(label)).collect();
     let channels = file(rows, is_rounded);

@@ -13,7 +13,8 @@ use crate::layout::{Sample, has_day_columns, is_stamp};
 /// A number above this multiple of its column's largest sampled value is a sum or an id.
 const MAX_VALUE_RATIO: f64 = 2.0;
 
-/// Whether a cell is what programs write for a time that they can't show: `########`, `#VALUE!`, `Invalid Date`.
+/// Whether a cell is what programs write for a time that they can't show: `########`, `#VALUE!`,
+/// `Invalid Date`.
 fn is_error(cell: &str) -> bool {
     const WORDS: &[&str] = &["invalid", "error", "err", "nat", "fehler", "ungultig"];
     cell.starts_with("###")
@@ -25,7 +26,8 @@ fn has_number(row: &Row) -> bool {
     row.cells.iter().any(|cell| is_number(cell))
 }
 
-/// If `row` may be a heading, and such rows come between it and rows with a time, the column of the times. `next` is the row below.
+/// If `row` may be a heading, and such rows come between it and rows with a time, the column of the times.
+/// `next` is the row below.
 ///
 /// A single row counts only if its time is an error, since it may hold sums or ids instead.
 pub(super) fn stamp_below(row: &Row, next: &Row, rows: &mut Lookahead<'_>) -> Result<Option<usize>, Error> {

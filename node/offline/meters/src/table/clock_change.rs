@@ -64,7 +64,8 @@ impl ClockChanges {
     }
 }
 
-/// Looks at a value of a table that numbers the intervals of each day. It ends `elapsed` seconds after midnight.
+/// Looks at a value of a table that numbers the intervals of each day. It ends `elapsed` seconds after
+/// midnight.
 pub(super) fn observe_numbered(line: u64, day: Day, elapsed: i64, layout: &Layout, report: &mut Report) {
     if elapsed <= SHORTEST_DAY {
         return;

@@ -50,7 +50,8 @@ fn names_flow(row: &Row, columns: &[usize]) -> bool {
         .any(|column| Heading::read(cell(row, *column)).flow().is_some())
 }
 
-/// The first column in which `next` has a date or a time and `row` has none: `row` may be the last row of a heading.
+/// The first column in which `next` has a date or a time and `row` has none: `row` may be the last row of a
+/// heading.
 pub(super) fn stamp_below(row: &Row, next: &Row) -> Option<usize> {
     let has_time = |column: &usize| ParsedTime::parse(cell(next, *column), None).is_some();
     let columns: Vec<usize> = (0..next.cells.len()).filter(has_time).collect();
@@ -144,7 +145,8 @@ impl Header<'_> {
         heading
     }
 
-    /// Where the rows have more cells than a heading, moves it right by up to `offset` columns, and numbers those without a name.
+    /// Where the rows have more cells than a heading, moves it right by up to `offset` columns, and numbers
+    /// those without a name.
     pub(super) fn widen(&self, heading: &mut Row, offset: u16) {
         let named = filled_width(&heading.cells);
         let used = self
@@ -173,7 +175,8 @@ impl Header<'_> {
         heading.cells = (0..used).map(name).collect();
     }
 
-    /// The texts that may state the unit of the listed column: its heading, columns of units, the cells around its heading, and titles.
+    /// The texts that may state the unit of the listed column: its heading, columns of units, the cells
+    /// around its heading, and titles.
     pub(super) fn captions(&self, heading: &Row, options: &Options) -> Vec<String> {
         let columns = || 0..heading.cells.len();
         let Some(own) = columns()
@@ -334,7 +337,8 @@ impl Header<'_> {
         }
     }
 
-    /// Where headings repeat, a row above says whose each group of columns is: `Anna;;Ben;` over `Bezug;Einspeisung;Bezug;Einspeisung`.
+    /// Where headings repeat, a row above says whose each group of columns is: `Anna;;Ben;` over
+    /// `Bezug;Einspeisung;Bezug;Einspeisung`.
     fn name_groups(&self, heading: &Row, values: &[usize], title: &mut Title) {
         let is_value = |column: &usize| {
             let heading = Heading::read(cell(heading, *column));

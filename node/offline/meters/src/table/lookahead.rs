@@ -119,7 +119,8 @@ impl<'a> Lookahead<'a> {
         self.scanned_bytes
     }
 
-    /// Shows `visit` the coming rows until it returns `false`. Returns `false` if the window was full before that.
+    /// Shows `visit` the coming rows until it returns `false`. Returns `false` if the window was full before
+    /// that.
     pub(super) fn scan(&mut self, mut visit: impl FnMut(&Row) -> bool) -> Result<bool, Error> {
         let mut row = Row::default();
         for packed in &self.ahead {

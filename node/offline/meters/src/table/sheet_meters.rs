@@ -79,7 +79,8 @@ impl Sheet {
     }
 }
 
-/// The house that a sheet is named after: `Anna` of `Anna Verbrauch`. `None` for names like `Sheet2`, `June` or `Hourly`.
+/// The house that a sheet is named after: `Anna` of `Anna Verbrauch`. `None` for names like `Sheet2`, `June`
+/// or `Hourly`.
 pub(super) fn house(sheet: &str) -> Option<String> {
     let is_direction = |word: &String| Quantity::of_word(word).is_some() || word == "pv";
     let parts = sheet
@@ -103,7 +104,8 @@ pub(super) fn house(sheet: &str) -> Option<String> {
     (is_id || !is_other && !words(name).iter().all(is_generic)).then(|| name.to_owned())
 }
 
-/// Whether sheets with different names have the same column for the same days. `first` is the workbook's first row.
+/// Whether sheets with different names have the same column for the same days. `first` is the workbook's
+/// first row.
 pub(super) fn has_sheet_per_house(first: &Row, rows: &mut Lookahead<'_>) -> Result<bool, Error> {
     let mut sheets: Vec<Sheet> = Vec::new();
     let mut read = |row: &Row| {

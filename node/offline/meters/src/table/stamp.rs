@@ -50,8 +50,9 @@ impl Stamp {
         }
     }
 
-    /// The interval in Unix seconds, if the neighbouring rows are a step away. It is the same for all values of a row, which spares
-    /// each of them the time zone. `None` near a clock change, where it depends on the register's other values.
+    /// The interval in Unix seconds, if the neighbouring rows are a step away. It is the same for all values
+    /// of a row, which spares each of them the time zone. `None` near a clock change, where it depends on the
+    /// register's other values.
     pub(crate) fn usual_span(self, layout: &Layout) -> Option<TimeSpan> {
         let seconds = |moment| match moment {
             Moment::Exact(seconds) => Some(seconds),
@@ -157,7 +158,8 @@ fn complete_quarter_hour(seconds: i64) -> i64 {
     }
 }
 
-/// The start by the new clock, if a row begins just as the clocks change and has the old clock's time for that: `02:00` to `01:15`.
+/// The start by the new clock, if a row begins just as the clocks change and has the old clock's time for
+/// that: `02:00` to `01:15`.
 pub(super) fn start_by_new_clock(from: Moment, until: Moment, layout: &Layout) -> Option<DateTime> {
     let (Moment::Local(from), Moment::Local(until)) = (from, until) else {
         return None;
@@ -172,7 +174,8 @@ pub(super) fn start_by_new_clock(from: Moment, until: Moment, layout: &Layout) -
     (1..=HOUR).contains(&clock_seconds(start, until)).then_some(start)
 }
 
-/// How long a value lasts in a table whose `step` is whole days. `to_neighbour` is the seconds to the row at its other end.
+/// How long a value lasts in a table whose `step` is whole days. `to_neighbour` is the seconds to the row at
+/// its other end.
 pub(super) fn calendar_length(local: DateTime, step: i64, to_neighbour: Option<i64>) -> Option<Span> {
     match to_neighbour {
         Some(seconds) if is_calendar_step(seconds, step) => Span::new().try_days(seconds / DAY).ok(),

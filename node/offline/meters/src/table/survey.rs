@@ -58,8 +58,8 @@ impl Seen {
         is_new
     }
 
-    /// Whether a cell is an unsigned number that can add nothing: the texts are full, and its mark has been proved. This spares
-    /// most cells the full look.
+    /// Whether a cell is an unsigned number that can add nothing: the texts are full, and its mark has been
+    /// proved. This spares most cells the full look.
     fn has_number_like(&self, cell: &str) -> bool {
         let mut non_digits = cell.bytes().filter(|byte| !byte.is_ascii_digit());
         self.texts.len() >= MAX_TEXTS

@@ -173,7 +173,8 @@ fn the_encoding_does_not_matter() {
     assert_eq!(read(latin, "").flows(), TWO);
 }
 
-/// A feed with North American summer time and this offset. Its readings are `(hours after 1 November 2026, 00:00 UTC, Wh)`.
+/// A feed with North American summer time and this offset. Its readings are
+/// `(hours after 1 November 2026, 00:00 UTC, Wh)`.
 fn american(offset: i64, readings: &[(u64, i64)]) -> String {
     let readings = readings.iter().map(|(hour, value)| {
         let start = NOVEMBER * 900 + hour * 3_600;

@@ -1,4 +1,5 @@
-//! Why a ledger can't compute a variant's agreements, and gets the study's quantities as firm deliveries instead.
+//! Why a ledger can't compute a variant's agreements, and gets the study's quantities as firm deliveries
+//! instead.
 
 use std::fmt;
 
@@ -18,7 +19,8 @@ pub(crate) enum FirmReason {
 }
 
 impl FirmReason {
-    /// Returns the reason that follows from the terms and the rules, if any. `has_dates` says whether an agreement or a party has dates.
+    /// Returns the reason that follows from the terms and the rules, if any. `has_dates` says whether an
+    /// agreement or a party has dates.
     pub(super) fn of(community: &Model, has_dates: bool, rules: u32) -> Option<Self> {
         if community.physical_agreements().any(|ppa| ppa.share.is_some()) {
             return Some(Self::Share);

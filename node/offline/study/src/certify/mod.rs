@@ -1,4 +1,5 @@
-//! Plans the certification of a study: what to book in a ledger, what its seals must show, and what to add to the results.
+//! Plans the certification of a study: what to book in a ledger, what its seals must show, and what to add to
+//! the results.
 //!
 //! The caller talks to the cluster (docs/study.md).
 
@@ -136,8 +137,9 @@ impl<'a> Certification<'a> {
         &self.groups
     }
 
-    /// Takes the ages that the ledger gave to [`Group::agreements`]. If sellers would take other turns with them than in the tables,
-    /// it replaces the group by one that books the agreements as firm deliveries, and returns true.
+    /// Takes the ages that the ledger gave to [`Group::agreements`]. If sellers would take other turns with
+    /// them than in the tables, it replaces the group by one that books the agreements as firm deliveries,
+    /// and returns true.
     pub fn adapt_to_ages(&mut self, group: usize, ages: &[u64]) -> Result<bool, Error> {
         let group = &mut self.groups[group];
         if ages.len() < 2
@@ -175,7 +177,8 @@ impl<'a> Certification<'a> {
         notes
     }
 
-    /// Adds the period's bills and orders to the results that [`Study::write`] has put into `folder`, and returns their manifest.
+    /// Adds the period's bills and orders to the results that [`Study::write`] has put into `folder`, and
+    /// returns their manifest.
     pub fn write(&self, folder: &Path, cluster: &str) -> Result<ManifestEntry, Error> {
         let read = || -> io::Result<Manifest> {
             Ok(serde_json::from_str(&manifest::read(folder, manifest::FILE)?)?)
@@ -262,13 +265,15 @@ impl ManifestEntry {
         (Certified::entry(&self.digest()), self.certified.epochs.start)
     }
 
-    /// Returns the parameters of `asset.upsert` and of `balancing.setSettlement` that make the asset due for sealing.
+    /// Returns the parameters of `asset.upsert` and of `balancing.setSettlement` that make the asset due for
+    /// sealing.
     pub fn bookings(&self) -> [Value; 2] {
         let (id, epoch) = self.seal();
         [layout::asset(&id, None, None), layout::total(&id, epoch, 0, 0)]
     }
 
-    /// Writes the manifest, and has the report say that it is certified. Call this once the entry's seal is signed.
+    /// Writes the manifest, and has the report say that it is certified. Call this once the entry's seal is
+    /// signed.
     pub fn finish(self) -> Result<(), Error> {
         let report = manifest::read(&self.folder, manifest::REPORT)
             .map_err(|error| Error::File(self.folder.join(manifest::REPORT), error.into()))?;

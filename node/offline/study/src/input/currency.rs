@@ -22,7 +22,8 @@ const PRICES: [&str; 11] = [
 /// Currencies that are written `$`.
 const DOLLARS: [&str; 8] = ["USD", "AUD", "CAD", "NZD", "SGD", "HKD", "TWD", "MXN"];
 
-/// The currency that a unit or a name stands for. `None` for anything else, such as `ct`: a hundredth of any currency.
+/// The currency that a unit or a name stands for. `None` for anything else, such as `ct`: a hundredth of any
+/// currency.
 pub(super) fn code(unit: &str) -> Option<&'static str> {
     Some(match unit.trim().to_lowercase().as_str() {
         "€" | "eur" | "euro" | "euros" => "EUR",

@@ -1,4 +1,5 @@
-//! Merges each meter's values across files: duplicates count once, and differing values are ranked as `community import` does.
+//! Merges each meter's values across files: duplicates count once, and differing values are ranked as
+//! `community import` does.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -106,7 +107,8 @@ impl SeriesWriter {
 pub(crate) struct FileValues {
     channels: Channels,
     series: Vec<Option<SeriesWriter>>,
-    /// Channel, epoch and value. In a wide table each store misses the cache, and a tight loop waits for many misses at once.
+    /// Channel, epoch and value. In a wide table each store misses the cache, and a tight loop waits for many
+    /// misses at once.
     pending: Vec<(usize, u64, i32)>,
     /// The first value above [`LARGEST`].
     pub(crate) too_large: Option<meters::Value>,
@@ -223,7 +225,8 @@ struct Source {
 }
 
 impl Source {
-    /// A column of nothing but zeros is a direction that wasn't used, unless it corrects the same column of an earlier entry.
+    /// A column of nothing but zeros is a direction that wasn't used, unless it corrects the same column of
+    /// an earlier entry.
     fn counts(&self, all: &[Self]) -> bool {
         let has = |file: usize, label: &Arc<str>, is_zero: bool| {
             all.iter()
@@ -335,7 +338,8 @@ impl Deduplicator {
         }
     }
 
-    /// Passes each amount of a meter to `count` once, however many files have it, and frees the meter's values.
+    /// Passes each amount of a meter to `count` once, however many files have it, and frees the meter's
+    /// values.
     pub(crate) fn drain(&mut self, meter: &str, mut count: impl FnMut(u64, i64)) -> Result<(), Conflict> {
         let sources = self.meters.remove(meter).unwrap_or_default();
         let mut pages: Vec<(u64, &Source, &Page)> = Vec::new();
@@ -406,7 +410,8 @@ fn merge(
     Ok(())
 }
 
-/// Puts a file's values over the known ones that don't outrank them. Returns those that were replaced, and their corrections.
+/// Puts a file's values over the known ones that don't outrank them. Returns those that were replaced, and
+/// their corrections.
 fn overlay<'a>(
     known: &mut Vec<Held<'a>>,
     new: &[Held<'a>],

@@ -34,7 +34,8 @@ impl CommunityError {
         }
     }
 
-    /// Names the offending key by its dotted path, in which numbers index lists. In a variant, only `word` counts.
+    /// Names the offending key by its dotted path, in which numbers index lists. In a variant, only `word`
+    /// counts.
     pub(crate) fn at(self, key: impl Into<Box<str>>) -> Self {
         Self {
             key: key.into(),
@@ -94,8 +95,8 @@ impl CommunityError {
         self
     }
 
-    /// Sets the line, unless known, to that of `key`, or of `word` within `part` of the text, or else to the start of a `part` that is not the
-    /// whole file.
+    /// Sets the line, unless known, to that of `key`, or of `word` within `part` of the text, or else to the
+    /// start of a `part` that is not the whole file.
     pub(crate) fn located(mut self, text: &str, part: Range<usize>) -> Self {
         self.line = self
             .line

@@ -16,7 +16,8 @@ const YEARS: u64 = 30;
 const VALUES: u64 = 500_000_000;
 /// Variants × quarter-hours, the rows of the `quarters` table: up to 56 bytes each.
 const ROWS: u64 = 40_000_000;
-/// Variants × members × quarter-hours, the rows of the `member_quarters` table. They take disk space, not memory.
+/// Variants × members × quarter-hours, the rows of the `member_quarters` table. They take disk space, not
+/// memory.
 const MEMBER_ROWS: u64 = 100_000_000;
 /// Price and CO2 series: 8 bytes a quarter-hour each.
 pub(crate) const SERIES: usize = 100;
@@ -34,7 +35,8 @@ const LINE_ROWS: u64 = 100_000_000;
 pub(crate) const TRIPS: usize = 100;
 /// Members × quarter-hours of all schedule files.
 pub(crate) const SCHEDULE_ROWS: usize = 40_000_000;
-/// No sum of watt-hours or of millionths of the currency may exceed this, which leaves room for differences of sums.
+/// No sum of watt-hours or of millionths of the currency may exceed this, which leaves room for differences
+/// of sums.
 pub(crate) const LARGEST_SUM: i128 = 1 << 61;
 
 pub(crate) fn check_member_rows(
@@ -84,7 +86,8 @@ pub(crate) fn check_battery_kinds(count: usize, epochs: &Range<u64>) -> Result<(
     )
 }
 
-/// Whether owners can be planned in turn. A larger study isn't refused, because planning for one customer takes no such memory.
+/// Whether owners can be planned in turn. A larger study isn't refused, because planning for one customer
+/// takes no such memory.
 pub(crate) fn allows_turns(agreements: usize, epochs: &Range<u64>) -> bool {
     let quarters = epochs.end.saturating_sub(epochs.start);
     quarters.saturating_mul(agreements as u64) <= TURN_AGREEMENT_STEPS

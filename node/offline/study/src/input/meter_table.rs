@@ -51,8 +51,8 @@ pub struct MeterReading {
 }
 
 impl MeterTable {
-    /// Reads all meters of some files, as a study reads its members' meters. Paths may have wildcards, `layout` is TOML, and
-    /// `time_zone` is for files that specify none.
+    /// Reads all meters of some files, as a study reads its members' meters. Paths may have wildcards,
+    /// `layout` is TOML, and `time_zone` is for files that specify none.
     pub fn read(patterns: &[PathBuf], layout: &str, time_zone: Option<&str>) -> Result<MeterReading, Error> {
         Self::read_with_warnings(patterns, layout, time_zone).map(|(reading, _)| reading)
     }

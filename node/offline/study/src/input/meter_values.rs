@@ -210,7 +210,8 @@ impl MeterValues {
         self.spread_warning = Some(warning);
     }
 
-    /// Reads the community's price and CO2 series for the epochs of these values. [`Self::load`] includes this.
+    /// Reads the community's price and CO2 series for the epochs of these values. [`Self::load`] includes
+    /// this.
     pub(crate) fn load_series(&mut self, community: &Model, folder: &Path) -> Result<(), Error> {
         folder.clone_into(&mut self.schedules.folder);
         folder.clone_into(&mut self.market_files.folder);

@@ -2,7 +2,8 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Returns the results of `job` for `0..count` in order, or the error of the lowest index. No job is started after an error.
+/// Returns the results of `job` for `0..count` in order, or the error of the lowest index. No job is started
+/// after an error.
 pub(super) fn try_map<T: Send, E: Send>(
     count: usize,
     most_threads: usize,

@@ -11,11 +11,14 @@ pub enum PriceRule {
     MidMarket,
     /// Between `sell` and `buy`, by the ratio of supply to demand: higher when energy is scarce.
     SupplyDemand,
-    /// Shared energy is free, so the members share the supplier's bill and its payment within each quarter-hour.
+    /// Shared energy is free, so the members share the supplier's bill and its payment within each
+    /// quarter-hour.
     BillSharing,
-    /// The members share the supplier's bill and its payment over the whole study: one buying price, one selling price.
+    /// The members share the supplier's bill and its payment over the whole study: one buying price, one
+    /// selling price.
     BillSharingPeriod,
-    /// What one more kWh would cost or earn the community: `buy` when the members need more than they offer, else `sell`.
+    /// What one more kWh would cost or earn the community: `buy` when the members need more than they offer,
+    /// else `sell`.
     Marginal,
 }
 

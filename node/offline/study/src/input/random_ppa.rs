@@ -1,4 +1,5 @@
-//! `[random_ppa]`: generates agreements from a seed. Sweeping the seed shows how much a result depends on who trades with whom.
+//! `[random_ppa]`: generates agreements from a seed. Sweeping the seed shows how much a result depends on who
+//! trades with whom.
 
 use crate::CommunityError;
 use crate::input::community::Model;
@@ -14,7 +15,8 @@ impl Model {
         self.draw_agreements(sellers, false)
     }
 
-    /// Pairs that have an agreement are left out; with `counts_void`, as in results of format 1, even if it is for no energy.
+    /// Pairs that have an agreement are left out; with `counts_void`, as in results of format 1, even if it
+    /// is for no energy.
     pub(crate) fn draw_agreements(
         &mut self,
         sellers: &[usize],

@@ -1,4 +1,5 @@
-//! Expands wildcards, and records what a study was computed from, for the manifest. Files are hashed in the background.
+//! Expands wildcards, and records what a study was computed from, for the manifest. Files are hashed in the
+//! background.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -44,8 +45,8 @@ impl Sources {
         self.meter_files = self.start(folder, paths.map(|path| ("meters", path.clone())).collect());
     }
 
-    /// Records the terms, and starts hashing the other files that the variants name. Both replace those of an earlier study of the
-    /// same meter values.
+    /// Records the terms, and starts hashing the other files that the variants name. Both replace those of an
+    /// earlier study of the same meter values.
     pub(crate) fn add_terms(&mut self, text: &str, folder: &Path, files: BTreeSet<(&'static str, PathBuf)>) {
         self.terms = Some(text.to_owned());
         self.terms_file = None;

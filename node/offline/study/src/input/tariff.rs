@@ -74,7 +74,8 @@ impl Curve {
 /// One tariff over a timeline. Days on which the same entries of `at` apply share their 96 slots.
 pub(crate) struct Schedule {
     curves: Vec<Curve>,
-    /// For each kind of day and each quarter-hour on the clock: the curves of `buy`, `sell`, `grid` and `grid_community`.
+    /// For each kind of day and each quarter-hour on the clock: the curves of `buy`, `sell`, `grid` and
+    /// `grid_community`.
     slots: Vec<[usize; 4]>,
     /// By day: its first slot.
     days: Vec<usize>,
@@ -188,8 +189,8 @@ enum SharingCurve {
     Rule(PriceRule),
 }
 
-/// Every member's prices and the grid's CO2 intensity in every quarter-hour. Looking up a tariff takes constant time, and the
-/// table's size does not depend on the number of members.
+/// Every member's prices and the grid's CO2 intensity in every quarter-hour. Looking up a tariff takes
+/// constant time, and the table's size does not depend on the number of members.
 pub(crate) struct PriceTable {
     pub(crate) timeline: Arc<Timeline>,
     pub(crate) tariffs: Vec<Schedule>,

@@ -1,5 +1,5 @@
-//! Refuses quantities like `"1,500 Wh"`, whose mark may separate thousands or decimals. `"1.500 kWh"` is a common way to
-//! write a fraction, so it is read as one, with a warning.
+//! Refuses quantities like `"1,500 Wh"`, whose mark may separate thousands or decimals. `"1.500 kWh"` is a
+//! common way to write a fraction, so it is read as one, with a warning.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,8 @@ const NAMES: [&str; 8] = [
     "name", "parent", "seller", "buyer", "member", "meters", "column", "serves",
 ];
 
-/// Checks a community file with its variants and sweeps, and returns the warnings. Invalid TOML is left to the caller.
+/// Checks a community file with its variants and sweeps, and returns the warnings. Invalid TOML is left to
+/// the caller.
 pub(super) fn check(text: &str) -> Result<BTreeSet<String>, CommunityError> {
     let mut warnings = BTreeSet::new();
     check_value(

@@ -110,7 +110,8 @@ pub(crate) fn read_all(
     Ok(count)
 }
 
-/// Gives a file's trades to the variants that use it. Returns the number of rows within the timeline, unless the file has no rows.
+/// Gives a file's trades to the variants that use it. Returns the number of rows within the timeline, unless
+/// the file has no rows.
 pub(crate) fn read(
     path: &Path,
     variants: &mut [VariantModel],

@@ -1,5 +1,5 @@
-//! Expands a community file into its variants: the baseline, the file as written, each `[[variant]]` and their sweep
-//! combinations.
+//! Expands a community file into its variants: the baseline, the file as written, each `[[variant]]` and
+//! their sweep combinations.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -156,7 +156,8 @@ fn reorders_agreements(described: &Model, change: &Table) -> bool {
     !listed.into_iter().flatten().filter_map(place).is_sorted()
 }
 
-/// Refuses changes that would affect the meter values or the series, which are read only once, or the choice of results.
+/// Refuses changes that would affect the meter values or the series, which are read only once, or the choice
+/// of results.
 fn same_meters(described: &Model, change: &Table) -> Result<(), CommunityError> {
     if let Some(key) = [
         "files",

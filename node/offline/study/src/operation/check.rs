@@ -237,7 +237,8 @@ pub(super) fn warnings(community: &Model, terms: &billing::Terms) -> Vec<String>
         .collect()
 }
 
-/// Names the agreements and the sharing whose fixed price is far above all of the supplier's, if those are fixed too.
+/// Names the agreements and the sharing whose fixed price is far above all of the supplier's, if those are
+/// fixed too.
 fn suspect_prices(terms: &billing::Terms) -> Vec<&str> {
     let mut highest = 0_i64;
     for (_, rate) in terms.tariffs.iter().flat_map(|tariff| &tariff.buy.entries) {

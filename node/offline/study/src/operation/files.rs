@@ -11,11 +11,13 @@ use crate::input::community::layouts::FilesBlock;
 use crate::input::series::SeriesFiles;
 use crate::input::sources::expand_glob;
 
-/// Prices are read for this many quarter-hours from the start, which bounds the memory that a mistyped year can take.
+/// Prices are read for this many quarter-hours from the start, which bounds the memory that a mistyped year
+/// can take.
 const LONGEST_SERIES: u64 = 100 * 366 * 96;
 
 impl Operation {
-    /// Reads the series that the terms use, as far as their files go. A quarter-hour without a row has no price.
+    /// Reads the series that the terms use, as far as their files go. A quarter-hour without a row has no
+    /// price.
     pub fn series(&self) -> Result<SeriesSet, Error> {
         let used = self.terms.series_names();
         let start = self.terms.start;
@@ -54,7 +56,8 @@ impl Operation {
         Ok(all)
     }
 
-    /// Returns the layout for reading a file strictly: that of the entry in `files` that matches it, or else the default.
+    /// Returns the layout for reading a file strictly: that of the entry in `files` that matches it, or else
+    /// the default.
     pub fn layout_for(&self, file: &Path) -> Result<Layout, Error> {
         let file = file.canonicalize().ok();
         let entry = self.community.files.iter().find(|files| {

@@ -115,7 +115,8 @@ fn check_meters(community: &Model) -> Result<(), CommunityError> {
     Ok(())
 }
 
-/// Whether a member's name is a code such as `House_01` or `AT0042`. A digit isn't enough: `Huber2` names a person.
+/// Whether a member's name is a code such as `House_01` or `AT0042`. A digit isn't enough: `Huber2` names a
+/// person.
 pub(super) fn is_code(name: &str) -> bool {
     const NOUNS: &[&str] = &[
         "apartment",

@@ -1,7 +1,7 @@
 //! A community file as a cluster operates it: one variant, with stable ids and with dates resolved to epochs.
 //!
-//! `check` refuses what only a study can have, `ids` and `terms` translate the rest, and `files` finds the meter files and reads the
-//! price series.
+//! `check` refuses what only a study can have, `ids` and `terms` translate the rest, and `files` finds the
+//! meter files and reads the price series.
 
 mod check;
 mod files;
@@ -26,7 +26,8 @@ pub struct Operation {
     pub time_zone: String,
     /// `None` for the file as written.
     pub variant: Option<String>,
-    /// Ids have no prefix. Memberships are clipped to the operation, and meters and agreements to their members, so a span may be empty.
+    /// Ids have no prefix. Memberships are clipped to the operation, and meters and agreements to their
+    /// members, so a span may be empty.
     pub terms: billing::Terms,
     /// In the order of the terms' members.
     pub members: Vec<Party>,
@@ -63,7 +64,8 @@ pub fn check_iban(text: &str) -> Result<(), CommunityError> {
 }
 
 impl Operation {
-    /// Reads a community file, but none of the files that it names. `variant` overrides the one in `[operation]`.
+    /// Reads a community file, but none of the files that it names. `variant` overrides the one in
+    /// `[operation]`.
     pub fn read(file: &Path, variant: Option<&str>) -> Result<Self, Error> {
         Self::of(&Source::read(file)?, variant)
     }
@@ -78,7 +80,8 @@ impl Operation {
         self.located(CommunityError::about(word, message).into())
     }
 
-    /// Returns the names that would be ids in the ledger only because a member lacks `id` or `meters`, and are not `recorded` yet.
+    /// Returns the names that would be ids in the ledger only because a member lacks `id` or `meters`, and
+    /// are not `recorded` yet.
     pub fn names_as_ids(&self, recorded: Option<&billing::Terms>) -> Vec<&str> {
         let members = recorded.iter().flat_map(|terms| &terms.members);
         let known: BTreeSet<&String> = members
@@ -96,7 +99,8 @@ impl Operation {
         exposed.map(|member| member.name.as_str()).collect()
     }
 
-    /// Returns the members with `meters = []` that have a `recorded` meter of their own name, which is what that meant in 0.3.0.
+    /// Returns the members with `meters = []` that have a `recorded` meter of their own name, which is what
+    /// that meant in 0.3.0.
     pub fn dropped_default_meters(&self, recorded: Option<&billing::Terms>) -> Vec<&str> {
         let members = self.terms.members.iter().zip(&self.community.member);
         let dropped = members.filter(|(member, written)| {

@@ -1,4 +1,5 @@
-//! Writes the table `line_quarters` of a study with lines, with a row for each variant, line and quarter-hour.
+//! Writes the table `line_quarters` of a study with lines, with a row for each variant, line and
+//! quarter-hour.
 
 use std::ops::Range;
 

@@ -157,9 +157,10 @@ impl Certified {
     }
 }
 
-/// Returns the digest of the meter values, however they were supplied. It covers the first epoch and the one after the last (8 bytes
-/// each), then for each member and epoch the watt-hours used and produced (4 bytes each), and then for each served meter,
-/// by id, and each epoch the watt-hours drawn (4 bytes), all little-endian.
+/// Returns the digest of the meter values, however they were supplied. It covers the first epoch and the one
+/// after the last (8 bytes each), then for each member and epoch the watt-hours used and produced (4 bytes
+/// each), and then for each served meter, by id, and each epoch the watt-hours drawn (4 bytes), all
+/// little-endian.
 pub(crate) fn meter_values_digest(study: &Study) -> String {
     let mut hasher = Hasher::default();
     let mut bytes = Vec::new();

@@ -1,6 +1,7 @@
 //! Writes the optional table `member_quarters`, with a row for each variant, quarter-hour and member.
 //!
-//! The rows are not kept during the study. Each variant is traded again, and written in parts of bounded size.
+//! The rows are not kept during the study. Each variant is traded again, and written in parts of bounded
+//! size.
 
 use std::ops::Range;
 use std::path::Path;

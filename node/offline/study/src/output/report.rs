@@ -246,7 +246,8 @@ fn flows(variant: &Variant, outcome: &Outcome, details: &Details) -> Value {
     if others > 0 {
         names.push(format!("{others} others"));
     }
-    // Own use stays in the house. Producers stand on the left, users on the right: so each member has two nodes.
+    // Own use stays in the house. Producers stand on the left, users on the right: so each member has two
+    // nodes.
     let count = names.len();
     let mut sums = BTreeMap::<(usize, usize), i64>::new();
     for (account, node) in outcome.accounts.iter().zip(&node) {

@@ -1,4 +1,5 @@
-//! Reduces columns of `quarters` to a few hundred points each, so that the report stays small for a study of any length.
+//! Reduces columns of `quarters` to a few hundred points each, so that the report stays small for a study of
+//! any length.
 
 use std::ops::Range;
 
@@ -53,8 +54,8 @@ impl Periods {
         }
     }
 
-    /// Adds a column's mean, lowest and highest value in each period, and returns the index of that series. Empty cells don't
-    /// count; a column without any value has no series.
+    /// Adds a column's mean, lowest and highest value in each period, and returns the index of that series.
+    /// Empty cells don't count; a column without any value has no series.
     pub(super) fn add(&mut self, column: &[Option<f64>]) -> Option<usize> {
         column.iter().flatten().next()?;
         let known = |rows: &Range<usize>| column[rows.clone()].iter().flatten().copied();

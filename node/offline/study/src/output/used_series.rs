@@ -1,7 +1,7 @@
 //! Writes and reads `used_series.csv`: the price and CO2 series as the study used them.
 //!
-//! It has a row per quarter-hour, and after `epoch` a column per `[[series]]` block, in the order of the community file. Values are
-//! millionths of the currency per kWh, or grams per kWh.
+//! It has a row per quarter-hour, and after `epoch` a column per `[[series]]` block, in the order of the
+//! community file. Values are millionths of the currency per kWh, or grams per kWh.
 
 use std::io;
 use std::ops::Range;

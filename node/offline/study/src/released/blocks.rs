@@ -1,6 +1,7 @@
 //! The public structs for the blocks of a community file.
 //!
-//! Each shows a part of the model. Its `apply_to` returns that part with the struct's own values, which a program may have changed.
+//! Each shows a part of the model. Its `apply_to` returns that part with the struct's own values, which a
+//! program may have changed.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -27,7 +28,8 @@ pub struct MeterFiles {
     pub layout: meters::Options,
 }
 
-/// What energy costs and earns, without VAT and monthly fees. Of a price that follows a series, it has the fixed part.
+/// What energy costs and earns, without VAT and monthly fees. Of a price that follows a series, it has the
+/// fixed part.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tariff {
@@ -93,7 +95,8 @@ pub struct Agreement {
     pub seller: String,
     /// A member's name.
     pub buyer: String,
-    /// The price per kWh where no entry of `at` applies; of a series, the fixed part. See [`super::Community::fixed_price`].
+    /// The price per kWh where no entry of `at` applies; of a series, the fixed part. See
+    /// [`super::Community::fixed_price`].
     pub price: Price,
     /// The cap per quarter-hour.
     pub at_most: Option<WattHours>,
@@ -112,7 +115,8 @@ pub struct Sharing {
     /// Each member's share under a fixed key.
     #[serde(default)]
     pub shares: BTreeMap<String, Share>,
-    /// Members who are served before the others, group by group: those of the house before those of the street.
+    /// Members who are served before the others, group by group: those of the house before those of the
+    /// street.
     #[serde(default)]
     pub first: Vec<Vec<String>>,
 }

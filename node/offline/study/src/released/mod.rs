@@ -1,4 +1,5 @@
-//! The public view of a community. Programs build these structs as literals, so most of them can't gain fields.
+//! The public view of a community. Programs build these structs as literals, so most of them can't gain
+//! fields.
 //!
 //! New terms therefore go into the private [`Model`]. Only this module converts between the two.
 
@@ -44,7 +45,8 @@ pub struct Community {
     pub sharing: Option<Sharing>,
     /// What the public fields were copied from. [`Self::to_model`] adds a program's changes to them.
     pub(crate) model: Arc<Model>,
-    /// Carries a variant's further results to [`crate::Study::assess`], because no struct between the two has room for them.
+    /// Carries a variant's further results to [`crate::Study::assess`], because no struct between the two has
+    /// room for them.
     pub(crate) results: Option<Arc<Details>>,
 }
 
@@ -67,7 +69,8 @@ impl From<Model> for Community {
     }
 }
 
-/// Applies each public entry to the one that it was copied from. Entries that a program has appended have none.
+/// Applies each public entry to the one that it was copied from. Entries that a program has appended have
+/// none.
 fn apply_all<P, M>(public: &[P], model: &[M], apply: fn(&P, Option<&M>) -> M) -> Vec<M> {
     let entries = public.iter().enumerate();
     entries
@@ -76,7 +79,8 @@ fn apply_all<P, M>(public: &[P], model: &[M], apply: fn(&P, Option<&M>) -> M) ->
 }
 
 impl Community {
-    /// Returns the model with the values of the public fields. `tariff` and `grid_co2` are only summaries, and have no effect.
+    /// Returns the model with the values of the public fields. `tariff` and `grid_co2` are only summaries,
+    /// and have no effect.
     pub(crate) fn to_model(&self) -> Model {
         let model = &*self.model;
         Model {
@@ -98,7 +102,8 @@ impl Community {
         self.model.ppa.get(agreement)?.prices.is_empty().then_some(price)
     }
 
-    /// Returns how to read `files`, which is borrowed from [`Self::files`]. A layout file's path is relative to `folder`.
+    /// Returns how to read `files`, which is borrowed from [`Self::files`]. A layout file's path is relative
+    /// to `folder`.
     pub fn layout_of(&self, files: &MeterFiles, folder: &Path) -> Result<Layout, Error> {
         // Two entries that read one path by different layout files have equal public fields.
         let by_path = || self.files.iter().position(|entry| entry.path == files.path);
@@ -113,7 +118,8 @@ impl Community {
         self.model.has_lines()
     }
 
-    /// Returns the index of the member with this name, or else of all who match it as a pattern in which `*` stands for any text.
+    /// Returns the index of the member with this name, or else of all who match it as a pattern in which `*`
+    /// stands for any text.
     #[doc(hidden)]
     pub fn members_matching(&self, pattern: &str) -> Vec<usize> {
         battery::matching(self.member.iter().map(|member| &member.name), pattern)
@@ -159,7 +165,8 @@ impl MeterValues {
         Self::load(&community.to_model(), folder)
     }
 
-    /// Reads the community's price and CO2 series for the epochs of these values. [`Self::read`] includes this.
+    /// Reads the community's price and CO2 series for the epochs of these values. [`Self::read`] includes
+    /// this.
     pub fn read_series(&mut self, community: &Community, folder: &Path) -> Result<(), Error> {
         self.load_series(&community.to_model(), folder)
     }

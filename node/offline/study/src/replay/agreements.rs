@@ -8,7 +8,8 @@ use crate::certify::layout::agreement_name;
 use crate::trade::observation::Energy;
 
 impl Replay {
-    /// Returns the watt-hours that each of the [agreements](Self::agreements) delivers with the replay's own meter values.
+    /// Returns the watt-hours that each of the [agreements](Self::agreements) delivers with the replay's own
+    /// meter values.
     #[doc(hidden)]
     pub fn delivered(&self, epoch: u64) -> &[i64] {
         &self.energy[self.index(epoch)].agreements

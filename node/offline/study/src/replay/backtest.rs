@@ -1,7 +1,7 @@
 //! Steps a replay with the cluster's market, but without a cluster (docs/guides/agents.md).
 //!
-//! The batteries, the auction and the bills are those that a simulated run uses. Only the backing of fills is restated here, for the
-//! replay's flat layout, in which no asset above a member has a contract.
+//! The batteries, the auction and the bills are those that a simulated run uses. Only the backing of fills is
+//! restated here, for the replay's flat layout, in which no asset above a member has a contract.
 
 use market::auction::{Auction, Order, Pricing, Side};
 use serde_json::Value;
@@ -33,7 +33,8 @@ pub struct BacktestRow {
     pub bill: MemberBill,
 }
 
-/// A period in which agents place some members' orders. Epochs are cleared in order, and delivered in order some time later.
+/// A period in which agents place some members' orders. Epochs are cleared in order, and delivered in order
+/// some time later.
 pub struct Backtest {
     replay: Replay,
     sites: Sites,
@@ -68,7 +69,8 @@ impl Backtest {
         })
     }
 
-    /// Returns [the agents' sites](Sites::describe), with the market's `terms` and every member's `battery_names`.
+    /// Returns [the agents' sites](Sites::describe), with the market's `terms` and every member's
+    /// `battery_names`.
     pub fn describe(&self) -> Value {
         let mut description = self.sites.describe(&self.replay, &self.agents);
         description["terms"] = self.terms.clone();
@@ -120,7 +122,8 @@ impl Backtest {
         )
     }
 
-    /// Clears the next epoch with each agent's orders, which must be within the market's terms. Returns that epoch and its price.
+    /// Clears the next epoch with each agent's orders, which must be within the market's terms. Returns that
+    /// epoch and its price.
     pub fn clear(&mut self, orders: &[Vec<(i64, i64)>]) -> Result<(u64, Option<i64>), String> {
         let epoch = self.replay.epochs.start + self.rows.len() as u64;
         let mut book = self
@@ -154,7 +157,8 @@ impl Backtest {
         Ok((epoch, clearing.price))
     }
 
-    /// Operates the batteries in the next epoch, settles its fills against the meters, and bills it. Returns that epoch.
+    /// Operates the batteries in the next epoch, settles its fills against the meters, and bills it. Returns
+    /// that epoch.
     pub fn deliver(&mut self, decisions: &Decisions) -> Result<u64, String> {
         let epoch = self.sites.epoch();
         let index = self.replay.index(epoch);

@@ -1,4 +1,5 @@
-//! A variant's auction as a market that the cluster clears: its terms, the members' orders, and the study's fills for comparison.
+//! A variant's auction as a market that the cluster clears: its terms, the members' orders, and the study's
+//! fills for comparison.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +12,15 @@ use crate::input::community::rate::Rate;
 use crate::input::quantity::Price;
 use crate::input::tariff::Curve;
 
-/// The ledger's limits on a member's orders for one epoch: their number, their energy, and that energy times any price.
+/// The ledger's limits on a member's orders for one epoch: their number, their energy, and that energy times
+/// any price.
 const MAX_ORDERS: usize = 1_000;
 const MAX_ENERGY: i64 = 10_000_000_000;
 const MAX_VALUE: i64 = 10_000_000_000_000_000;
 
 impl Replay {
-    /// Returns the asset that has a member's values and orders in a replay [with the cluster's market](Self::with_cluster_market).
+    /// Returns the asset that has a member's values and orders in a replay
+    /// [with the cluster's market](Self::with_cluster_market).
     pub fn member_asset(&self, member: usize) -> String {
         let [drawn, ..] = self.layout.meters(member);
         drawn
@@ -43,7 +46,8 @@ impl Replay {
         self.orders_of(epoch, member).map(order).collect()
     }
 
-    /// Returns, by member, the watt-hours that it buys in the study's auction and what it pays. A sale has negative energy.
+    /// Returns, by member, the watt-hours that it buys in the study's auction and what it pays. A sale has
+    /// negative energy.
     pub fn fills_in_study(&self, epoch: u64) -> Result<Vec<(i64, i64)>, String> {
         let book = &self.books[self.index(epoch)];
         let mut auction = Auction::default();
@@ -58,8 +62,9 @@ impl Replay {
         Ok(fills)
     }
 
-    /// Returns the lowest and the highest price at which the study would settle any member's imbalance. They are those of
-    /// the study's whole period, so that no epoch of a replay depends on when the replay begins or ends.
+    /// Returns the lowest and the highest price at which the study would settle any member's imbalance. They
+    /// are those of the study's whole period, so that no epoch of a replay depends on when the replay begins
+    /// or ends.
     pub(super) fn imbalance_prices(&self) -> Result<(i64, i64), CommunityError> {
         let curve = |rate: &Option<Rate<Price>>| {
             let curve = rate
@@ -94,8 +99,8 @@ impl Replay {
         Ok((lowest, highest))
     }
 
-    /// Returns the parameters of `market.open`, except for the id, the gate and the horizon. Fails if the cluster can't hold the
-    /// variant's auction, or would refuse one of its orders.
+    /// Returns the parameters of `market.open`, except for the id, the gate and the horizon. Fails if the
+    /// cluster can't hold the variant's auction, or would refuse one of its orders.
     pub fn market_terms(&self) -> Result<Value, String> {
         let (kind, price_rule, k) = match self.pricing()? {
             Pricing::Uniform { k } => ("uniform", "range", k),

@@ -6,8 +6,8 @@ use crate::input::tariff::cost;
 use crate::verify::bills::{Billing, Valuation};
 
 impl Replay {
-    /// Returns the most that members could save by trading what their agreements leave, given the seals of each epoch. The result is
-    /// in millionths of the currency.
+    /// Returns the most that members could save by trading what their agreements leave, given the seals of
+    /// each epoch. The result is in millionths of the currency.
     #[doc(hidden)]
     pub fn attainable_gains(&self, seals: &[Seals]) -> Result<i64, String> {
         let billing = Billing::new(self.model(), &self.study.values, &self.timeline);

@@ -1,4 +1,5 @@
-//! The members' sites in a replay with the cluster's market: the batteries that agents operate, and what a site knows by itself.
+//! The members' sites in a replay with the cluster's market: the batteries that agents operate, and what a
+//! site knows by itself.
 
 use std::collections::BTreeMap;
 
@@ -72,7 +73,8 @@ impl Replay {
 }
 
 impl Sites {
-    /// How many epochs before the period a site has values of: a day, and an hour more so that even the earliest gate comes after some.
+    /// How many epochs before the period a site has values of: a day, and an hour more so that even the
+    /// earliest gate comes after some.
     pub const PAST_EPOCHS: u64 = 100;
 
     /// Starts before the replay's first epoch.
@@ -97,14 +99,14 @@ impl Sites {
         self.storage.cut(epoch, member)
     }
 
-    /// Returns each member's sums of those over the period, which must be over. `None` unless some variant of the study has
-    /// lines, so that all variants have the same columns.
+    /// Returns each member's sums of those over the period, which must be over. `None` unless some variant of
+    /// the study has lines, so that all variants have the same columns.
     pub fn cuts(&self, replay: &Replay) -> Option<Vec<[i64; 2]>> {
         replay.add_up_cuts(|epoch, member| self.cut(epoch, member))
     }
 
-    /// Operates the batteries for an epoch of the period, and returns their steps by member. The replay's meter values and agreements
-    /// follow, but its orders don't, since their gate has passed.
+    /// Operates the batteries for an epoch of the period, and returns their steps by member. The replay's
+    /// meter values and agreements follow, but its orders don't, since their gate has passed.
     pub fn step(&mut self, replay: &mut Replay, decisions: &Decisions) -> Vec<Vec<BatteryStep>> {
         let epoch = self.epoch();
         let steps = self.storage.step(&replay.study.values, |member, battery| {
@@ -119,13 +121,14 @@ impl Sites {
         steps
     }
 
-    /// Returns what the charges have gained in value over the period, compared with those without a market. The unserved energy
-    /// includes that of the period itself.
+    /// Returns what the charges have gained in value over the period, compared with those without a market.
+    /// The unserved energy includes that of the period itself.
     pub(super) fn stored_value(&self, replay: &Replay) -> Result<StoredValue, Error> {
         let first = replay.epochs.start;
         let values = &replay.study.values;
         let without_market = |epoch| Storage::new(replay.without_market.clone(), replay.model(), epoch);
-        // A battery that was planned for the market may enter the period with another charge, which the period didn't pay for.
+        // A battery that was planned for the market may enter the period with another charge, which the
+        // period didn't pay for.
         let start = Self::new(replay)?
             .storage
             .value_over(without_market(first)?, values);
@@ -139,7 +142,8 @@ impl Sites {
         })
     }
 
-    /// Describes what doesn't depend on the run: the local time, the tariffs, and these members' batteries, agreements and earlier values.
+    /// Describes what doesn't depend on the run: the local time, the tariffs, and these members' batteries,
+    /// agreements and earlier values.
     pub fn describe(&self, replay: &Replay, members: &[usize]) -> Value {
         let community = replay.model();
         let values = &replay.study.values;

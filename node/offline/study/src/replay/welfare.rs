@@ -15,18 +15,20 @@ pub struct Welfare {
     pub saved: i64,
     /// The auctions' surplus, and the penalties for imbalances that cancel.
     pub kept: i64,
-    /// How much more the batteries' charge at the end is worth than without a market, less the same at the start.
+    /// How much more the batteries' charge at the end is worth than without a market, less the same at the
+    /// start.
     pub stored_value: i64,
-    /// The watt-hours in `stored_value` that count at the feed-in price, because the meter values end before they are used.
+    /// The watt-hours in `stored_value` that count at the feed-in price, because the meter values end before
+    /// they are used.
     pub unspent_wh: i64,
-    /// How much more energy is unserved than without a market, in the period and while `stored_value` is measured. Nobody pays for
-    /// that energy, so it inflates the welfare.
+    /// How much more energy is unserved than without a market, in the period and while `stored_value` is
+    /// measured. Nobody pays for that energy, so it inflates the welfare.
     pub extra_unserved_wh: i64,
 }
 
 impl Welfare {
-    /// `sites` have been stepped through the replay's period. `auctions` has each epoch's surplus and the members' imbalances, which
-    /// are negative for sellers.
+    /// `sites` have been stepped through the replay's period. `auctions` has each epoch's surplus and the
+    /// members' imbalances, which are negative for sellers.
     pub fn new(
         replay: &Replay,
         sites: &Sites,
@@ -37,7 +39,8 @@ impl Welfare {
         let kept = auctions.map(|(surplus, imbalances)| {
             let [buyers, sellers] =
                 [1, -1].map(|sign| imbalances.iter().map(|wh| (sign * wh).max(0)).sum::<i64>());
-            // The market passes this energy from buyers to sellers, and settles only the rest with the supplier.
+            // The market passes this energy from buyers to sellers, and settles only the rest with the
+            // supplier.
             surplus + cost(buyers.min(sellers), buy - sell)
         });
         let stored = sites.stored_value(replay)?;

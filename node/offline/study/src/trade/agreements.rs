@@ -99,8 +99,8 @@ impl Deal {
 
 /// A community's agreements, prepared for allocation.
 ///
-/// A member's consumption and feed-in are two assets, as on a smart meter. The community is above them and only receives what the
-/// agreements leave, so it is omitted, as are members without an agreement.
+/// A member's consumption and feed-in are two assets, as on a smart meter. The community is above them and
+/// only receives what the agreements leave, so it is omitted, as are members without an agreement.
 #[derive(Clone)]
 pub(super) struct Agreements {
     network: Network,
@@ -117,7 +117,8 @@ pub(super) struct Agreements {
 }
 
 impl Agreements {
-    /// Returns `None` if there are no agreements. The `ages` of those that deliver energy break ties between sellers.
+    /// Returns `None` if there are no agreements. The `ages` of those that deliver energy break ties between
+    /// sellers.
     pub(super) fn new(
         community: &Model,
         values: &MeterValues,

@@ -1,7 +1,7 @@
 //! `bill-sharing-period`: one buying price and one selling price for the whole study (Long et al. 2017).
 //!
-//! Members pool what their suppliers charge for energy, and each pays in proportion to what they needed after agreements. Feed-in
-//! revenue is pooled likewise. Grid fees stay with the member who incurs them.
+//! Members pool what their suppliers charge for energy, and each pays in proportion to what they needed after
+//! agreements. Feed-in revenue is pooled likewise. Grid fees stay with the member who incurs them.
 
 use allocation::apportion;
 
@@ -47,8 +47,8 @@ impl PooledBills {
         })
     }
 
-    /// Adds a member's quarter-hour. What a firm seller buys in order to deliver is not pooled, nor is what a member withholds
-    /// from sharing.
+    /// Adds a member's quarter-hour. What a firm seller buys in order to deliver is not pooled, nor is what a
+    /// member withholds from sharing.
     pub(super) fn record(&mut self, index: usize, member: &Position, prices: &Prices) {
         let GridExchange { from_grid, to_grid } = member.grid();
         if let Some(side) = &mut self.buying[index] {

@@ -1,7 +1,8 @@
 //! Computes how much of the energy traded was really produced by one member and used by another.
 //!
-//! A firm agreement delivers energy that nobody produced, and an as-available one delivers energy that nobody needs. Neither counts
-//! towards self-sufficiency, self-consumption or CO2 (docs/reference/study-results.md, "Results").
+//! A firm agreement delivers energy that nobody produced, and an as-available one delivers energy that nobody
+//! needs. Neither counts towards self-sufficiency, self-consumption or CO2 (docs/reference/study-results.md,
+//! "Results").
 
 use allocation::apportion;
 

@@ -1,4 +1,5 @@
-//! Compares a variant's bills with the Shapley values, and with what coalitions would pay alone (docs/guides/markets.md).
+//! Compares a variant's bills with the Shapley values, and with what coalitions would pay alone
+//! (docs/guides/markets.md).
 
 use market::fairness::{Analysis, Assessment, Error, Game, Prices};
 
@@ -18,7 +19,8 @@ use crate::table::Column;
 const MAX_NAMED: usize = 20;
 const ASSUMPTIONS: &str = "Fairness: a coalition alone shares all it can by a dynamic key, without agreements or an auction. Its members keep \
                        their tariffs, monthly fees, dates, participation and battery schedules, except under the control `community`";
-/// The limits for planning batteries for each coalition: of members, and of coalitions × quarter-hours × passes over them.
+/// The limits for planning batteries for each coalition: of members, and of coalitions × quarter-hours ×
+/// passes over them.
 const MAX_PLANNED_MEMBERS: usize = 12;
 const MAX_PLANNED_WORK: usize = 100_000_000;
 /// How often each kind of battery is planned if there are several.

@@ -8,7 +8,8 @@ use crate::input::meter_values::MeterValues;
 use crate::input::quantity::WHOLE;
 use crate::input::tariff::PriceTable;
 
-/// A watt-hour is charged at most this many rates: for supply, the grid, an agreement and sharing, each with up to 100 % VAT.
+/// A watt-hour is charged at most this many rates: for supply, the grid, an agreement and sharing, each with
+/// up to 100 % VAT.
 const RATES_PER_WATT_HOUR: i128 = 12;
 /// An auction multiplies the energy to be billed, since a watt-hour may also be ordered in error and then be
 /// settled as imbalance.

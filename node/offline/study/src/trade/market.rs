@@ -87,14 +87,16 @@ impl Market {
         }
     }
 
-    /// Returns the members' positions after agreements. It discards the totals, so [take](Self::take) them first.
+    /// Returns the members' positions after agreements. It discards the totals, so [take](Self::take) them
+    /// first.
     pub(super) fn preview(&mut self, epoch: u64, row: &[(u32, u32)]) -> &[Position] {
         self.serve_agreements(epoch, row);
         self.take();
         &self.quarter.members
     }
 
-    /// Returns the need, or the surplus if negative, that each member brings to the market. It discards the totals.
+    /// Returns the need, or the surplus if negative, that each member brings to the market. It discards the
+    /// totals.
     pub(crate) fn open_positions(&mut self, epoch: u64, row: &[(u32, u32)]) -> Vec<i64> {
         self.preview(epoch, row)
             .iter()

@@ -1,8 +1,9 @@
-//! The 24/7 score: how much of a member's use is matched, hour by hour, by its own and its contracted production.
+//! The 24/7 score: how much of a member's use is matched, hour by hour, by its own and its contracted
+//! production.
 //!
-//! Each watt-hour that is produced counts for one member only. A seller loses what it has contracted away, and if that is more
-//! than it produced, its buyers get the production in proportion (docs/reference/study-results.md, "The 24/7
-//! score").
+//! Each watt-hour that is produced counts for one member only. A seller loses what it has contracted away,
+//! and if that is more than it produced, its buyers get the production in proportion
+//! (docs/reference/study-results.md, "The 24/7 score").
 
 use super::outcome::Account;
 use super::quarter::{Position, prorate};
@@ -20,7 +21,8 @@ struct Tally {
     /// In this hour so far.
     hour_used: i64,
     hour_supply: i64,
-    /// In the hours that have ended: the use that was served, own and contracted production, and the part of it that matched the use.
+    /// In the hours that have ended: the use that was served, own and contracted production, and the part of
+    /// it that matched the use.
     served: i64,
     supply: i64,
     matched: i64,

@@ -1,7 +1,8 @@
 //! Simulates one variant over all quarter-hours: the deliveries and what they cost.
 //!
-//! [`Market::step`] trades one quarter-hour by passing a `Quarter` through the stages `metering`, `batteries`, `agreements`,
-//! `auction`, `sharing` and `supplier`, which book into `Totals`. The quantities equal those the ledger would seal.
+//! [`Market::step`] trades one quarter-hour by passing a `Quarter` through the stages `metering`,
+//! `batteries`, `agreements`, `auction`, `sharing` and `supplier`, which book into `Totals`. The quantities
+//! equal those the ledger would seal.
 
 mod agreements;
 mod auction;
@@ -139,7 +140,8 @@ impl<'a> Inputs<'a> {
     }
 }
 
-/// Simulates each epoch as a ledger with a [`crate::LedgerSetup`] seals it. `ages` are those of the agreements that deliver energy.
+/// Simulates each epoch as a ledger with a [`crate::LedgerSetup`] seals it. `ages` are those of the
+/// agreements that deliver energy.
 pub(crate) fn each(
     community: &Model,
     values: &MeterValues,

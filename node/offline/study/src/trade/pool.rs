@@ -1,7 +1,7 @@
 //! Shares the surplus among members, one priority group after another.
 //!
-//! This is a fast special case of the ledger's allocation: the shared contracts of a group to which all members deliver their
-//! surplus.
+//! This is a fast special case of the ledger's allocation: the shared contracts of a group to which all
+//! members deliver their surplus.
 
 use std::collections::BTreeMap;
 

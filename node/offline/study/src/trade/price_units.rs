@@ -1,4 +1,5 @@
-//! Warns of prices that look like cents written as the currency. They are not refused: a bid may be that high on purpose.
+//! Warns of prices that look like cents written as the currency. They are not refused: a bid may be that high
+//! on purpose.
 
 use crate::CommunityError;
 use crate::input::community::market::Bids;

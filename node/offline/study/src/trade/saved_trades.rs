@@ -1,7 +1,7 @@
 //! Ties a mechanism's trades to what it saw, by the checksum in the column `made_for`.
 //!
-//! The checksum detects edits, not forgery. It is a sum over quarter-hours, so threads compute it while they trade. Saved studies
-//! contain it, so it must not change.
+//! The checksum detects edits, not forgery. It is a sum over quarter-hours, so threads compute it while they
+//! trade. Saved studies contain it, so it must not change.
 
 use super::quarter::Quarter;
 use crate::details::Details;

@@ -1,4 +1,5 @@
-//! The stage that shares the surplus that agreements left. Sellers contribute and are paid in proportion to their surplus.
+//! The stage that shares the surplus that agreements left. Sellers contribute and are paid in proportion to
+//! their surplus.
 //!
 //! The rules are in docs/reference/community-file.md, "Sharing".
 
@@ -24,7 +25,8 @@ pub(super) struct Sharing {
     date: Option<Date>,
     pools: Vec<Pool>,
     has_vat: bool,
-    /// Whether what firm sellers lack reduces the surplus, as in a ledger in which they feed the sharing group directly.
+    /// Whether what firm sellers lack reduces the surplus, as in a ledger in which they feed the sharing
+    /// group directly.
     pub(super) deducts_shortfall: bool,
     /// The members with a surplus, their surplus, and the part of it that is shared.
     sellers: Vec<usize>,

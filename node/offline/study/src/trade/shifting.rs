@@ -1,4 +1,5 @@
-//! What flexible loads have shifted, and what that saved against the same variant with these loads as they were metered.
+//! What flexible loads have shifted, and what that saved against the same variant with these loads as they
+//! were metered.
 
 use super::Inputs;
 use super::outcome::Outcome;
@@ -7,7 +8,8 @@ use crate::details::Details;
 use crate::input::community::Model;
 use crate::table::Column;
 
-/// Adds the columns about flexible loads to a variant that has any. Returns a note if they have shifted energy.
+/// Adds the columns about flexible loads to a variant that has any. Returns a note if they have shifted
+/// energy.
 pub(crate) fn assess(
     community: &Model,
     inputs: &Inputs,

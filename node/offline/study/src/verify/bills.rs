@@ -1,8 +1,8 @@
 //! Computes bills from sealed energy and the terms.
 //!
-//! This is a second implementation of the money in `trade`: it shares the prices and the auction's clearing with it, and decides no
-//! quantity except the sellers' parts of shared energy. It books trades with the code of billing runs, and adds the terms that only
-//! studies have.
+//! This is a second implementation of the money in `trade`: it shares the prices and the auction's clearing
+//! with it, and decides no quantity except the sellers' parts of shared energy. It books trades with the code
+//! of billing runs, and adds the terms that only studies have.
 
 use std::sync::Arc;
 
@@ -126,8 +126,9 @@ impl<'a> Billing<'a> {
         self.community.member[member].terms.period.contains(date)
     }
 
-    /// Bills a quarter-hour, and returns the energy traded, drawn from the grid and fed into it. A variant ignores the deliveries that
-    /// its terms don't have, so one without trading can use the seals of any other.
+    /// Bills a quarter-hour, and returns the energy traded, drawn from the grid and fed into it. A variant
+    /// ignores the deliveries that its terms don't have, so one without trading can use the seals of any
+    /// other.
     pub(crate) fn add(&mut self, epoch: u64, energy: &Energy, book: &[Order]) -> Result<[i128; 3], String> {
         let mut trades = vec![Position::default(); self.bills.len()];
         self.agreements(epoch, energy, &mut trades);
@@ -136,7 +137,8 @@ impl<'a> Billing<'a> {
         self.settle(epoch, energy, trades)
     }
 
-    /// Like [`Self::add`], with each member's delivery from the cluster's market and what it owes for fills and imbalance.
+    /// Like [`Self::add`], with each member's delivery from the cluster's market and what it owes for fills
+    /// and imbalance.
     pub(crate) fn add_with_market(
         &mut self,
         epoch: u64,

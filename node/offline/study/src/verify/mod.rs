@@ -70,7 +70,8 @@ impl Results {
         Some((&certified.period, certified.epochs == self.manifest.epochs))
     }
 
-    /// Whether the meter values came from files. If a program supplied them, [`Self::check_inputs`] says nothing about them.
+    /// Whether the meter values came from files. If a program supplied them, [`Self::check_inputs`] says
+    /// nothing about them.
     pub fn has_meter_files(&self) -> bool {
         self.manifest.inputs.iter().any(|input| input.kind == "meters")
     }
@@ -150,8 +151,8 @@ impl Results {
         })
     }
 
-    /// Checks that `seals`, by epoch, are exactly those that the study should have, and compares the tables with the bills that follow
-    /// from them. Returns the number of bills.
+    /// Checks that `seals`, by epoch, are exactly those that the study should have, and compares the tables
+    /// with the bills that follow from them. Returns the number of bills.
     pub fn check_seals(&self, seals: &BTreeMap<u64, Seals>) -> Result<usize, String> {
         let certified = self
             .manifest
@@ -167,8 +168,9 @@ impl Results {
         )
     }
 
-    /// Compares the input files with the manifest. All must be in `folder`, if that is given. Otherwise it takes those that it finds
-    /// in the folder above the results, provided that the study's community file is there.
+    /// Compares the input files with the manifest. All must be in `folder`, if that is given. Otherwise it
+    /// takes those that it finds in the folder above the results, provided that the study's community file is
+    /// there.
     pub fn check_inputs(&self, folder: Option<&Path>) -> Result<InputsFound, String> {
         let above = self.folder.join("..");
         let base = folder.unwrap_or(&above);

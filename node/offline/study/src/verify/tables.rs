@@ -78,7 +78,8 @@ pub(super) fn check_bills(folder: &Path, table: &str, bills: &[Bill]) -> Result<
     has_rows(table, count, bills.len())
 }
 
-/// Checks `quarters`, which has `length` rows per variant. `sealed` has each variant's figures from row `offset` on.
+/// Checks `quarters`, which has `length` rows per variant. `sealed` has each variant's figures from row
+/// `offset` on.
 pub(super) fn check_quarters(
     folder: &Path,
     (length, offset): (usize, usize),

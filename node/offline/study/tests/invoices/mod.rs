@@ -1,7 +1,8 @@
 //! Operating a community gives the payments of its study.
 //!
-//! A random file goes through the planner into a ledger and is billed for three months. Between the runs, values arrive late or are
-//! replaced, spot prices are revised, and the file is edited, also for billed months.
+//! A random file goes through the planner into a ledger and is billed for three months. Between the runs,
+//! values arrive late or are replaced, spot prices are revised, and the file is edited, also for billed
+//! months.
 
 mod generate;
 mod planning;

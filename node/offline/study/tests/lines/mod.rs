@@ -1,4 +1,5 @@
-//! Studies with lines, on cases that can be computed by hand. The laws of one step are tested beside its function.
+//! Studies with lines, on cases that can be computed by hand. The laws of one step are tested beside its
+//! function.
 
 mod agents;
 mod errors;

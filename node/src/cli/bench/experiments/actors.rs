@@ -1,7 +1,8 @@
 //! Measures the speedup from adding a hashing actor on a single node, under rules 1 and 2.
 //!
-//! The ledger seals an epoch first. The balancing actor then recomputes it, and hashing actors help with the digests. So the time from
-//! the request until the block is certified is split where the node reports the entry as applied.
+//! The ledger seals an epoch first. The balancing actor then recomputes it, and hashing actors help with the
+//! digests. So the time from the request until the block is certified is split where the node reports the
+//! entry as applied.
 
 use std::time::Duration;
 
@@ -22,7 +23,8 @@ use server::client::{ApiRequest, Client};
 
 /// Meters, each with a contract.
 const METERS: usize = 20_000;
-/// Epochs per cluster. Together they stay below the default of `archive.keep_seals`, so that archiving takes no core.
+/// Epochs per cluster. Together they stay below the default of `archive.keep_seals`, so that archiving takes
+/// no core.
 const EPOCHS: u64 = 7;
 /// Settlements per request.
 const BATCH: usize = 8_000;
@@ -57,7 +59,8 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     })
 }
 
-/// The median milliseconds until an epoch is certified: from when the ledger has sealed it, and from the request.
+/// The median milliseconds until an epoch is certified: from when the ledger has sealed it, and from the
+/// request.
 async fn measure(client: &Client, population: &Population) -> Result<[f64; 2], Failure> {
     workload::prepare(client, population).await?;
     let encoder = payload::encoder(Encoding::Packed, client, population, BATCH).await?;

@@ -1,6 +1,7 @@
 //! Measures a final `gridseal community bill`, beside `gridseal bill` for each member on the same cluster.
 //!
-//! The commands are child processes. The invoices are verified, and their energy is compared with the meter file.
+//! The commands are child processes. The invoices are verified, and their energy is compared with the meter
+//! file.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write as _};
@@ -27,7 +28,8 @@ const MONTH: &str = "2015-01";
 /// The options of this experiment.
 #[derive(Debug, Clone, Args)]
 pub(super) struct BillingOptions {
-    /// Time a community's final billing run for this many members (by default 200), beside a loop over `gridseal bill`.
+    /// Time a community's final billing run for this many members (by default 200), beside a loop over
+    /// `gridseal bill`.
     #[arg(long = "billing", value_name = "MEMBERS", num_args = 0..=1, default_missing_value = "200", value_parser = clap::value_parser!(u64).range(2..=10_000))]
     pub(super) members: Option<u64>,
     /// The days that it bills.

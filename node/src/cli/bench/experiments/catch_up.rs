@@ -1,8 +1,8 @@
 //! Measures how fast a restarted follower catches up, relative to the cluster's write rate.
 //!
-//! Two runs: at full speed, where the load stops before the restart because it would leave no core for catching up; and at
-//! the fixed rate of the European Union's meters, where it continues. The time runs from the follower's start until it has
-//! caught up with the leader.
+//! Two runs: at full speed, where the load stops before the restart because it would leave no core for
+//! catching up; and at the fixed rate of the European Union's meters, where it continues. The time runs from
+//! the follower's start until it has caught up with the leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -83,7 +83,8 @@ impl CatchUp {
     }
 }
 
-/// Kills a follower under load and restarts it. With `even_rate` the load continues; otherwise it stops before the restart.
+/// Kills a follower under load and restarts it. With `even_rate` the load continues; otherwise it stops
+/// before the restart.
 async fn return_after(setup: &Setup, even_rate: Option<f64>) -> Result<CatchUp, Failure> {
     let mut cluster = Cluster::start(setup).await?;
     let leader = cluster.leader().await?;

@@ -1,7 +1,7 @@
 //! Measures how long writes are unavailable after kill -9 of the leader under load.
 //!
-//! The time is what a retrying client sees: from the kill to the first acknowledgement of a write that was first sent after
-//! it. The killed node is restarted before the next round.
+//! The time is what a retrying client sees: from the kill to the first acknowledgement of a write that was
+//! first sent after it. The killed node is restarted before the next round.
 
 use std::sync::Arc;
 use std::time::Duration;

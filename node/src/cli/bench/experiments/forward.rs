@@ -1,4 +1,5 @@
-//! Measures `gridseal forward` as a child process that reads standard input: a backlog, and then meters that report every ten seconds.
+//! Measures `gridseal forward` as a child process that reads standard input: a backlog, and then meters that
+//! report every ten seconds.
 
 use std::fmt::Write as _;
 use std::process::Stdio;
@@ -22,7 +23,8 @@ const EPOCH_S: u64 = 900;
 const LIVE_FACTOR: u64 = 10;
 /// The epochs before the live part. After them, the forwarder's state no longer grows.
 const WARM_UP: u64 = EPOCHS_A_DAY + 6;
-/// The seconds between a faulty meter's readings before the live part, which is often enough to fill its state.
+/// The seconds between a faulty meter's readings before the live part, which is often enough to fill its
+/// state.
 const GLITCH_S: usize = 50;
 
 pub(super) async fn run(
@@ -74,7 +76,8 @@ pub(super) async fn run(
     })
 }
 
-/// Records a reading every five minutes while no node answers. Returns the folder's largest size, and the seconds to deliver it.
+/// Records a reading every five minutes while no node answers. Returns the folder's largest size, and the
+/// seconds to deliver it.
 async fn backlog(setup: &Setup, cluster: &Cluster, epochs: u64, meters: u64) -> io::Result<(u64, f64)> {
     let silent = TcpListener::bind("127.0.0.1:0").await?;
     let mut forwarder = Forwarder::start(setup, cluster, meters, &silent.local_addr()?.to_string())?;
@@ -99,8 +102,8 @@ async fn backlog(setup: &Setup, cluster: &Cluster, epochs: u64, meters: u64) -> 
     Ok((disk, begun.elapsed().as_secs_f64()))
 }
 
-/// Returns the peak memory and the share of a core, for a period that begins with an epoch and so includes one delivery.
-/// The first `faulty` meters send nothing but glitches.
+/// Returns the peak memory and the share of a core, for a period that begins with an epoch and so includes
+/// one delivery. The first `faulty` meters send nothing but glitches.
 async fn live(
     setup: &Setup,
     cluster: &Cluster,

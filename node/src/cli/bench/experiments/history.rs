@@ -1,8 +1,8 @@
 //! Measures whether memory and restart time grow with history, while epochs are settled, sealed and archived.
 //!
-//! Each meter reports a hundred times per epoch; the next epoch starts while one is sealed. The first phase runs at full speed,
-//! where latency is queueing. The second runs at a sustainable fixed rate, and shows the delay from sealing, archiving and
-//! snapshots. No node is killed meanwhile, so any election is spurious.
+//! Each meter reports a hundred times per epoch; the next epoch starts while one is sealed. The first phase
+//! runs at full speed, where latency is queueing. The second runs at a sustainable fixed rate, and shows the
+//! delay from sealing, archiving and snapshots. No node is killed meanwhile, so any election is spurious.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,8 +30,9 @@ const METERS: usize = 4_000;
 const ROUNDS: u64 = 100;
 /// Epochs that may be open at once.
 const AHEAD: u64 = 2;
-/// The duration of the fixed-rate phase. Its rate is [`EUROPE`], or half the measured maximum if that is lower. Latencies during the
-/// first [`SETTLING`] are ignored, because they include requests of the full-speed phase.
+/// The duration of the fixed-rate phase. Its rate is [`EUROPE`], or half the measured maximum if that is
+/// lower. Latencies during the first [`SETTLING`] are ignored, because they include requests of the
+/// full-speed phase.
 const EVENLY: Duration = Duration::from_secs(30);
 const SETTLING: Duration = Duration::from_secs(1);
 /// The number of archived epochs that are read.

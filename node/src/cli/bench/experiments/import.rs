@@ -1,7 +1,8 @@
-//! Measures `gridseal import --seal` of a generated meter file, and the same import again, which must book nothing.
+//! Measures `gridseal import --seal` of a generated meter file, and the same import again, which must book
+//! nothing.
 //!
-//! The import is a child process. Afterwards all nodes are killed with -9 and restarted, and every epoch is compared with the file.
-//! Last, it times a checkpoint of that history, and a restart from it.
+//! The import is a child process. Afterwards all nodes are killed with -9 and restarted, and every epoch is
+//! compared with the file. Last, it times a checkpoint of that history, and a restart from it.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
@@ -97,7 +98,8 @@ pub(super) async fn run(setup: &Setup, days: u64, meters: u64) -> Result<Finding
     })
 }
 
-/// Times a snapshot, which from rules 4 on needs a certified checkpoint, and a restart that has no log to replay.
+/// Times a snapshot, which from rules 4 on needs a certified checkpoint, and a restart that has no log to
+/// replay.
 async fn time_snapshot(cluster: &mut Cluster) -> Result<Finding, Failure> {
     archived(cluster).await?;
     // Without a new log entry, a node could reuse its last snapshot.
@@ -162,7 +164,8 @@ struct Summary {
     sealed_epochs: u64,
 }
 
-/// Runs the import and returns its seconds. It must report the `expected` new values, known values and sealed epochs.
+/// Runs the import and returns its seconds. It must report the `expected` new values, known values and sealed
+/// epochs.
 pub(super) async fn import(
     setup: &Setup,
     cluster: &Cluster,

@@ -1,7 +1,7 @@
 //! Measures a node's memory per settlement of an open epoch.
 //!
-//! Divides the growth of resident memory by the settlements booked meanwhile. That includes the ledger's journals, the actors'
-//! copies, and allocator overhead. The meters exist before the first sample.
+//! Divides the growth of resident memory by the settlements booked meanwhile. That includes the ledger's
+//! journals, the actors' copies, and allocator overhead. The meters exist before the first sample.
 
 use std::sync::Arc;
 use std::time::Duration;

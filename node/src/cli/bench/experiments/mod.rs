@@ -29,7 +29,8 @@ const EUROPE: f64 = 333_333.0;
 /// The experiments to run. Without --quick or --only they run instead of the workloads.
 #[derive(Debug, Clone, Args)]
 pub(super) struct Experiments {
-    /// Kill the leader with -9 under load, ten times, and measure the time until the next write is acknowledged.
+    /// Kill the leader with -9 under load, ten times, and measure the time until the next write is
+    /// acknowledged.
     #[arg(long)]
     failover: bool,
     /// Measure how fast a follower that was down under load catches up, relative to the write rate.
@@ -38,30 +39,36 @@ pub(super) struct Experiments {
     /// Seal whole epochs of 1 000 to 1 000 000 assets, and measure the time per asset.
     #[arg(long)]
     seal_cost: bool,
-    /// Seal epochs on a single node with and without a hashing actor, and measure the time until they are certified.
+    /// Seal epochs on a single node with and without a hashing actor, and measure the time until they are
+    /// certified.
     #[arg(long)]
     actors: bool,
     /// Measure a node's memory per settlement of an open epoch.
     #[arg(long)]
     memory: bool,
-    /// Let a key with roles do its worst for five minutes, or --seconds; measure the nodes' memory and disks, and another key's latency.
+    /// Let a key with roles do its worst for five minutes, or --seconds; measure the nodes' memory and disks,
+    /// and another key's latency.
     #[arg(long)]
     hostile_key: bool,
     #[command(flatten)]
     study: study::StudyOptions,
-    /// Settle, seal and archive this many settlements; measure memory, disk use, restart time, latency, and reads of old epochs.
+    /// Settle, seal and archive this many settlements; measure memory, disk use, restart time, latency, and
+    /// reads of old epochs.
     #[arg(long, value_name = "SETTLEMENTS")]
     history: Option<u64>,
-    /// Import and seal a meter file, twice; measure the time, disk use, archive files, restarts and a checkpoint. By default it has 30 days.
+    /// Import and seal a meter file, twice; measure the time, disk use, archive files, restarts and a
+    /// checkpoint. By default it has 30 days.
     #[arg(long, value_name = "DAYS", num_args = 0..=1, default_missing_value = "30", value_parser = clap::value_parser!(u64).range(1..=3_660))]
     import: Option<u64>,
-    /// Import a roof and its buyers with a PPA each instead, correct 30 days of one buyer, and bill it for the whole period.
+    /// Import a roof and its buyers with a PPA each instead, correct 30 days of one buyer, and bill it for
+    /// the whole period.
     #[arg(long, requires = "import")]
     import_ppas: bool,
     /// The meters of that import. With --import-ppas, the default is 3.
     #[arg(long, value_name = "N", default_value_t = 200, default_value_if("import_ppas", "true", "3"), requires = "import", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     import_meters: u64,
-    /// Measure a forwarder's backlog of 30 days by default, and its memory and CPU time with live meters for a minute, or --seconds.
+    /// Measure a forwarder's backlog of 30 days by default, and its memory and CPU time with live meters for
+    /// a minute, or --seconds.
     #[arg(long, value_name = "DAYS", num_args = 0..=1, default_missing_value = "30", value_parser = clap::value_parser!(u64).range(1..=366))]
     forward: Option<u64>,
     /// The meters of that backlog. Ten times as many report live.

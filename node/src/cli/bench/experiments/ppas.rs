@@ -1,6 +1,8 @@
-//! Measures a few meters with PPAs over a long period: the import, a correction, and a bill of the whole period.
+//! Measures a few meters with PPAs over a long period: the import, a correction, and a bill of the whole
+//! period.
 //!
-//! Each step is the command that a user would run. The bill must verify, and its amount must equal a sum that is computed here.
+//! Each step is the command that a user would run. The bill must verify, and its amount must equal a sum that
+//! is computed here.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
@@ -53,7 +55,8 @@ impl Values {
         energy
     }
 
-    /// What the last buyer owes, as its bill writes it. It gets what the others leave, so this depends on every meter.
+    /// What the last buyer owes, as its bill writes it. It gets what the others leave, so this depends on
+    /// every meter.
     fn amount_due(&self) -> String {
         let mut delivered = 0;
         for quarter in 0..self.epochs {
@@ -184,7 +187,8 @@ async fn start_with_ppas(setup: &Setup, meters: u64) -> Result<Cluster, Failure>
     Ok(cluster)
 }
 
-/// Times a command, whose JSON output must have the `expected` fields. The nodes' CPU time includes the archiving that follows it.
+/// Times a command, whose JSON output must have the `expected` fields. The nodes' CPU time includes the
+/// archiving that follows it.
 async fn measure(
     setup: &Setup,
     cluster: &Cluster,

@@ -1,11 +1,13 @@
 //! Measures the time to seal a whole epoch, from a thousand assets to a million.
 //!
-//! The meters have no rules or contracts and one settlement each, so only the number of statements grows. The time is that of
-//! `balancing.sealEpochs`, whose response doesn't list the seals; for builds without it, listing them is included. It is the
-//! median of several epochs, each sealed after the previous one is certified. The cost per seal leaves out what the request costs by
-//! itself, which is the time for an epoch of one asset.
+//! The meters have no rules or contracts and one settlement each, so only the number of statements grows. The
+//! time is that of `balancing.sealEpochs`, whose response doesn't list the seals; for builds without it,
+//! listing them is included. It is the median of several epochs, each sealed after the previous one is
+//! certified. The cost per seal leaves out what the request costs by itself, which is the time for an epoch
+//! of one asset.
 //!
-//! The cluster has one node. With more nodes than cores, the time would depend on whether the leader has to share its core.
+//! The cluster has one node. With more nodes than cores, the time would depend on whether the leader has to
+//! share its core.
 
 use std::time::Duration;
 

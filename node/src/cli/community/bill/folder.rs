@@ -14,7 +14,8 @@ pub(super) const DRAFT: &str = "draft-";
 /// The suffix of a proof's file name.
 pub(super) const PROOF: &str = ".proof.json";
 
-/// A file name without its extension. The number makes it unique, and the member's id is reduced to letters and digits.
+/// A file name without its extension. The number makes it unique, and the member's id is reduced to letters
+/// and digits.
 pub(super) fn stem(invoice: &Invoice) -> String {
     let name = format!("{}-{}", invoice.number, invoice.member);
     let safe = |c: char| if c.is_alphanumeric() || c == '-' { c } else { '_' };

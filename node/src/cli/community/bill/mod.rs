@@ -34,8 +34,9 @@ const CONTRARY: &str = "contrary to their meter's `direction`";
 
 /// Bill all members for a month: as a draft, or with --final once and for all.
 ///
-/// It writes a printable invoice for each member, amounts.csv and lines.csv, and for a final run each invoice's proof. Changes in months that are
-/// already billed appear as corrections. For a billed month, it writes the recorded invoices again.
+/// It writes a printable invoice for each member, amounts.csv and lines.csv, and for a final run each
+/// invoice's proof. Changes in months that are already billed appear as corrections. For a billed month, it
+/// writes the recorded invoices again.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The community file.
@@ -47,19 +48,22 @@ pub(super) struct Command {
     /// Have a quorum of nodes compute and sign the run, and record it in the ledger. This can't be undone.
     #[arg(long = "final")]
     is_final: bool,
-    /// Go on although meter values are missing. They count as 0, the invoices say so, and a later run corrects them.
+    /// Go on although meter values are missing. They count as 0, the invoices say so, and a later run
+    /// corrects them.
     #[arg(long, requires = "is_final")]
     allow_missing: bool,
     /// Where to create the month's folder, such as 2026-11 or 2026-11-draft.
     #[arg(long, value_name = "DIR", default_value = "invoices")]
     out: PathBuf,
-    /// When writing a billed month again, replace files that have other contents, as after a change of address.
+    /// When writing a billed month again, replace files that have other contents, as after a change of
+    /// address.
     #[arg(long, conflicts_with = "is_final")]
     force: bool,
     /// How long to wait for seals, certificates and a quorum.
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u32,
-    /// Print JSON: {month, final, run, folder, invoices, account, missing, estimated, warnings}. Amounts are in minor units, such as cents.
+    /// Print JSON: {month, final, run, folder, invoices, account, missing, estimated, warnings}. Amounts are
+    /// in minor units, such as cents.
     #[arg(long)]
     json: bool,
     #[command(flatten)]

@@ -78,7 +78,8 @@ impl<'a> Requests<'a> {
         community::Run::new(self.session.ids.community(), self.month)
     }
 
-    /// Computes the run. Seals the epochs that need it, and waits up to `patience` for certificates and voters.
+    /// Computes the run. Seals the epochs that need it, and waits up to `patience` for certificates and
+    /// voters.
     pub(super) async fn run(
         &mut self,
         request: &community::Run,
@@ -131,7 +132,8 @@ impl<'a> Requests<'a> {
         Ok(())
     }
 
-    /// Records a signed run. Retries are idempotent, so a conflict means that someone else has changed the records.
+    /// Records a signed run. Retries are idempotent, so a conflict means that someone else has changed the
+    /// records.
     pub(super) async fn record(&self, record: &str) -> Result<(), Failure> {
         let request = community::Record::new(self.session.ids.community(), record);
         self.session

@@ -43,7 +43,8 @@ pub(super) fn of_values(operation: &Operation, month: Month, run: &BillingRun) -
         &run.completeness.no_feed_in,
         "Check their files, and their `direction`",
     ));
-    // A zero has no direction, so zeros from a feed-in register can make a meter look complete although its consumption is missing.
+    // A zero has no direction, so zeros from a feed-in register can make a meter look complete although its
+    // consumption is missing.
     let only_draws = |meter: &Meter| meter.direction == Some(Direction::Drawn);
     let consumers: BTreeSet<_> = (terms.members.iter())
         .filter(|member| member.meters.iter().any(only_draws))
@@ -78,7 +79,8 @@ pub(super) fn of_values(operation: &Operation, month: Month, run: &BillingRun) -
     all
 }
 
-/// Warns of invoices that lack details required for VAT, or whose amounts reveal another tenant's consumption.
+/// Warns of invoices that lack details required for VAT, or whose amounts reveal another tenant's
+/// consumption.
 pub(super) fn of_documents(operation: &Operation, invoices: &[Invoice]) -> Vec<String> {
     let ids = operation.terms.members.iter().map(|member| &member.id);
     let parties: BTreeMap<_, _> = ids.zip(&operation.members).collect();

@@ -1,6 +1,8 @@
-//! Live trading: after the demonstration, the street keeps trading, so that an injected fault has something to disturb.
+//! Live trading: after the demonstration, the street keeps trading, so that an injected fault has something
+//! to disturb.
 //!
-//! It books the epochs that follow the demonstration's week, in June 2016, far from the current epoch that users' examples book.
+//! It books the epochs that follow the demonstration's week, in June 2016, far from the current epoch that
+//! users' examples book.
 
 mod plan;
 mod switch;
@@ -46,7 +48,8 @@ impl<'a> Live<'a> {
         Self { client, switch, plan }
     }
 
-    /// Refuses `--live` before the demonstration books anything. `is_forced` accepts a ledger with other data.
+    /// Refuses `--live` before the demonstration books anything. `is_forced` accepts a ledger with other
+    /// data.
     pub(in crate::cli) async fn check_before_demo(&self, is_forced: bool) -> Result<(), Failure> {
         let checked = self
             .retry(async |trader| trader.check_before_demo(is_forced).await)
@@ -94,8 +97,8 @@ impl<'a> Live<'a> {
         Ok(())
     }
 
-    /// An attempt that has begun is finished even if the switch goes off, so that no epoch is left unsealed; none is repeated while
-    /// it is off.
+    /// An attempt that has begun is finished even if the switch goes off, so that no epoch is left unsealed;
+    /// none is repeated while it is off.
     async fn trade(&self, epoch: u64) -> Result<(), Failure> {
         loop {
             if let Some(done) = self.attempt(&async |trader| trader.trade(epoch).await).await? {
@@ -113,7 +116,8 @@ impl<'a> Live<'a> {
         }
     }
 
-    /// Tries a step through a node that has a majority. Returns `None`, after a pause, if it is to be tried again.
+    /// Tries a step through a node that has a majority. Returns `None`, after a pause, if it is to be tried
+    /// again.
     async fn attempt<T>(
         &self,
         step: &impl AsyncFn(Trader<'_>) -> Result<T, Failure>,

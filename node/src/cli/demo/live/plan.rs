@@ -65,7 +65,8 @@ impl Plan {
         ))
     }
 
-    /// The newest epoch that an earlier run may have booked, from the `balancing.epochs` entries of both ranges, oldest first.
+    /// The newest epoch that an earlier run may have booked, from the `balancing.epochs` entries of both
+    /// ranges, oldest first.
     pub(super) fn resume_at(&self, epochs: &[EpochSummary]) -> Result<Option<u64>, String> {
         let number = |entry: &EpochSummary| entry.epoch;
         let is_sealed = |entry: &&EpochSummary| {
@@ -100,8 +101,8 @@ pub(super) fn foreign_values(epoch: u64) -> String {
     format!("this cluster has data of its own in epoch {epoch}, which live trading would seal")
 }
 
-/// Refuses an epoch in which sealing would book energy outside the street: a firm contract delivers even without meter values.
-/// `active` are the contracts that are active in it.
+/// Refuses an epoch in which sealing would book energy outside the street: a firm contract delivers even
+/// without meter values. `active` are the contracts that are active in it.
 pub(super) fn check_contracts(active: &[Contract], epoch: u64) -> Result<(), String> {
     if active.len() >= MAX_CONTRACTS {
         return Err("this cluster has too many contracts of its own".to_owned());

@@ -1,7 +1,7 @@
 //! The requests of live trading.
 //!
-//! Its position is read from the ledger, and each step can be repeated. An epoch's values are one atomic request with an idempotency
-//! key, sent only after a linearizable read has found the epoch empty.
+//! Its position is read from the ledger, and each step can be repeated. An epoch's values are one atomic
+//! request with an idempotency key, sent only after a linearizable read has found the epoch empty.
 
 use std::time::{Duration, SystemTime};
 
@@ -30,7 +30,8 @@ pub(super) async fn node_with_majority(client: &Client) -> Result<Option<usize>,
     Ok(ranked.max().map(|(_, place)| place))
 }
 
-/// Makes its requests through one node. `Failure::Unavailable` is worth another attempt; other failures are final.
+/// Makes its requests through one node. `Failure::Unavailable` is worth another attempt; other failures are
+/// final.
 pub(super) struct Trader<'a> {
     pub(super) client: &'a Client,
     pub(super) node: usize,
@@ -100,8 +101,8 @@ impl Trader<'_> {
         } else {
             self.check_own(epoch).await?;
         }
-        // Automatic sealing may come first; sealing again changes nothing. A key of its own keeps an attempt from getting the
-        // remembered outcome of an earlier one, in which an asset may have been held.
+        // Automatic sealing may come first; sealing again changes nothing. A key of its own keeps an attempt
+        // from getting the remembered outcome of an earlier one, in which an asset may have been held.
         let key = format!("live-seal-{epoch}-{}", now_ms());
         seal_epochs(self.client, self.node, &[epoch], &key)
             .await

@@ -18,7 +18,8 @@ pub(super) fn name(house: usize) -> String {
     format!("House_{:02}", house + 1)
 }
 
-/// The body of `market.open`. Prices range from the example's feed-in payment to its supplier's price with fees.
+/// The body of `market.open`. Prices range from the example's feed-in payment to its supplier's price with
+/// fees.
 pub(super) fn terms() -> Open {
     let max_energy = 100_000;
     let feed_in = 7 * CENT;
@@ -58,8 +59,8 @@ impl Houses {
         100 * values().filter(|wh| *wh > 0).sum::<i64>() / values().map(i64::abs).sum::<i64>()
     }
 
-    /// An item of `market.setOrdersMany`: exactly what the meter will show. The limit differs from house to house, and rises when
-    /// power is scarce.
+    /// An item of `market.setOrdersMany`: exactly what the meter will show. The limit differs from house to
+    /// house, and rises when power is scarce.
     pub(super) fn orders(&self, house: usize, epoch: u64) -> SetOrders {
         let scarcity = self.scarcity(epoch);
         let order = |side, energy, tenths_of_cent: usize, scarcity_cents: i64| Order {

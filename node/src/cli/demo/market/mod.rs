@@ -1,6 +1,7 @@
 //! `gridseal up --market`: the study's example street trades short epochs of the present.
 //!
-//! Each house reaches only its site's node. While that node has no majority, the house misses auctions and buffers its meter values.
+//! Each house reaches only its site's node. While that node has no majority, the house misses auctions and
+//! buffers its meter values.
 
 mod houses;
 
@@ -87,7 +88,8 @@ impl Site {
         }
         let answer = self.client.call(0, &ApiRequest::of(&lists)).await?;
         if !answer.is_ok() && answer.code() != "gate_closed" {
-            // The batch fails as a whole if the user has ordered for one of its houses, so retry each house separately.
+            // The batch fails as a whole if the user has ordered for one of its houses, so retry each house
+            // separately.
             let singly = lists
                 .0
                 .iter()
@@ -154,7 +156,8 @@ impl<'a> StreetMarket<'a> {
             let houses: Vec<usize> = (first..HOUSES).step_by(cluster.nodes.len()).collect();
             let listed: Vec<String> = houses.iter().copied().map(name).collect();
             outln!("  node {}: {}", node.id, listed.join(" "));
-            // An earlier run was stopped between its last orders and their delivery. The next epoch's book may still be open.
+            // An earlier run was stopped between its last orders and their delivery. The next epoch's book
+            // may still be open.
             let fills = client.fetch(0, &market::Fills::new(MARKET, name(first))).await?;
             let unsealed = fills.iter().filter(|fill| !fill.sealed);
             sites.push(Site {
@@ -173,7 +176,8 @@ impl<'a> StreetMarket<'a> {
         })
     }
 
-    /// Trades this many epochs, and then waits until all are sealed. The houses in `agents` only report their meter values.
+    /// Trades this many epochs, and then waits until all are sealed. The houses in `agents` only report their
+    /// meter values.
     ///
     /// # Errors
     /// If the nodes refuse a meter value or a seal.

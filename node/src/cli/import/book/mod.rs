@@ -1,4 +1,5 @@
-//! `gridseal book`: sets one meter value. Like an import, it first reads what the ledger has, so that no energy counts twice.
+//! `gridseal book`: sets one meter value. Like an import, it first reads what the ledger has, so that no
+//! energy counts twice.
 
 mod plan;
 
@@ -33,9 +34,10 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Set what a meter drew or fed in during one epoch.
 ///
-/// The value replaces the meter's earlier one for that epoch and direction, whoever booked that, and keeps its CO2 per kWh. The other
-/// direction stays as it is. If there are several values, such as one for each tariff, the command refuses with exit code 1 until you
-/// name one with --label. It also refuses to replace the value of register readings that end within the epoch.
+/// The value replaces the meter's earlier one for that epoch and direction, whoever booked that, and keeps
+/// its CO2 per kWh. The other direction stays as it is. If there are several values, such as one for each
+/// tariff, the command refuses with exit code 1 until you name one with --label. It also refuses to replace
+/// the value of register readings that end within the epoch.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("energy").required(true))]
 pub(in crate::cli) struct Book {
@@ -175,7 +177,8 @@ impl Book {
         sealed.map(drop)
     }
 
-    /// The time of the meter's last register reading. As the first read, it also tells a key without access which role booking needs.
+    /// The time of the meter's last register reading. As the first read, it also tells a key without access
+    /// which role booking needs.
     async fn last_reading_time(&self, client: &Client) -> Result<Option<u64>, Failure> {
         let request = ApiRequest::of(&LastReading::new(self.meter.as_str()));
         let response = client.call(0, &request).await?;
@@ -205,8 +208,8 @@ impl Book {
         let mut total = SetSettlement::new(&self.meter, epoch, plan.value.drawn(), plan.label);
         total.co2eq = plan.co2();
 
-        // As in an import, this keeps later register readings from booking the same energy. A correction changes nothing about that,
-        // and a label of the user's may stand for other energy.
+        // As in an import, this keeps later register readings from booking the same energy. A correction
+        // changes nothing about that, and a label of the user's may stand for other energy.
         let is_own_flow = plan.replaced.is_none() && self.label.is_none();
         if is_own_flow && client.fetch(0, &cluster::Status::new()).await?.rules_in_force() >= 5 {
             let flow = match plan.value.flow {

@@ -30,7 +30,8 @@ impl Value {
         }
     }
 
-    /// Meter files use these labels too, so a later import corrects the value. A forwarder's labels would pass for its totals.
+    /// Meter files use these labels too, so a later import corrects the value. A forwarder's labels would
+    /// pass for its totals.
     fn default_label(self) -> &'static str {
         match self.flow {
             Flow::Drawn => "consumption",
@@ -98,7 +99,8 @@ impl<'a> Plan<'a> {
         grams.try_into().ok()
     }
 
-    /// The marks that declare the value as measured, together with the zeros that `import --clear` has left in its direction.
+    /// The marks that declare the value as measured, together with the zeros that `import --clear` has left
+    /// in its direction.
     pub(super) fn marks(&self) -> Vec<String> {
         let mut estimates = self.stored.estimates.clone();
         estimates.add(

@@ -1,4 +1,5 @@
-//! Refuses a community's values if they contradict their meter's `direction`, or look like production that is read as consumption.
+//! Refuses a community's values if they contradict their meter's `direction`, or look like production that is
+//! read as consumption.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -84,7 +85,8 @@ impl<'a> Directions<'a> {
         });
         let findings: Vec<String> = findings.take(NAMED).collect();
         if findings.is_empty() {
-            // Bidirectional meters only get a warning, because the user has no declaration with which to override a refusal.
+            // Bidirectional meters only get a warning, because the user has no declaration with which to
+            // override a refusal.
             let doubtful = self.meters.iter().filter(|(_, seen)| seen.profile.is_solar());
             for (id, _) in doubtful.take(NAMED) {
                 text::note(&format!(

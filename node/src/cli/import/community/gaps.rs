@@ -1,4 +1,5 @@
-//! Asks a node which values a community still lacks, so that an import reports no gaps that earlier imports have filled.
+//! Asks a node which values a community still lacks, so that an import reports no gaps that earlier imports
+//! have filled.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -10,7 +11,8 @@ use protocol::request::community::Completeness;
 
 use server::client::Client;
 
-/// By meter: the whole days that lack values, in the months of a period. `None` if the node doesn't tell this key.
+/// By meter: the whole days that lack values, in the months of a period. `None` if the node doesn't tell this
+/// key.
 pub(super) async fn in_ledger(
     client: &Client,
     ids: &Ids,

@@ -1,4 +1,5 @@
-//! The import of a community: only the meters of its file, under their ids in the ledger, until the values are certified.
+//! The import of a community: only the meters of its file, under their ids in the ledger, until the values
+//! are certified.
 
 mod certification;
 mod directions;

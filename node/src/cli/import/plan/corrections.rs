@@ -1,4 +1,5 @@
-//! Notices that files would undo a correction, as a portal's next download does if it still has the wrong value.
+//! Notices that files would undo a correction, as a portal's next download does if it still has the wrong
+//! value.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -75,8 +76,8 @@ fn describe(stretches: &[RangeInclusive<u64>], clock: &Clock) -> String {
     parts.join(", ")
 }
 
-/// Whether the changes of one meter and epoch bring back a value that had been replaced, under whichever label. `channels` has those
-/// of the stored labels.
+/// Whether the changes of one meter and epoch bring back a value that had been replaced, under whichever
+/// label. `channels` has those of the stored labels.
 pub(super) fn sets_back(
     window: &Window,
     changes: &[Change<'_>],

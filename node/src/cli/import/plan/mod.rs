@@ -25,13 +25,15 @@ pub(super) struct Conflicts {
     /// Let estimates replace measured values.
     #[arg(long)]
     pub(super) replace_measured: bool,
-    /// Values under this label are other energy than the files': keep them, and book the files' values in addition.
+    /// Values under this label are other energy than the files': keep them, and book the files' values in
+    /// addition.
     #[arg(long, value_name = "LABEL")]
     pub(super) keep_label: Vec<String>,
     /// Values under this label are the same energy as the files': where they differ, the files correct them.
     #[arg(long, value_name = "LABEL")]
     pub(super) replace_label: Vec<String>,
-    /// Replace a part of what register readings have booked, even if the files have another sum for that part.
+    /// Replace a part of what register readings have booked, even if the files have another sum for that
+    /// part.
     #[arg(long)]
     pub(super) override_readings: bool,
 }
@@ -39,7 +41,8 @@ pub(super) struct Conflicts {
 /// One total to send.
 pub(super) struct Change<'a> {
     pub(super) entry: &'a Entry,
-    /// A label to set to 0 for the entry's meter and epoch, instead of booking the entry: a replaced value's, or a mark.
+    /// A label to set to 0 for the entry's meter and epoch, instead of booking the entry: a replaced value's,
+    /// or a mark.
     pub(super) clear: Option<Arc<str>>,
     /// The total that it replaces.
     pub(super) old: i64,
@@ -153,8 +156,9 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Decides which cleared totals under other labels are among the `confirmed` places: those that a measured value could replace.
-    /// Otherwise a new heading would leave the epoch estimated for ever, or one register's file would declare another to be 0.
+    /// Decides which cleared totals under other labels are among the `confirmed` places: those that a
+    /// measured value could replace. Otherwise a new heading would leave the epoch estimated for ever, or one
+    /// register's file would declare another to be 0.
     fn confirm_cleared(&self, window: &Window, cell: &[Entry], stored: &Stored, confirmed: &mut Vec<usize>) {
         for (place, total) in stored.totals.iter().enumerate() {
             if !stored.is_cleared(total) || has_label(window, cell, &total.label) {
@@ -171,7 +175,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Whether a total that may come from a wrong import is changed, or has energy under a label that the files lack here.
+    /// Whether a total that may come from a wrong import is changed, or has energy under a label that the
+    /// files lack here.
     fn differs(&self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) -> bool {
         stored.totals.iter().any(|total| {
             let is_live = total.is_forwarded || registers::is_their_label(&total.label);
@@ -185,7 +190,8 @@ impl<'a> Planner<'a> {
         })
     }
 
-    /// Marks the values from `start` on, and clears what the readings that they replace have left, such as parts of 0.
+    /// Marks the values from `start` on, and clears what the readings that they replace have left, such as
+    /// parts of 0.
     fn mark_flows(&self, window: &Window, stored: &Stored, start: usize, changes: &mut Vec<Change<'_>>) {
         for change in changes[start..]
             .iter_mut()
@@ -212,7 +218,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Appends the changes of energy. Returns the places of the stored estimates that measured values confirm or replace.
+    /// Appends the changes of energy. Returns the places of the stored estimates that measured values confirm
+    /// or replace.
     fn plan_values<'w>(
         &mut self,
         window: &Window,
@@ -278,7 +285,8 @@ impl<'a> Planner<'a> {
                 is_cleared = true;
             }
             if *fate == Fate::Replaced {
-                // Imports never book CO2, so a total with CO2 or an unusual label probably comes from another client.
+                // Imports never book CO2, so a total with CO2 or an unusual label probably comes from another
+                // client.
                 if !may_replace(total) && (total.co2 != 0 || !channel.has_usual_label()) {
                     return Err(other_client(total));
                 }
@@ -311,7 +319,8 @@ impl<'a> Planner<'a> {
                 && known
                     .iter()
                     .all(|known| known.drawn == 0 || !amount.overlaps(known));
-            // A value that matched a total under another label must be booked after all if that total is cleared.
+            // A value that matched a total under another label must be booked after all if that total is
+            // cleared.
             let verdict = if is_cleared || refills {
                 Verdict::Correction
             } else {
@@ -342,7 +351,8 @@ impl<'a> Planner<'a> {
         Ok(confirmed)
     }
 
-    /// What happens to values under other labels, a line for each label, and to those outside the files. Starts counting anew.
+    /// What happens to values under other labels, a line for each label, and to those outside the files.
+    /// Starts counting anew.
     pub(super) fn take_lines(&mut self) -> Vec<String> {
         let fates = std::mem::take(&mut self.fates);
         let line = |((fate, label), (count, energy)): (&(Fate, Arc<str>), &(u64, u64))| {
@@ -377,15 +387,16 @@ fn has_label(window: &Window, cell: &[Entry], label: &str) -> bool {
     cell.iter().any(|entry| *window.channel(entry).label == *label)
 }
 
-/// Whether a known 0 is booked all the same. A bill expects a value under each label that has energy, and another label's 0 doesn't
-/// show which register it belongs to.
+/// Whether a known 0 is booked all the same. A bill expects a value under each label that has energy, and
+/// another label's 0 doesn't show which register it belongs to.
 fn needs_own_zero(entry: &Entry, own: Option<&Total>, stored: &Stored) -> bool {
     // Beside a live source's values, the ledger would refuse it, or the forwarder would hold its totals.
     let is_live = |total: &Total| registers::is_forwarded(total) || registers::is_their_label(&total.label);
     entry.drawn == 0 && !entry.estimated && own.is_none() && !stored.totals.iter().any(is_live)
 }
 
-/// Adds the fates of the totals in the other direction that stay beside a net value, although that covers both directions.
+/// Adds the fates of the totals in the other direction that stay beside a net value, although that covers
+/// both directions.
 fn keep_opposed(known: &[Amount], new: &[Amount], comparison: &mut Comparison) {
     let [net] = new else { return };
     let measures = |flow| net.channel.measures(net.drawn, flow);
@@ -408,8 +419,8 @@ fn keep_opposed(known: &[Amount], new: &[Amount], comparison: &mut Comparison) {
     }
 }
 
-/// Whether booking an amount would overwrite energy of the other direction. The same energy with the other sign corrects a wrong
-/// `--flow`.
+/// Whether booking an amount would overwrite energy of the other direction. The same energy with the other
+/// sign corrects a wrong `--flow`.
 fn reverses(new: &Amount, total: &Total) -> bool {
     let is_flipped = (new.drawn + total.drawn).unsigned_abs() <= u64::from(new.channel.is_rounded);
     *new.channel.label == total.label && !is_flipped && new.channel.is_opposed_to(total.drawn)

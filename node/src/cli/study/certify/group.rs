@@ -44,7 +44,8 @@ pub(super) async fn book(client: &Client, group: &Group<'_>, epoch: u64) -> Resu
     seal(client, epoch, group.id()).await
 }
 
-/// Adds a firm contract. One that exists is from an earlier run; the seal will show whether its energy is right.
+/// Adds a firm contract. One that exists is from an earlier run; the seal will show whether its energy is
+/// right.
 async fn deliver(client: &Client, contract: Value) -> Result<(), Failure> {
     let ask = ApiRequest::once(contract::Add::NAME, &contract, client::random_key()?);
     let answer = client.call(0, &ask).await?;

@@ -1,8 +1,9 @@
-//! `gridseal study --certify`: repeats part of a study in a running cluster, whose nodes compute, seal and sign it.
+//! `gridseal study --certify`: repeats part of a study in a running cluster, whose nodes compute, seal and
+//! sign it.
 //!
-//! Each trading variant gets its own group of assets and contracts, named after the community and its terms. Nothing else is modified,
-//! existing records are checked instead of recreated, and the study is compared with what the nodes have signed. Last, the digest of the
-//! manifest is sealed.
+//! Each trading variant gets its own group of assets and contracts, named after the community and its terms.
+//! Nothing else is modified, existing records are checked instead of recreated, and the study is compared
+//! with what the nodes have signed. Last, the digest of the manifest is sealed.
 
 mod group;
 mod proofs;
@@ -33,7 +34,8 @@ const RULES: u32 = 2;
 
 #[derive(Debug, Args)]
 pub(super) struct Certify {
-    /// Have a running cluster compute, seal and sign a day of the study too, and compare: its cluster file, or a node's host:port.
+    /// Have a running cluster compute, seal and sign a day of the study too, and compare: its cluster file,
+    /// or a node's host:port.
     #[arg(long, value_name = "CLUSTER", conflicts_with = "example")]
     certify: Option<String>,
     /// The day to certify, as 2026-06-01; by default the one on which members delivered most to each other.
@@ -112,7 +114,8 @@ impl Certify {
     }
 }
 
-/// Books and compares every quarter-hour, and then enters the manifest's digest, which it returns. The proofs are collected in `partial`.
+/// Books and compares every quarter-hour, and then enters the manifest's digest, which it returns. The proofs
+/// are collected in `partial`.
 async fn certify(
     client: &Client,
     plan: &Certification<'_>,
@@ -162,7 +165,8 @@ fn describe_period(study: &Study, epochs: &Range<u64>) -> String {
     format!("{} to {}", study.moment(epochs.start), study.moment(epochs.end))
 }
 
-/// Connects to the cluster that a file or an address names, and returns its rules version. Fails if that is too old.
+/// Connects to the cluster that a file or an address names, and returns its rules version. Fails if that is
+/// too old.
 async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Client, u32), Failure> {
     let file = Path::new(named);
     let nodes = if named.contains(':') && !file.exists() {
@@ -182,7 +186,8 @@ async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Clie
     Ok((client, in_force))
 }
 
-/// The command that verifies the results. It names this cluster's genesis file if `data` has it, here or beside the cluster file.
+/// The command that verifies the results. It names this cluster's genesis file if `data` has it, here or
+/// beside the cluster file.
 fn check(cluster: &str, out: &Path, compared: &Compared) -> String {
     let places = [
         Path::new("data").to_owned(),

@@ -28,7 +28,8 @@ pub(in crate::cli) fn is_production() -> bool {
 }
 
 /// The cluster file of the command line, else `./cluster.toml`, else the built-in one. The path is `None` for
-/// the built-in one. From then on, clients trust the CA that the file names, and also reach the party's own node where it listens.
+/// the built-in one. From then on, clients trust the CA that the file names, and also reach the party's own
+/// node where it listens.
 pub(in crate::cli) fn find(named: Option<&Path>) -> Result<(Cluster, Option<PathBuf>), Failure> {
     find_with_data(named, Path::new(DATA))
 }
@@ -54,7 +55,8 @@ pub(in crate::cli) fn find_with_data(
     Ok((cluster, Some(path.to_owned())))
 }
 
-/// Like [`find`], for a command that only calls nodes. By default it calls those of the `up` that runs in this directory.
+/// Like [`find`], for a command that only calls nodes. By default it calls those of the `up` that runs in
+/// this directory.
 pub(in crate::cli) fn for_calls(named: Option<&Path>) -> Result<Cluster, Failure> {
     let file = named.map(Path::to_owned).or_else(|| running_up()?.cluster);
     Ok(find(file.as_deref())?.0)
@@ -65,7 +67,8 @@ pub(in crate::cli) fn of(place: &ClusterPaths) -> Result<(Cluster, Option<PathBu
     find_with_data(path_of(place).as_deref(), &place.data)
 }
 
-/// The file of the command line, else that of the `up` that runs on this data, else the one that `up --nodes` has written there.
+/// The file of the command line, else that of the `up` that runs on this data, else the one that `up --nodes`
+/// has written there.
 pub(in crate::cli) fn path_of(place: &ClusterPaths) -> Option<PathBuf> {
     let has_this_data = |up: &RunningUp| up.data.canonicalize().ok() == place.data.canonicalize().ok();
     let running = || running_up().filter(has_this_data)?.cluster;
@@ -73,8 +76,8 @@ pub(in crate::cli) fn path_of(place: &ClusterPaths) -> Option<PathBuf> {
     place.cluster.clone().or_else(running).or_else(written)
 }
 
-/// Moves a command that only reads its data directory to that of the `up` that runs here. An existing default directory keeps
-/// its meaning, with a warning.
+/// Moves a command that only reads its data directory to that of the `up` that runs here. An existing default
+/// directory keeps its meaning, with a warning.
 pub(in crate::cli) fn follow_up(place: &mut ClusterPaths) {
     if place.cluster.is_some() {
         return;
@@ -85,7 +88,8 @@ pub(in crate::cli) fn follow_up(place: &mut ClusterPaths) {
     }
 }
 
-/// Warns if a command works on the default data directory, although the other commands here go to a cluster with another.
+/// Warns if a command works on the default data directory, although the other commands here go to a cluster
+/// with another.
 pub(in crate::cli) fn warn_of_other_data(data: &Path) {
     if let Some(other) = other_data(data) {
         let other = quoted(&other.display().to_string());
@@ -121,7 +125,8 @@ pub(in crate::cli) fn running_up() -> Option<RunningUp> {
     RunningUp::find(Path::new("")).filter(is_default)
 }
 
-/// Makes a cluster of `up` the default in this directory, where that is possible, until the result is dropped.
+/// Makes a cluster of `up` the default in this directory, where that is possible, until the result is
+/// dropped.
 pub(in crate::cli) async fn announce(file: Option<&Path>, data: &Path) -> Option<Announcement> {
     let up = RunningUp {
         cluster: file.map(Path::to_owned),
@@ -130,7 +135,8 @@ pub(in crate::cli) async fn announce(file: Option<&Path>, data: &Path) -> Option
     Some(up).filter(is_default)?.announce(Path::new("")).await
 }
 
-/// A `./cluster.toml` with entirely other addresses stays the default, or a trial with `up` would take over the calls to a real cluster.
+/// A `./cluster.toml` with entirely other addresses stays the default, or a trial with `up` would take over
+/// the calls to a real cluster.
 fn is_default(up: &RunningUp) -> bool {
     if !Path::new(HERE).exists() {
         return true;

@@ -1,4 +1,5 @@
-//! Lets commands reach the party's own node where it listens, because a router may forward only the connections from outside.
+//! Lets commands reach the party's own node where it listens, because a router may forward only the
+//! connections from outside.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
@@ -18,7 +19,8 @@ pub(super) fn reach_directly(cluster: &Cluster, tls: &Tls, data: &Path) {
     }
 }
 
-/// Whether the node runs on this host with a certificate. Behind a proxy it has none, and a customer lacks its key.
+/// Whether the node runs on this host with a certificate. Behind a proxy it has none, and a customer lacks
+/// its key.
 fn serves_https_here(node: &Member, tls: &Tls, data: &Path) -> bool {
     let has_certificate = tls.https.contains_key(&node.id) || https_files(data).key.exists();
     split_scheme(&node.api).0 && has_certificate && node_key_path(data, node.id).is_file()

@@ -1,6 +1,7 @@
 //! Records in the cluster file which card was last accepted for each node.
 //!
-//! The record travels with that file to customers and into backups. It is a comment, because earlier releases refuse unknown options.
+//! The record travels with that file to customers and into backups. It is a comment, because earlier releases
+//! refuse unknown options.
 
 use ledger::{Genesis, NodeId, PublicKey};
 
@@ -41,7 +42,8 @@ impl Record {
     }
 }
 
-/// The start of a record's line. The second `#` sets it apart from the comment with a party's name, which that party chooses.
+/// The start of a record's line. The second `#` sets it apart from the comment with a party's name, which
+/// that party chooses.
 fn label(id: NodeId) -> String {
     format!("## Last accepted card of node {id}:")
 }
@@ -61,7 +63,8 @@ impl MemberFiles {
         Ok(founders.any(|(node, admin)| *node == (id, card.node_key) && *admin == card.admin_key))
     }
 
-    /// Whether these files have a later card for this node. Its keys don't matter, because a party may have replaced both.
+    /// Whether these files have a later card for this node. Its keys don't matter, because a party may have
+    /// replaced both.
     pub(in crate::cli) fn has_newer_card(&self, id: NodeId, signed: &SignedCard) -> Result<bool, Failure> {
         let record = self.record(id)?;
         if let Some(record) = &record
@@ -70,7 +73,8 @@ impl MemberFiles {
             return Ok(true);
         }
 
-        // The files of earlier releases have no record, and a bundle may have been copied without its cluster file.
+        // The files of earlier releases have no record, and a bundle may have been copied without its cluster
+        // file.
         let Some(stored) = self.stored_certificate(id) else {
             return Ok(false);
         };

@@ -1,10 +1,11 @@
 //! Sets where a party's own node listens.
 //!
-//! A node can't simply listen at its DNS name. Debian and Ubuntu resolve a host's own name to 127.0.1.1, and behind NAT the name
-//! resolves to the router. A node that only dials out listens on the loopback interface.
+//! A node can't simply listen at its DNS name. Debian and Ubuntu resolve a host's own name to 127.0.1.1, and
+//! behind NAT the name resolves to the router. A node that only dials out listens on the loopback interface.
 //!
-//! A comment marks the lines that are written here. The same lines from an operator may belong to a proxy or a firewall that we can't see,
-//! so they mean no more than they did in earlier releases. The mark is not an option, because they refuse unknown ones.
+//! A comment marks the lines that are written here. The same lines from an operator may belong to a proxy or
+//! a firewall that we can't see, so they mean no more than they did in earlier releases. The mark is not an
+//! option, because they refuse unknown ones.
 
 use std::net::IpAddr;
 use std::ops::Range;
@@ -39,8 +40,9 @@ impl MemberFiles {
         self.labelled_line(&label(id)).is_some()
     }
 
-    /// Makes the party's own node listen on the loopback interface if it only dials out. In a new cluster file, makes it listen on all
-    /// addresses if its card has a certificate for a DNS name. Returns a notice for the user if it has changed something.
+    /// Makes the party's own node listen on the loopback interface if it only dials out. In a new cluster
+    /// file, makes it listen on all addresses if its card has a certificate for a DNS name. Returns a notice
+    /// for the user if it has changed something.
     pub(in crate::cli) fn bind_own_node(
         &mut self,
         id: NodeId,
@@ -55,7 +57,8 @@ impl MemberFiles {
         self.bind_to_all(id, own)
     }
 
-    /// [`MemberFiles::put`] for the party's own node. If that begins or ceases to only dial out, it listens as a new node would.
+    /// [`MemberFiles::put`] for the party's own node. If that begins or ceases to only dial out, it listens
+    /// as a new node would.
     pub(in crate::cli) fn put_own(
         &mut self,
         id: NodeId,
@@ -133,8 +136,9 @@ impl MemberFiles {
         Ok(())
     }
 
-    /// Gives the lines of [`MemberFiles::bind_own_node`] the ports of a new card, unless the operator has changed them. If the node
-    /// begins or ceases to only dial out, no earlier listener suits it, so they are deleted.
+    /// Gives the lines of [`MemberFiles::bind_own_node`] the ports of a new card, unless the operator has
+    /// changed them. If the node begins or ceases to only dial out, no earlier listener suits it, so they are
+    /// deleted.
     pub(super) fn follow_card(&mut self, id: NodeId, card: &Card) -> Result<(), Failure> {
         let cluster = self.cluster()?;
         let Some(old) = cluster.node(id) else {

@@ -1,4 +1,5 @@
-//! Adds, updates and removes a node in a party's cluster file and in its bundle of certificates. Everything else in them stays as it is.
+//! Adds, updates and removes a node in a party's cluster file and in its bundle of certificates. Everything
+//! else in them stays as it is.
 
 mod accepted;
 mod listening;
@@ -91,7 +92,8 @@ impl MemberFiles {
         Ok(Cluster::parse(&self.path.display().to_string(), &self.text)?)
     }
 
-    /// Gives node `id` the addresses and the certificate of a card, and records the card as accepted. A new section also gets the lines `options`.
+    /// Gives node `id` the addresses and the certificate of a card, and records the card as accepted. A new
+    /// section also gets the lines `options`.
     pub(in crate::cli) fn put(
         &mut self,
         id: NodeId,
@@ -121,8 +123,8 @@ impl MemberFiles {
         Ok(())
     }
 
-    /// The certificate from the node's card, as the bundle on disk has it. If the node has moved, it may be for another host than the
-    /// cluster file names.
+    /// The certificate from the node's card, as the bundle on disk has it. If the node has moved, it may be
+    /// for another host than the cluster file names.
     pub(in crate::cli) fn stored_certificate(&self, id: NodeId) -> Option<HostCertificate> {
         let (path, _) = self.read_bundle().ok()?;
         let bundle = fs::read_to_string(&path).ok()?;
@@ -140,7 +142,8 @@ impl MemberFiles {
             .find(|line| self.text[line.clone()].trim_start().starts_with(label))
     }
 
-    /// Removes a node whose certificate came from a card, and returns whether there was one. Other nodes are the operator's to remove.
+    /// Removes a node whose certificate came from a card, and returns whether there was one. Other nodes are
+    /// the operator's to remove.
     pub(in crate::cli) fn remove(&mut self, id: NodeId) -> Result<bool, Failure> {
         self.set_certificate(id, None)?;
         if self.bundle.is_none() {
@@ -168,8 +171,8 @@ impl MemberFiles {
         self.cluster().map(|_| true)
     }
 
-    /// Adds the certificates of a PEM file to the bundle, without any private key that it holds. Those of cards are left out, because
-    /// they must not outlast their nodes.
+    /// Adds the certificates of a PEM file to the bundle, without any private key that it holds. Those of
+    /// cards are left out, because they must not outlast their nodes.
     pub(in crate::cli) fn trust(&mut self, pem_file: &str) -> Result<(), Failure> {
         for (above, pem) in certificate_blocks(pem_file) {
             if !is_node_label(above) && !self.read_bundle()?.1.contains(pem) {
@@ -319,7 +322,8 @@ fn whole_lines(text: &str, range: Range<usize>) -> Range<usize> {
     start..end
 }
 
-/// Gives a file this text, atomically and durably. It keeps its permissions, and a symbolic link keeps pointing to it.
+/// Gives a file this text, atomically and durably. It keeps its permissions, and a symbolic link keeps
+/// pointing to it.
 pub(in crate::cli) fn replace(path: &Path, text: &str) -> io::Result<()> {
     if fs::read(path).is_ok_and(|old| old == text.as_bytes()) {
         return Ok(());

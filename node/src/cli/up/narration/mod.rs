@@ -1,7 +1,7 @@
 //! Prints what a running cluster does: its seals, elections, faults and alarms.
 //!
-//! This file reads the nodes, as `status` and `break` do, and [`Story`] decides what to say. The nodes are polled, so a state that
-//! lasts less than [`POLL`] may go unreported.
+//! This file reads the nodes, as `status` and `break` do, and [`Story`] decides what to say. The nodes are
+//! polled, so a state that lasts less than [`POLL`] may go unreported.
 
 mod blocks;
 mod story;

@@ -1,4 +1,5 @@
-//! Remembers what has been said about a cluster, and turns each new observation into the lines that are news. No I/O.
+//! Remembers what has been said about a cluster, and turns each new observation into the lines that are news.
+//! No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -46,7 +47,8 @@ fn has_majority(status: &Status) -> bool {
     status.majority == Some(true) && leader::is_serving(status)
 }
 
-/// The term and id of the newest leader. One that is cut off still believes that it leads, but in an earlier term.
+/// The term and id of the newest leader. One that is cut off still believes that it leads, but in an earlier
+/// term.
 fn leadership(statuses: &[Status]) -> Option<(u64, u64)> {
     let leaders = statuses
         .iter()
@@ -60,7 +62,8 @@ fn members(statuses: &[Status]) -> Option<Vec<u64>> {
     Some([&newest.voters[..], &newest.learners[..]].concat())
 }
 
-/// Leaves out the nodes that were removed or haven't joined, which lack blocks and a majority for good reason.
+/// Leaves out the nodes that were removed or haven't joined, which lack blocks and a majority for good
+/// reason.
 fn of_members(statuses: &[Status]) -> Vec<Status> {
     let members = members(statuses).unwrap_or_default();
     statuses

@@ -18,7 +18,8 @@ struct Scene {
     now: Instant,
 }
 
-/// A healthy node with a certified block of two seals. Its actors have confirmed two seals for each log entry.
+/// A healthy node with a certified block of two seals. Its actors have confirmed two seals for each log
+/// entry.
 fn at(node: u64, block: u64) -> Status {
     let digest = ledger::Digest([block as u8; 32]);
     example_status(&json!({

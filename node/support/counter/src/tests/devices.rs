@@ -94,7 +94,8 @@ pub(super) fn healthy(draw: &mut Draw) -> Vec<Reading> {
     readings
 }
 
-/// Replaces some readings by a glitch that no plausible power explains. It lasts for up to six hours, and spares the first and the last.
+/// Replaces some readings by a glitch that no plausible power explains. It lasts for up to six hours, and
+/// spares the first and the last.
 pub(super) fn add_glitch(draw: &mut Draw, readings: &mut [Reading], healthy: &[Reading]) {
     if readings.len() < 3 {
         return;

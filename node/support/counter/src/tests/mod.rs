@@ -1,4 +1,5 @@
-//! Worked examples, and laws on generated devices. The forwarder's core has the laws of order, restarts and totals.
+//! Worked examples, and laws on generated devices. The forwarder's core has the laws of order, restarts and
+//! totals.
 
 mod devices;
 mod examples;

@@ -1,4 +1,5 @@
-//! Two faults close to each other, where a wrong explanation would book much of the register's count as energy.
+//! Two faults close to each other, where a wrong explanation would book much of the register's count as
+//! energy.
 
 use std::ops::Range;
 

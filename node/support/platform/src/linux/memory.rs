@@ -5,7 +5,8 @@ use std::path::Path;
 use super::number_after;
 use crate::Capacity;
 
-/// For cgroup v2 and v1: the controller in `/proc/self/cgroup`, the files with the limit and the usage, and the prefix in `memory.stat`.
+/// For cgroup v2 and v1: the controller in `/proc/self/cgroup`, the files with the limit and the usage, and
+/// the prefix in `memory.stat`.
 const LIMITS: [[&str; 4]; 3] = [
     // systemd's `MemoryHigh=`, above which the kernel throttles the process almost to a halt.
     ["", "memory.high", "memory.current", ""],
@@ -18,7 +19,8 @@ const LIMITS: [[&str; 4]; 3] = [
     ],
 ];
 
-/// The memory of the machine or of an enclosing control group, whichever has the least left. The page cache counts as free.
+/// The memory of the machine or of an enclosing control group, whichever has the least left. The page cache
+/// counts as free.
 #[must_use]
 pub fn memory() -> Option<Capacity> {
     tightest(|path| std::fs::read_to_string(path).ok())

@@ -34,7 +34,8 @@ fn status_kib(pid: u32, field: &str) -> io::Result<u64> {
 }
 
 fn parse(stat: &str) -> Option<f64> {
-    // The second field is the name in brackets, which may hold anything; user and system time are the 14th and 15th.
+    // The second field is the name in brackets, which may hold anything; user and system time are the 14th
+    // and 15th.
     let (_, after_name) = stat.rsplit_once(')')?;
     let mut fields = after_name.split_ascii_whitespace().skip(11);
     let user: f64 = fields.next()?.parse().ok()?;
@@ -65,7 +66,8 @@ pub fn is_stopped(pid: u32) -> bool {
     })
 }
 
-/// Sets the nice value of the calling thread alone. A failure is ignored, since the thread works at any priority.
+/// Sets the nice value of the calling thread alone. A failure is ignored, since the thread works at any
+/// priority.
 pub fn lower_thread_priority(niceness: i32) {
     let _ = rustix::process::setpriority_process(None, niceness);
 }

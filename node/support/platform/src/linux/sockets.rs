@@ -37,7 +37,8 @@ impl Socket {
         (local == port && inode != 0).then_some(Socket { user, inode })
     }
 
-    /// Whether the process has this socket open. If its descriptors are unreadable, compares users instead; root never matches.
+    /// Whether the process has this socket open. If its descriptors are unreadable, compares users instead;
+    /// root never matches.
     fn belongs_to(&self, process: &Path) -> bool {
         self.is_open_in(process).unwrap_or_else(|_| {
             self.user != 0 && process.metadata().is_ok_and(|found| found.uid() == self.user)

@@ -91,8 +91,9 @@ pub(super) fn served_contract(served: &Served) -> Value {
     item
 }
 
-/// The expected `peers` field: how much each peer delivered to each other one. A peer's energy is split in proportion by the largest
-/// remainder method, with ties going to the smallest id. Residual statements belong to no peer.
+/// The expected `peers` field: how much each peer delivered to each other one. A peer's energy is split in
+/// proportion by the largest remainder method, with ties going to the smallest id. Residual statements belong
+/// to no peer.
 pub(super) fn peers(asset: &str, statements: &[&Statement]) -> Value {
     let mut suppliers: BTreeMap<&str, i128> = BTreeMap::new();
     let mut receivers: BTreeMap<&str, i128> = BTreeMap::new();

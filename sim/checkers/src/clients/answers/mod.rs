@@ -1,7 +1,8 @@
 //! Answers: API responses match the oracle's books.
 //!
-//! [`crate::oracle::comparison`] compares the ledgers entry by entry, and [`crate::consensus::agreement`] compares nodes. This checks
-//! the read path: journals, balances, contracts and rules, from memory or from the archive. Extra fields in a response are ignored.
+//! [`crate::oracle::comparison`] compares the ledgers entry by entry, and [`crate::consensus::agreement`]
+//! compares nodes. This checks the read path: journals, balances, contracts and rules, from memory or from
+//! the archive. Extra fields in a response are ignored.
 
 mod figures;
 
@@ -28,7 +29,8 @@ pub fn check(history: &History, book: &Book) -> Vec<String> {
     let books = Books::new(book);
     let mut violations = Vec::new();
 
-    // The agreement checker ensures that all nodes return the same journals and contracts, so checking one node is enough.
+    // The agreement checker ensures that all nodes return the same journals and contracts, so checking one
+    // node is enough.
     if let Some((node, final_state)) = history.shown.iter().next() {
         for ((asset, epoch), journal) in &final_state.journals {
             if let Err(message) = books.journal(asset, *epoch, journal) {
@@ -66,15 +68,16 @@ struct Books<'a> {
 /// The error describes the first difference from the expected response.
 type Verdict = Result<(), String>;
 
-/// The meaning of `energy` in an open balance. `Net` is outflow minus inflow. `Upstream` is the net inflow from the upstream that
-/// sealing would give if no contract were served.
+/// The meaning of `energy` in an open balance. `Net` is outflow minus inflow. `Upstream` is the net inflow
+/// from the upstream that sealing would give if no contract were served.
 #[derive(Clone, Copy)]
 enum Energy {
     Net,
     Upstream,
 }
 
-/// The statements that a balance must list. In a response with many balances, one with over 1,000 statements lists none.
+/// The statements that a balance must list. In a response with many balances, one with over 1,000 statements
+/// lists none.
 fn listed_statements<'s, T>(actual: &Value, statements: &'s [T]) -> &'s [T] {
     if actual["omitted"].is_null() {
         statements
@@ -83,7 +86,8 @@ fn listed_statements<'s, T>(actual: &Value, statements: &'s [T]) -> &'s [T] {
     }
 }
 
-/// Checks that a balance omits its statements only if there are more than 1,000, and then reports their number.
+/// Checks that a balance omits its statements only if there are more than 1,000, and then reports their
+/// number.
 fn check_omitted<T>(actual: &Value, statements: &[T]) -> Verdict {
     match &actual["omitted"] {
         Value::Null => Ok(()),
@@ -289,8 +293,8 @@ impl<'a> Books<'a> {
         ]
     }
 
-    /// Checks the late statements, which arrived after a seal and are in no seal yet. The request may filter by asset and by epoch. They
-    /// are ordered by epoch, then by asset.
+    /// Checks the late statements, which arrived after a seal and are in no seal yet. The request may filter
+    /// by asset and by epoch. They are ordered by epoch, then by asset.
     fn late(&self, params: &Value, actual: &Value) -> Verdict {
         let is_requested = |asset: &str, epoch: u64| {
             params["assetId"].as_str().is_none_or(|wanted| wanted == asset)
@@ -331,7 +335,8 @@ impl<'a> Books<'a> {
         Ok(())
     }
 
-    /// Returns the assets that `q` selects: by name, by `^` and a name prefix, or all of them if `q` is not a string.
+    /// Returns the assets that `q` selects: by name, by `^` and a name prefix, or all of them if `q` is not a
+    /// string.
     fn matching(&self, q: &Value) -> BTreeSet<&'a str> {
         let assets = self.book.oracle.assets.iter().map(String::as_str);
         let is_selected = |asset: &&str| match q.as_str() {
@@ -343,7 +348,8 @@ impl<'a> Books<'a> {
         assets.chain([ROOT]).filter(is_selected).collect()
     }
 
-    /// Returns the assets that match a query on one field: equal to a value or, with `$ne`, different from it.
+    /// Returns the assets that match a query on one field: equal to a value or, with `$ne`, different from
+    /// it.
     fn queried(&self, q: &Value) -> BTreeSet<&'a str> {
         let Some((path, value)) = q.as_object().and_then(|q| q.iter().next()) else {
             return BTreeSet::new();
@@ -380,8 +386,8 @@ impl<'a> Books<'a> {
         assets.try_for_each(|(asset, actual)| self.asset(asset, actual))
     }
 
-    /// Checks the newest unsealed statements, newest first. Only an asset's newest 50 epochs with such statements count, and for the
-    /// root, which has no seals, only the newest one.
+    /// Checks the newest unsealed statements, newest first. Only an asset's newest 50 epochs with such
+    /// statements count, and for the root, which has no seals, only the newest one.
     fn newest_open(&self, q: &Value, actual: &Value) -> Verdict {
         const NEWEST: usize = 50;
         let mut candidates: Vec<&str> = self.matching(q).into_iter().collect();
@@ -428,8 +434,8 @@ impl<'a> Books<'a> {
         }
     }
 
-    /// Checks the balances of `n` consecutive epochs, newest first. They start at the newest epoch with a statement that precedes
-    /// `before` or, without that parameter, is not in the future.
+    /// Checks the balances of `n` consecutive epochs, newest first. They start at the newest epoch with a
+    /// statement that precedes `before` or, without that parameter, is not in the future.
     fn latest(&self, asset: &str, params: &Value, actual: &Value) -> Verdict {
         let n = params["n"].as_u64().unwrap_or(1);
         let has_begun = |epoch: &u64| self.book.time(*epoch) <= self.book.now;
@@ -474,7 +480,8 @@ impl<'a> Books<'a> {
             Energy::Upstream => flows.upstream.energy + residual,
         };
 
-        // The sign of the residual that sealing would book selects the upstream. If it is zero, the sign of the upstream flow does.
+        // The sign of the residual that sealing would book selects the upstream. If it is zero, the sign of
+        // the upstream flow does.
         let draws = residual > 0 || (residual == 0 && flows.upstream.energy > 0);
         let (upstream, from, to) = if draws {
             (&upstream_from, upstream_from.as_str(), asset)
@@ -667,7 +674,8 @@ fn ids<'v>(list: &'v Value, field: &str) -> Vec<&'v Value> {
     items(list).iter().map(|item| &item[field]).collect()
 }
 
-/// Checks that statements are returned in full and in order. There may be tens of thousands, so no expected JSON is built.
+/// Checks that statements are returned in full and in order. There may be tens of thousands, so no expected
+/// JSON is built.
 fn check_statements(actual: &Value, expected: &[&Statement]) -> Verdict {
     let actual = items(actual);
     if actual.len() != expected.len() {

@@ -1,7 +1,8 @@
-//! The oracle's state machine: authorization, expiry and deduplication (docs/reference/rules.md, section 8) and blocks (section 7), around
-//! [`super::model`].
+//! The oracle's state machine: authorization, expiry and deduplication (docs/reference/rules.md, section 8)
+//! and blocks (section 7), around [`super::model`].
 //!
-//! A header's running digest `state` is taken from the ledger, since its input is unspecified. Other checkers compare it across nodes.
+//! A header's running digest `state` is taken from the ledger, since its input is unspecified. Other checkers
+//! compare it across nodes.
 
 mod blocks;
 mod envelopes;
@@ -139,7 +140,8 @@ pub struct Applied {
     pub attested: Vec<Option<&'static str>>,
     /// The blocks that it certified.
     pub certified: Vec<u64>,
-    /// The number of attestations that were refused because their node's key was replaced while they were in flight.
+    /// The number of attestations that were refused because their node's key was replaced while they were in
+    /// flight.
     pub overtaken: u64,
     /// The cases of section 8 that the entry exercised, for coverage counters.
     pub reached: Vec<&'static str>,
@@ -306,8 +308,8 @@ impl Block {
     }
 }
 
-/// The number of signatures that certify a block among `n` voters. It is the smallest size at which any two quorums share more voters
-/// than can be Byzantine, which is fewer than a third of `n`.
+/// The number of signatures that certify a block among `n` voters. It is the smallest size at which any two
+/// quorums share more voters than can be Byzantine, which is fewer than a third of `n`.
 pub fn quorum(n: usize) -> usize {
     let byzantine = n.saturating_sub(1) / 3;
     (0..=n).find(|q| 2 * q > n + byzantine).unwrap_or(n)

@@ -1,4 +1,5 @@
-//! Runs a ledger and the oracle over one committed log and compares every answer, statement, seal and block, retries included.
+//! Runs a ledger and the oracle over one committed log and compares every answer, statement, seal and block,
+//! retries included.
 
 mod coverage;
 

@@ -21,7 +21,8 @@ struct DueBook {
 }
 
 impl Oracle {
-    /// Clears the books that are due at the entry `block`. Returns the clearings in order, each with its digest.
+    /// Clears the books that are due at the entry `block`. Returns the clearings in order, each with its
+    /// digest.
     pub(in crate::oracle) fn clear_due(&mut self, block: u64, cluster: &Hash) -> Vec<(Clearing, Hash)> {
         let mut cleared = Vec::new();
         let mut weight = 0;

@@ -1,5 +1,5 @@
-//! Markets (docs/reference/rules.md, section 11): terms, members and orders. `clearing` has the auction, and `backing` the deliveries.
-//! [`results`] records what the ledger under test did, for [`crate::market`].
+//! Markets (docs/reference/rules.md, section 11): terms, members and orders. `clearing` has the auction, and
+//! `backing` the deliveries. [`results`] records what the ledger under test did, for [`crate::market`].
 
 mod backing;
 mod clearing;

@@ -1,7 +1,7 @@
 //! Records the markets of the ledger under test, for [`crate::market`].
 //!
-//! Outcomes, clearings, statements and imbalance are the ledger's. The oracle supplies the decoded log, the balancing rules, what the
-//! contracts deliver without any market, and the moments at which nothing is due.
+//! Outcomes, clearings, statements and imbalance are the ledger's. The oracle supplies the decoded log, the
+//! balancing rules, what the contracts deliver without any market, and the moments at which nothing is due.
 
 use std::collections::{BTreeMap, BTreeSet};
 

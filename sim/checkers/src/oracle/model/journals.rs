@@ -56,7 +56,8 @@ impl Oracle {
         all.count() > self.watermark(asset, epoch)
     }
 
-    /// The net energy that all versions of a PPA have booked in an epoch, or in all epochs if `epoch` is `None`.
+    /// The net energy that all versions of a PPA have booked in an epoch, or in all epochs if `epoch` is
+    /// `None`.
     pub(in crate::oracle) fn booked(&self, contract: &str, epoch: Option<u64>) -> i128 {
         let ppa = self.ppa(contract);
         let is_own = |id: &str| ppa.is_some_and(|ppa| ppa.version(id).is_some());

@@ -1,6 +1,7 @@
 //! Assets, terms, statements and seals, and the logic that all rules versions share.
 //!
-//! It keeps one list of statements and scans an epoch for every query. It shares no code with the ledger, not even types.
+//! It keeps one list of statements and scans an epoch for every query. It shares no code with the ledger, not
+//! even types.
 
 mod journals;
 mod seals;
@@ -77,7 +78,8 @@ pub struct Statement {
     pub label: String,
     /// The meter, for a metered statement.
     pub meter: Option<String>,
-    /// The asset whose sealing booked it, for a residual under rules 2 or later; the member, for a market statement.
+    /// The asset whose sealing booked it, for a residual under rules 2 or later; the member, for a market
+    /// statement.
     pub closing: Option<String>,
     /// The contract's id, for a contract or counter statement.
     pub contract: Option<String>,
@@ -86,8 +88,8 @@ pub struct Statement {
 }
 
 impl Statement {
-    /// Returns (from, to, energy, CO2) in the posting's direction: a statement marked `back` counts as a negative amount the other
-    /// way.
+    /// Returns (from, to, energy, CO2) in the posting's direction: a statement marked `back` counts as a
+    /// negative amount the other way.
     pub fn counts(&self) -> (&str, &str, i128, i128) {
         if self.back {
             (&self.to, &self.from, -self.energy, -self.co2)
@@ -325,8 +327,8 @@ impl Terms {
         (self.first_epoch()..=self.last_epoch()).contains(&epoch)
     }
 
-    /// The contract's cap in an epoch. `used_in_epoch` counts against the lesser of `energy` and `load_max`, and `used_of_total`
-    /// against `energy_total`.
+    /// The contract's cap in an epoch. `used_in_epoch` counts against the lesser of `energy` and `load_max`,
+    /// and `used_of_total` against `energy_total`.
     pub(super) fn cap(&self, used_in_epoch: i128, used_of_total: i128) -> i128 {
         let per_epoch = i128::from(self.energy.min(self.load_max.unwrap_or(self.energy))) - used_in_epoch;
         let remaining = self.energy_total.map(|total| i128::from(total) - used_of_total);

@@ -131,7 +131,8 @@ impl Oracle {
         Ok(seal)
     }
 
-    /// Seals everything that is due in an epoch. Returns the seals in order, and the held assets with their refusal codes.
+    /// Seals everything that is due in an epoch. Returns the seals in order, and the held assets with their
+    /// refusal codes.
     ///
     /// # Errors
     /// `unknown_asset`.

@@ -59,7 +59,8 @@ impl Oracle {
         }
     }
 
-    /// The default `valid_from` of a new contract or a first rule: the epoch after the newest that the asset has sealed, else 0.
+    /// The default `valid_from` of a new contract or a first rule: the epoch after the newest that the asset
+    /// has sealed, else 0.
     pub fn after_sealed(&self, asset: &str) -> u64 {
         let newest = self
             .sealed
@@ -69,8 +70,8 @@ impl Oracle {
         newest.map_or(0, |(epoch, _)| epoch + 1)
     }
 
-    /// The default `valid_from` of an update: the epoch after the asset's newest with a statement, else 0. It is not before the
-    /// current epoch if the asset has statements in the last 45 days.
+    /// The default `valid_from` of an update: the epoch after the asset's newest with a statement, else 0. It
+    /// is not before the current epoch if the asset has statements in the last 45 days.
     pub fn after_booked(&self, asset: &str) -> u64 {
         let has_statement = |epoch: &&u64| self.of_epoch(**epoch).any(|s| s.from == asset || s.to == asset);
         let Some(newest) = self.by_epoch.keys().rev().find(has_statement) else {
@@ -198,7 +199,8 @@ impl Oracle {
         Ok(valid_from)
     }
 
-    /// Confirms, suspends, activates or cancels a contract, and returns the first epoch to which the change applies.
+    /// Confirms, suspends, activates or cancels a contract, and returns the first epoch to which the change
+    /// applies.
     ///
     /// # Errors
     /// `unknown_contract`, `contract_status`.

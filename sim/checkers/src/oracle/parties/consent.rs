@@ -75,7 +75,8 @@ pub(super) fn set_default_valid_from(action: &mut Action, from: u64) {
     }
 }
 
-/// For an asset, a merit order or a new contract, returns the assets whose terms it changes, if any, and its `valid_from`.
+/// For an asset, a merit order or a new contract, returns the assets whose terms it changes, if any, and its
+/// `valid_from`.
 fn terms_of(item: &mut Action) -> Option<(Option<Start>, &mut Option<u64>)> {
     Some(match item {
         Action::UpsertAsset {

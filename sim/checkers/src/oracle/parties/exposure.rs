@@ -1,4 +1,5 @@
-//! The members whose consent a change needs because of their orders or fills (docs/reference/rules.md, "Protected orders").
+//! The members whose consent a change needs because of their orders or fills (docs/reference/rules.md,
+//! "Protected orders").
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

@@ -31,7 +31,8 @@ struct Change<'a> {
     only_first_rules: bool,
 }
 
-/// The sides that have not signed, of the protected contracts that an action's dated and undated items touch, and the members that they expose.
+/// The sides that have not signed, of the protected contracts that an action's dated and undated items touch,
+/// and the members that they expose.
 #[derive(Default)]
 pub(super) struct Touched {
     pub(super) by_dated: BTreeSet<String>,
@@ -251,7 +252,8 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Whether two keys proposed and confirmed the contract, of which at least one doesn't operate both sides.
+    /// Whether two keys proposed and confirmed the contract, of which at least one doesn't operate both
+    /// sides.
     fn has_two_parties(&self, contract: &Contract) -> bool {
         let Some(proposal) = self.parties.proposals.get(&contract.terms.id) else {
             return false;
@@ -286,7 +288,8 @@ impl<'a> View<'a> {
             .collect()
     }
 
-    /// The assets at or above `rising`, those at or below `falling`, and what own assets and contracts link to them.
+    /// The assets at or above `rising`, those at or below `falling`, and what own assets and contracts link
+    /// to them.
     pub(super) fn reach(
         &self,
         mut rising: BTreeSet<String>,

@@ -1,9 +1,9 @@
 //! Authorization and consent among several parties (docs/reference/rules.md, section 8).
 //!
-//! `state` holds keys, grants, proposals and pending actions. `roles` decides which actions a key may sign, `consent` who else must
-//! sign, and `decision` combines both. `past` compares allocations to check that the consent rules are sufficient. `future`,
-//! `new_contracts`, `allowances` and `records` implement the additions of rules 3, `budgets` and `usage` those of rules 4, and
-//! `exposure` that of rules 5.
+//! `state` holds keys, grants, proposals and pending actions. `roles` decides which actions a key may sign,
+//! `consent` who else must sign, and `decision` combines both. `past` compares allocations to check that the
+//! consent rules are sufficient. `future`, `new_contracts`, `allowances` and `records` implement the
+//! additions of rules 3, `budgets` and `usage` those of rules 4, and `exposure` that of rules 5.
 
 mod allowances;
 mod budgets;

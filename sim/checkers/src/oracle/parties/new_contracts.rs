@@ -153,7 +153,8 @@ impl View<'_> {
         concurrent.map(|old| old.largest_since(first)).collect()
     }
 
-    /// Replaces each priority of 2^63 − 1 (`last` in the API) with one more than the worst among the connected contracts.
+    /// Replaces each priority of 2^63 − 1 (`last` in the API) with one more than the worst among the
+    /// connected contracts.
     pub(super) fn resolve_last_priority(&self, mut action: Action) -> Action {
         let mut start = BTreeSet::new();
         let mut requested = Vec::new();

@@ -1,7 +1,8 @@
 //! Checks that no party changes another party's past deliveries without consent.
 //!
-//! The specification determines who must consent by following links. This module instead compares the allocations of past and current
-//! epochs before and after an action. It therefore finds effects that the links miss, even if the ledger and the oracle agree.
+//! The specification determines who must consent by following links. This module instead compares the
+//! allocations of past and current epochs before and after an action. It therefore finds effects that the
+//! links miss, even if the ledger and the oracle agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -82,7 +83,8 @@ impl Past {
         }
     }
 
-    /// Returns the contracts whose deliveries the executed action changed, each with a side that has not consented, if there is one.
+    /// Returns the contracts whose deliveries the executed action changed, each with a side that has not
+    /// consented, if there is one.
     pub(in crate::oracle) fn changed(
         &self,
         view: &View<'_>,

@@ -1,4 +1,5 @@
-//! Checks that a cluster compacts its log while a node is down, and that this node then catches up, also if a forger leads.
+//! Checks that a cluster compacts its log while a node is down, and that this node then catches up, also if a
+//! forger leads.
 
 use std::time::Duration;
 

@@ -1,6 +1,7 @@
 //! An operator who loses disks, makes mistakes, and then recovers the cluster as the manual says.
 //!
-//! Each disaster gets the nodes in a random order, and picks its victims from the front. It ends with all nodes started.
+//! Each disaster gets the nodes in a random order, and picks its victims from the front. It ends with all
+//! nodes started.
 
 mod compaction;
 
@@ -40,7 +41,8 @@ pub(super) struct Operator {
 }
 
 impl Operator {
-    /// Causes one or two disasters. After each, all nodes must certify again and have every seal that should have survived.
+    /// Causes one or two disasters. After each, all nodes must certify again and have every seal that should
+    /// have survived.
     pub(super) async fn run(mut self) -> Result<(), String> {
         self.wait_until_certifying().await?;
         for _ in 0..self.rng.within(1..=2) {
@@ -86,7 +88,8 @@ impl Operator {
             }
         }
 
-        // If no survivor is reachable, this is a rollback to the empty ledger, which is indistinguishable from a new cluster.
+        // If no survivor is reachable, this is a rollback to the empty ledger, which is indistinguishable
+        // from a new cluster.
         if with_directories && self.rough {
             self.record_rollback();
         }
@@ -97,14 +100,16 @@ impl Operator {
         self.recover_from(survivors[0], nodes).await
     }
 
-    /// The worst case: a restored minority and the nodes that lag form a majority, while all nodes that have the newest entries are down.
+    /// The worst case: a restored minority and the nodes that lag form a majority, while all nodes that have
+    /// the newest entries are down.
     async fn restore_minority(&mut self, nodes: &[NodeId]) -> Result<(), String> {
         self.record_coverage("a minority was restored from copies");
         let majority = nodes.len() / 2 + 1;
         let count = self.rng.within(1..=(nodes.len() as u64 - 1) / 2);
         let (restored, lagging) = nodes[..majority].split_at(usize::try_from(count).unwrap_or(1));
 
-        // Copy first, so that the entries which are committed during the partition are missing from the copies too.
+        // Copy first, so that the entries which are committed during the partition are missing from the
+        // copies too.
         let copies = self.copies(restored);
         let cut = Fault::Partition(lagging.iter().copied().collect());
         self.site.borrow_mut().requested.push(cut.clone());
@@ -179,7 +184,8 @@ impl Operator {
         Ok(())
     }
 
-    /// The body of a request in which the admin removes a node. It expires ten seconds after the time at `gateway`.
+    /// The body of a request in which the admin removes a node. It expires ten seconds after the time at
+    /// `gateway`.
     fn removal_request(&mut self, node: NodeId, gateway: &Gateway) -> serde_json::Value {
         let admin = key(self.site.borrow().seed, "admin", 0);
         let cluster = self.site.borrow().setup.id();
@@ -211,7 +217,8 @@ impl Operator {
             .await
     }
 
-    /// Starts a new generation on `nodes[0]`. Some of the other machines stay in the old generation for a while.
+    /// Starts a new generation on `nodes[0]`. Some of the other machines stay in the old generation for a
+    /// while.
     async fn recover(&mut self, image: Image, nodes: &[NodeId]) -> Result<(), String> {
         let seed = self.site.borrow().seed;
         let genesis = self.site.borrow().setup.config(1).genesis;
@@ -246,7 +253,8 @@ impl Operator {
         Ok(())
     }
 
-    /// Restarts the machines in a new generation, in two batches. `nodes[0]` gets the `recovered` disk, and the others an empty one.
+    /// Restarts the machines in a new generation, in two batches. `nodes[0]` gets the `recovered` disk, and
+    /// the others an empty one.
     async fn move_to_generation(&mut self, lineage: &Lineage, recovered: &SimDisk, nodes: &[NodeId]) {
         let first = nodes[0];
         self.site.borrow_mut().recovered_on = Some(first);
@@ -333,7 +341,8 @@ impl Operator {
         }
     }
 
-    /// Asks random nodes for the proof of an epoch's first seal, until one gives a definite answer or the time is up.
+    /// Asks random nodes for the proof of an epoch's first seal, until one gives a definite answer or the
+    /// time is up.
     async fn fetch_proof(&mut self, epoch: Epoch) -> Option<Proof> {
         let deadline = Instant::now() + RECOVERY_TIMEOUT;
         let body = json!({"assetId": site::METER, "epoch": epoch, "version": 0});
@@ -390,7 +399,8 @@ impl Operator {
         copies
     }
 
-    /// Replaces the disks of stopped nodes with copies, marked as `gridseal node` marks a disk that it recognises as a copy.
+    /// Replaces the disks of stopped nodes with copies, marked as `gridseal node` marks a disk that it
+    /// recognises as a copy.
     async fn restore(&mut self, copies: Vec<(NodeId, SimDisk)>) -> Result<(), String> {
         // Wait until no vote can still be in flight.
         self.pause(2_000..=3_000).await;

@@ -59,8 +59,8 @@ impl<'a> Gap<'a> {
         })
     }
 
-    /// The part of the gap that opened during the fault, as plotted and in log entries. A brief fault is not to blame for what a
-    /// longer one has caused by then.
+    /// The part of the gap that opened during the fault, as plotted and in log entries. A brief fault is not
+    /// to blame for what a longer one has caused by then.
     fn growth(&self) -> (u64, u64) {
         let before = self.fault.before.values().max_by_key(|newest| newest.block);
         let before = before.cloned().unwrap_or_default();

@@ -1,6 +1,7 @@
 //! The third panel: a mark for each write, at the time when it was sent and at the height of its latency.
 //!
-//! A trade's meter values count from when they were due, because they also wait for earlier attempts and requests.
+//! A trade's meter values count from when they were due, because they also wait for earlier attempts and
+//! requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -123,7 +124,8 @@ pub(super) fn draw(canvas: &mut Canvas, timeline: &Timeline) {
             let x = canvas.x(write.sent_ms);
             let y = bottom - height(write.took_ms);
             if taken.insert([x, y].map(|position| (position / 3.0) as i64)) {
-                // Without its line, a write that was confirmed after a partition would seem to be confirmed during it.
+                // Without its line, a write that was confirmed after a partition would seem to be confirmed
+                // during it.
                 let confirmed_x = canvas.x(write.sent_ms + write.took_ms);
                 if outcome == Outcome::Confirmed && confirmed_x > x + 6.0 {
                     canvas.add(&format!(r##"<path d="M{x:.1} {y:.1}H{confirmed_x:.1}" stroke="#009e73" stroke-opacity="0.6"/>"##));

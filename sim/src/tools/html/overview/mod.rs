@@ -1,4 +1,5 @@
-//! The picture at the top of a run's page: what each node had sealed, who led, and how long writes took, over one time axis.
+//! The picture at the top of a run's page: what each node had sealed, who led, and how long writes took, over
+//! one time axis.
 
 mod canvas;
 mod gap;
@@ -23,7 +24,8 @@ use crate::tools::findings::shortened;
 /// The height of the strip that names a fault.
 const STRIP_HEIGHT: f64 = 24.0;
 
-/// Draws the picture as SVG. `axis` replaces the time axis's labels, which are seconds or a day's hours otherwise.
+/// Draws the picture as SVG. `axis` replaces the time axis's labels, which are seconds or a day's hours
+/// otherwise.
 pub(super) fn draw(
     case: &RunSpec,
     run: &RunReport,
@@ -86,7 +88,8 @@ fn alarms(case: &RunSpec, assessment: &Assessment) -> Vec<Alarm> {
     alarms
 }
 
-/// The picture covers the scenario. It reaches into the final checks only to show a catch-up, a trade's last correction or a violation.
+/// The picture covers the scenario. It reaches into the final checks only to show a catch-up, a trade's last
+/// correction or a violation.
 fn end_ms(case: &RunSpec, run: &RunReport, gap: Option<&Gap>) -> u64 {
     let mut last_ms = run.report.violations.first().map(|violation| violation.at_ms);
     if let Some(gap) = gap.filter(|gap| gap.closed.is_some()) {

@@ -13,7 +13,8 @@ use crate::tools::html::svg::{to_f64, tooltip};
 const HEIGHT: f64 = 220.0;
 const GREEN: &str = "#00704f";
 
-/// Each kind of line with its colour, thickness and meaning. The thinner ones come later, so that they stay visible.
+/// Each kind of line with its colour, thickness and meaning. The thinner ones come later, so that they stay
+/// visible.
 const LINES: [(Standing, &str, f64, &str); 4] = [
     (Standing::Current, "#56b4e9", 5.0, "same results"),
     (Standing::Behind, PURPLE, 2.0, "behind"),
@@ -210,7 +211,8 @@ fn annotate_difference(canvas: &mut Canvas, scale: &Scale, series: &BTreeMap<u64
     }
 }
 
-/// Marks each alarm on its node's line. The labels are at the top, where they cover no line that is still rising.
+/// Marks each alarm on its node's line. The labels are at the top, where they cover no line that is still
+/// rising.
 fn annotate_alarms(
     canvas: &mut Canvas,
     scale: &Scale,

@@ -45,7 +45,8 @@ pub(super) fn plotted(delivered_wh: Option<i64>, block: Option<u64>) -> u64 {
     delivered_wh.map(i64::unsigned_abs).or(block).unwrap_or(0)
 }
 
-/// Each node's samples up to `end_ms`. The digests of the nodes that are `left_out` don't count as evidence of what is right.
+/// Each node's samples up to `end_ms`. The digests of the nodes that are `left_out` don't count as evidence
+/// of what is right.
 pub(super) fn sample(
     events: &[Event],
     deliveries: &Deliveries,

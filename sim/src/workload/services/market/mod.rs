@@ -1,6 +1,8 @@
-//! The trader: it operates a market and four members, places orders around each gate, and meters, seals, corrects and bills the fills.
+//! The trader: it operates a market and four members, places orders around each gate, and meters, seals,
+//! corrects and bills the fills.
 //!
-//! Where an epoch is longer than a run, it extends the horizon by one epoch for each auction, with a gate that is two seconds away.
+//! Where an epoch is longer than a run, it extends the horizon by one epoch for each auction, with a gate
+//! that is two seconds away.
 
 mod session;
 
@@ -73,7 +75,8 @@ impl Trader {
         }
     }
 
-    /// Makes it a party of a jointly founded cluster. The key needs `operator` and `metering` on [`Self::SCOPE`].
+    /// Makes it a party of a jointly founded cluster. The key needs `operator` and `metering` on
+    /// [`Self::SCOPE`].
     pub(crate) fn with_key(mut self, key: SigningKey) -> Self {
         self.session.key = Some(key);
         self
@@ -133,7 +136,8 @@ impl Trader {
         self.session.write("market.open", terms).await
     }
 
-    /// Takes the remaining steps of the setup. The market comes first, so that nothing is created before rules 4.
+    /// Takes the remaining steps of the setup. The market comes first, so that nothing is created before
+    /// rules 4.
     async fn prepare(&mut self) -> Option<()> {
         if self.prepared == 0 {
             let opened = self.open(MARKET, self.horizon, self.session.epoch_ms() / 2).await;

@@ -35,10 +35,12 @@ struct Visit {
 impl Ledger {
     /// The sides of the contracts that are served from an epoch on and that a change can reach.
     ///
-    /// It reaches upstreams, because a roof that leaves its seller's group drains that seller's deliveries. It passes through contracts,
-    /// because energy is resold. From a side of a contract it goes down, because what a group has traded its members can't trade again.
+    /// It reaches upstreams, because a roof that leaves its seller's group drains that seller's deliveries.
+    /// It passes through contracts, because energy is resold. From a side of a contract it goes down, because
+    /// what a group has traded its members can't trade again.
     ///
-    /// A reached asset with a fill since then counts too, as does its market, because their imbalance may change.
+    /// A reached asset with a fill since then counts too, as does its market, because their imbalance may
+    /// change.
     pub(super) fn counterparties<'a>(
         &self,
         changes: impl IntoIterator<Item = Changed<'a>>,

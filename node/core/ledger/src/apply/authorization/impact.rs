@@ -275,7 +275,8 @@ impl Ledger {
         Some(impact)
     }
 
-    /// The contracts that a change affects, under the terms from an epoch on. A firm contract's delivery is never affected.
+    /// The contracts that a change affects, under the terms from an epoch on. A firm contract's delivery is
+    /// never affected.
     pub(super) fn touched<'a>(
         &self,
         impact: &Impact<'_>,

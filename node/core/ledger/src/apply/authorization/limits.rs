@@ -12,13 +12,16 @@ use crate::model::role::{Role, Scope};
 use crate::state::ledger::Ledger;
 use std::collections::BTreeSet;
 
-/// The maximum watt-hours per epoch in a party's firm contracts. It is per party, because a group's assets add up in its seal.
+/// The maximum watt-hours per epoch in a party's firm contracts. It is per party, because a group's assets
+/// add up in its seal.
 const MAX_FIRM_WH: i128 = 1 << 40;
-/// The same limit for as-available contracts among a party's own assets, which can pass one amount around many times.
+/// The same limit for as-available contracts among a party's own assets, which can pass one amount around
+/// many times.
 const MAX_CIRCULATING_WH: i128 = 1 << 50;
 /// The maximum value per epoch of one contract, or of all firm ones, in millionths of the currency.
 const MAX_VALUE: i128 = 1 << 52;
-/// The watt-hours to which a contract's cap is clamped: more than a meter and firm contracts can supply together.
+/// The watt-hours to which a contract's cap is clamped: more than a meter and firm contracts can supply
+/// together.
 const MAX_SUPPLY_WH: i128 = 1 << 41;
 
 /// The maximum that a contract delivers in one epoch.
@@ -181,7 +184,8 @@ impl Ledger {
             .collect()
     }
 
-    /// Refuses an id under an operator's prefix, unless the author operates that name or a party under that prefix.
+    /// Refuses an id under an operator's prefix, unless the author operates that name or a party under that
+    /// prefix.
     fn check_id(
         &self,
         author: &PublicKey,

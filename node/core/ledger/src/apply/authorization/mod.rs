@@ -204,8 +204,9 @@ impl Ledger {
         })
     }
 
-    /// The pending actions that have not expired, each with its digest and the signatures that it lacks. If it lacks none, because
-    /// roles or contracts have changed since, it takes effect when one of its signers signs it again.
+    /// The pending actions that have not expired, each with its digest and the signatures that it lacks. If
+    /// it lacks none, because roles or contracts have changed since, it takes effect when one of its signers
+    /// signs it again.
     pub fn pending_actions(&self) -> impl Iterator<Item = (Digest, &Pending, Missing)> {
         let open = self
             .access
@@ -303,8 +304,8 @@ impl Ledger {
         })
     }
 
-    /// Whether the action's effect is already in force. An admin's late signature must not make it pending again: after a later reversal, a
-    /// single other admin could complete it.
+    /// Whether the action's effect is already in force. An admin's late signature must not make it pending
+    /// again: after a later reversal, a single other admin could complete it.
     fn is_in_force(&self, action: &Action) -> bool {
         match action {
             Action::Grant { grant } => self.access.grants.contains(grant),

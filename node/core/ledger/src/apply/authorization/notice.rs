@@ -119,8 +119,8 @@ impl Ledger {
         proposer != confirmer && !(operates_both(proposer) && operates_both(confirmer))
     }
 
-    /// Whether the action sets rules only of assets that the key meters and doesn't operate. Its signature then attests that these meters
-    /// really moved, which replaces the consent for the future.
+    /// Whether the action sets rules only of assets that the key meters and doesn't operate. Its signature
+    /// then attests that these meters really moved, which replaces the consent for the future.
     pub fn can_attest_move(&self, key: &PublicKey, action: &Action) -> bool {
         if !self.has_safeguards() {
             return false;
@@ -157,7 +157,8 @@ impl Ledger {
                     .is_some_and(|side| self.one_operates(authors, &[side]))
             };
 
-            // Only a better priority displaces a proposal, so that several proposals of equal priority can all be confirmed.
+            // Only a better priority displaces a proposal, so that several proposals of equal priority can
+            // all be confirmed.
             let is_outranked = |record: &&Record| match impact.kind {
                 Kind::Trade(new) if !new.is_firm() => new.contract.priority < record.contract.priority,
                 _ => true,

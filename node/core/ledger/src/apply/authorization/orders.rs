@@ -1,5 +1,5 @@
-//! Finds the members whose orders or fills a change would put below a non-firm contract, which would take their energy first
-//! (docs/reference/rules.md, "Protected orders").
+//! Finds the members whose orders or fills a change would put below a non-firm contract, which would take
+//! their energy first (docs/reference/rules.md, "Protected orders").
 
 use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;
@@ -115,7 +115,8 @@ impl Ledger {
         next..next.max(end)
     }
 
-    /// The protected epochs in which an asset has orders or may have a fill. A cleared book may be archived, so it isn't read.
+    /// The protected epochs in which an asset has orders or may have a fill. A cleared book may be archived,
+    /// so it isn't read.
     fn committed_epochs(&self, asset: &AssetId) -> BTreeSet<Epoch> {
         if !self.markets().any(|(_, market)| market.is_member(asset)) {
             return BTreeSet::new();
@@ -148,7 +149,8 @@ impl Ledger {
         sides
     }
 
-    /// Whether `contract_above` would refuse the member. The overlay may have a cycle, because it isn't validated yet.
+    /// Whether `contract_above` would refuse the member. The overlay may have a cycle, because it isn't
+    /// validated yet.
     fn is_below_contract(
         &self,
         member: &AssetId,
@@ -180,7 +182,8 @@ impl Ledger {
             .any(|asset| is_side(existing, asset) || is_side(&overlay.sides, asset))
     }
 
-    /// Adds a single action, if it can link assets or make a contract valid. Without a date, it applies from the next epoch.
+    /// Adds a single action, if it can link assets or make a contract valid. Without a date, it applies from
+    /// the next epoch.
     fn add_change(&self, overlay: &mut Overlay, action: &Action, items: Items) {
         let next = self.epoch_after(0);
         let counts_undated = items == Items::All;

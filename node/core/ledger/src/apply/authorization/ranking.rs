@@ -1,4 +1,5 @@
-//! Where a new contract ranks among the existing ones: what a proposal discloses, and which priority is the last.
+//! Where a new contract ranks among the existing ones: what a proposal discloses, and which priority is the
+//! last.
 
 use super::reach::around;
 use crate::base::units::{EPOCHS, Epoch, MAX_FIGURE};
@@ -22,7 +23,8 @@ pub struct Disclosure {
 }
 
 impl Ledger {
-    /// The disclosure of an open, non-firm proposal. It reveals nothing about the other side, which didn't ask for the proposal.
+    /// The disclosure of an open, non-firm proposal. It reveals nothing about the other side, which didn't
+    /// ask for the proposal.
     pub fn disclosure(&self, id: &ContractId) -> Option<Disclosure> {
         let record = self.contracts.named(id)?;
         let agreement = self.access.agreement(id)?;
@@ -89,7 +91,8 @@ impl Ledger {
         Epoch::new(*first_epoch).ok()
     }
 
-    /// Whether the key operates only the seller of a contract that isn't firm, and supplies it through firm contracts with itself.
+    /// Whether the key operates only the seller of a contract that isn't firm, and supplies it through firm
+    /// contracts with itself.
     pub(super) fn has_undisclosed_supply(&self, key: &PublicKey, record: &Record) -> bool {
         let [seller, buyer] = record.roles();
         if record.is_firm() || self.one_operates([key], &[buyer]) {
@@ -110,8 +113,9 @@ impl Ledger {
         })
     }
 
-    /// Replaces each [`LAST_PRIORITY`] with a priority after all contracts and proposals of the assets that are connected to the new
-    /// contract's parties by rules or contracts. Returns `None` if the action has none.
+    /// Replaces each [`LAST_PRIORITY`] with a priority after all contracts and proposals of the assets that
+    /// are connected to the new contract's parties by rules or contracts. Returns `None` if the action has
+    /// none.
     pub(crate) fn with_last_priority(&self, action: &Action) -> Option<Action> {
         if !self.has_safeguards() || !action.ranks_last() {
             return None;

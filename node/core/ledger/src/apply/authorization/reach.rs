@@ -36,8 +36,9 @@ impl Ledger {
         })
     }
 
-    /// The given assets and their upstream or downstream assets, under the terms from `since` on. At an asset that satisfies `is_own`, the
-    /// search continues in both directions, and through contracts whose two parties satisfy it.
+    /// The given assets and their upstream or downstream assets, under the terms from `since` on. At an asset
+    /// that satisfies `is_own`, the search continues in both directions, and through contracts whose two
+    /// parties satisfy it.
     pub(super) fn reach(
         &self,
         mut to_visit: Vec<(Handle, Way)>,

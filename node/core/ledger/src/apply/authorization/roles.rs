@@ -47,7 +47,8 @@ impl Ledger {
             | Action::ChangeContractFrom { contract, change, .. } => {
                 let terms = self.contract_of_party(key, contract)?;
                 match change {
-                    // This form of confirmation doesn't name the terms, so only an operator of both sides may use it.
+                    // This form of confirmation doesn't name the terms, so only an operator of both sides may
+                    // use it.
                     Change::Confirm => self.require_both_sides(key, terms),
                     _ => Ok(()),
                 }

@@ -1,4 +1,5 @@
-//! Read-only checks with which a node keeps useless envelopes out of the log. Applying an entry never uses them.
+//! Read-only checks with which a node keeps useless envelopes out of the log. Applying an entry never uses
+//! them.
 
 use crate::crypto::key::PublicKey;
 use crate::log::action::Action;
@@ -9,7 +10,8 @@ use crate::model::role::{Role, Scope};
 use crate::state::ledger::Ledger;
 
 impl Ledger {
-    /// If the envelope's nonce is in use: the outcome that it would get, and whether applying it would extend the nonce's lifetime.
+    /// If the envelope's nonce is in use: the outcome that it would get, and whether applying it would extend
+    /// the nonce's lifetime.
     #[doc(hidden)]
     pub fn outcome_of_retry(&self, envelope: &Envelope) -> Option<(Outcome, bool)> {
         let known = self.nonces.entries().get(&envelope.id())?;

@@ -129,8 +129,8 @@ pub(in crate::apply) fn pending_overhead(action: &Action) -> u64 {
 }
 
 impl Ledger {
-    /// The cost of an action for this key. The epochs that it names are in memory when it is applied, so eviction has no effect on
-    /// the result then. Before that, an archived epoch counts as empty.
+    /// The cost of an action for this key. The epochs that it names are in memory when it is applied, so
+    /// eviction has no effect on the result then. Before that, an archived epoch counts as empty.
     pub(super) fn cost(&self, key: &PublicKey, action: &Action) -> Cost {
         let mut tally = Tally {
             ledger: self,

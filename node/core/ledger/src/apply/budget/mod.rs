@@ -21,7 +21,8 @@ use std::collections::BTreeMap;
 
 /// The age from which a new epoch is charged permanently. Time bounds the number of younger ones.
 const OLD_MS: u64 = 90 * 24 * 60 * 60 * 1000;
-/// The number of a key's recent lists of seals that are free when repeated, because the nonce table shares them.
+/// The number of a key's recent lists of seals that are free when repeated, because the nonce table shares
+/// them.
 const SHARED_LISTS: usize = 16;
 
 impl Ledger {
@@ -77,7 +78,8 @@ impl Ledger {
         own.map(|((epoch, _), bytes)| (*epoch, *bytes))
     }
 
-    /// Checks a new envelope against its signer's horizon and budgets, but not its rights. It may underestimate archived epochs.
+    /// Checks a new envelope against its signer's horizon and budgets, but not its rights. It may
+    /// underestimate archived epochs.
     ///
     /// # Errors
     /// Returns the refusal that applying the envelope now would produce.
@@ -257,8 +259,8 @@ impl Ledger {
         }
     }
 
-    /// Whether a refusal leaves the envelope's nonce unused. After a limit, the same envelope may succeed later. Keys that operators
-    /// can create at will must not fill the nonce table.
+    /// Whether a refusal leaves the envelope's nonce unused. After a limit, the same envelope may succeed
+    /// later. Keys that operators can create at will must not fill the nonce table.
     pub(super) fn forgets(&self, envelope: &Envelope, refusal: &Refusal) -> bool {
         let key = &envelope.signer;
         let is_appointed = || self.access.is_appointed(key) || self.access.admins.contains(key);

@@ -19,7 +19,8 @@ impl Ledger {
             && let Some((market, epoch, book)) = self.markets.pop()
         {
             weight += self.clear_book(work, &market, epoch, book);
-            // Release the budget only for a sealed epoch, because an unsealed one keeps its cleared orders in memory.
+            // Release the budget only for a sealed epoch, because an unsealed one keeps its cleared orders in
+            // memory.
             if self.book(epoch).is_some_and(|book| book.sealed > 0) {
                 self.release_shares(epoch);
             }

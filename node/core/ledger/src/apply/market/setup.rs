@@ -106,7 +106,8 @@ impl Ledger {
         Ok(accepted(work, listed.len()))
     }
 
-    /// Refuses an action that would book anything but fills to a market, whose residual must be its net imbalance.
+    /// Refuses an action that would book anything but fills to a market, whose residual must be its net
+    /// imbalance.
     pub(crate) fn check_market_assets(&self, action: &Action) -> Result<(), MarketRefusal> {
         if self.markets.all.is_empty() {
             return Ok(());

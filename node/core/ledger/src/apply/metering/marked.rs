@@ -1,8 +1,8 @@
 //! Keeps register readings and marked totals from booking the same energy (docs/reference/rules.md, "Marked
 //! totals").
 //!
-//! The marked epochs stay in memory. A reading can thus be checked as a whole before its first stage is booked, without loading the
-//! archived epochs that it spans.
+//! The marked epochs stay in memory. A reading can thus be checked as a whole before its first stage is
+//! booked, without loading the archived epochs that it spans.
 
 use crate::base::epoch_set::only;
 use crate::base::units::{Epoch, Timestamp, Wh};
@@ -51,7 +51,8 @@ impl Ledger {
         epochs.is_some_and(|epochs| epochs.contains(epoch))
     }
 
-    /// Refuses the first marked total whose energy readings have booked, unless the batch replaces what they booked.
+    /// Refuses the first marked total whose energy readings have booked, unless the batch replaces what they
+    /// booked.
     fn check_against_readings(&self, totals: &[Settlement], flows: &[Option<Flow>]) -> Result<(), Refusal> {
         if self.readings.is_empty() {
             return Ok(());
@@ -106,7 +107,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Refuses a reading that would book into an epoch with marked totals of its direction. It needs no archived epoch.
+    /// Refuses a reading that would book into an epoch with marked totals of its direction. It needs no
+    /// archived epoch.
     #[doc(hidden)]
     pub fn check_against_totals(&self, meter: &AssetId, time: Timestamp, reading: Wh) -> Result<(), Refusal> {
         let Some(previous) = self

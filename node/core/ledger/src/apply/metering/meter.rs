@@ -25,7 +25,8 @@ impl Ledger {
             .unwrap_or(by_rule)
     }
 
-    /// Whether a meter's first value fixes its direction: under rules 3, if the cluster is joint or has a metering grant.
+    /// Whether a meter's first value fixes its direction: under rules 3, if the cluster is joint or has a
+    /// metering grant.
     pub(crate) fn fixes_directions(&self) -> bool {
         let has_metering = || {
             self.access
@@ -36,7 +37,8 @@ impl Ledger {
         self.has_safeguards() && (self.access.joint || has_metering())
     }
 
-    /// Fixes each meter's unset direction by its rule in the given epoch, if [`Ledger::fixes_directions`] is true.
+    /// Fixes each meter's unset direction by its rule in the given epoch, if [`Ledger::fixes_directions`] is
+    /// true.
     pub(crate) fn fix_directions<'a>(
         &mut self,
         work: &mut ApplyContext,

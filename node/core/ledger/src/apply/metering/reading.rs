@@ -33,7 +33,8 @@ fn continue_sums(last: &Reading, next: &mut Reading, parts: &[Settlement]) -> Re
 }
 
 impl Ledger {
-    /// Records a reading and books the energy since the previous one. A reading that isn't newer, or is lower, changes nothing.
+    /// Records a reading and books the energy since the previous one. A reading that isn't newer, or is
+    /// lower, changes nothing.
     pub(crate) fn update_reading(
         &mut self,
         work: &mut ApplyContext,
@@ -114,7 +115,8 @@ impl Ledger {
         Ok(processed)
     }
 
-    /// Under rules 5, marks a part of a reading that is an estimate. It also renews a mark, which any added energy would otherwise end.
+    /// Under rules 5, marks a part of a reading that is an estimate. It also renews a mark, which any added
+    /// energy would otherwise end.
     fn mark_estimate(&mut self, work: &mut ApplyContext, part: &Settlement, is_estimate: bool) {
         if self.in_force.rules < Rules::Five || self.rules_of(part.epoch) == Rules::One {
             return;

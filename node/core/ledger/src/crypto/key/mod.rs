@@ -37,13 +37,14 @@ impl Signature {
 }
 
 impl PublicKey {
-    /// Verifies `signature` over `message` by the strict rules (no small-order keys, no malleable signatures), so that all
-    /// implementations accept the same signatures.
+    /// Verifies `signature` over `message` by the strict rules (no small-order keys, no malleable
+    /// signatures), so that all implementations accept the same signatures.
     pub fn verify(&self, message: &[u8], signature: &Signature) -> bool {
         self.verify_cached(CacheKey::Message(message), || message, signature)
     }
 
-    /// Like [`PublicKey::verify`], and needs the message only if `cache_key`, which must determine it, is not in the cache.
+    /// Like [`PublicKey::verify`], and needs the message only if `cache_key`, which must determine it, is not
+    /// in the cache.
     pub(crate) fn verify_cached<M: AsRef<[u8]>>(
         &self,
         cache_key: CacheKey<'_>,
@@ -61,7 +62,8 @@ impl PublicKey {
         })
     }
 
-    /// The key's point on the curve, if it has one. Consecutive envelopes mostly have the same signer, so the last point is kept.
+    /// The key's point on the curve, if it has one. Consecutive envelopes mostly have the same signer, so the
+    /// last point is kept.
     fn decompress(&self) -> Option<VerifyingKey> {
         thread_local! {
             static LAST: Cell<Option<VerifyingKey>> = const { Cell::new(None) };
@@ -72,7 +74,8 @@ impl PublicKey {
         key
     }
 
-    /// Verifies a signature ahead of time, so that [`PublicKey::verify`] finds it in the cache if it is valid.
+    /// Verifies a signature ahead of time, so that [`PublicKey::verify`] finds it in the cache if it is
+    /// valid.
     pub fn has_signed(&self, message: &[u8], signature: &Signature) {
         self.verify(message, signature);
     }

@@ -1,8 +1,8 @@
-//! A cache of valid signatures. An envelope is verified on arrival and again when it is applied, and a header's signature
-//! with every proof; a hash costs a hundredth of a verification.
+//! A cache of valid signatures. An envelope is verified on arrival and again when it is applied, and a
+//! header's signature with every proof; a hash costs a hundredth of a verification.
 //!
-//! The cache holds digests of key, signature and message together, so it changes no result. Invalid signatures are not
-//! cached, so they can't evict valid ones.
+//! The cache holds digests of key, signature and message together, so it changes no result. Invalid
+//! signatures are not cached, so they can't evict valid ones.
 
 use super::{PublicKey, Signature};
 use crate::crypto::digest::{Digest, finish, hasher};
@@ -18,7 +18,8 @@ static PLACED: Mutex<Vec<Digest>> = Mutex::new(Vec::new());
 pub(crate) enum CacheKey<'a> {
     /// The message itself.
     Message(&'a [u8]),
-    /// An envelope's signed fields, with the action's digest in place of the action, so that a batch is not hashed once more.
+    /// An envelope's signed fields, with the action's digest in place of the action, so that a batch is not
+    /// hashed once more.
     Envelope(&'a [u8]),
 }
 

@@ -116,7 +116,8 @@ string_enum!(
 /// A share of 100%, in millionths.
 pub const WHOLE_SHARE: u32 = 1_000_000;
 
-/// Under rules 3: the sentinel priority that ranks a new contract after all contracts that it could compete with.
+/// Under rules 3: the sentinel priority that ranks a new contract after all contracts that it could compete
+/// with.
 pub const LAST_PRIORITY: i64 = i64::MAX;
 
 /// The agreed terms of a contract.
@@ -242,7 +243,8 @@ string_enum!(
 );
 
 impl Change {
-    /// The status after this change, or `None` if it isn't allowed from `status`. Repeating a change is allowed.
+    /// The status after this change, or `None` if it isn't allowed from `status`. Repeating a change is
+    /// allowed.
     pub fn from(self, status: Status) -> Option<Status> {
         match (self, status) {
             (Change::Confirm, Status::Proposed | Status::Active) => Some(Status::Active),
@@ -256,7 +258,8 @@ impl Change {
 
 /// A contract with the state that the ledger needs to serve it.
 ///
-/// The record of a PPA's first version has the state of the whole PPA. Of a later version's record, only the terms count.
+/// The record of a PPA's first version has the state of the whole PPA. Of a later version's record, only the
+/// terms count.
 #[derive(Clone, Debug)]
 pub struct Record {
     pub(crate) contract: Contract,
@@ -324,7 +327,8 @@ impl Record {
         (self.priority_in(epoch), &self.contract.terms.id)
     }
 
-    /// The sort key among the owner's purchases and sales in an epoch, under rules 2. Ties go to the older contract.
+    /// The sort key among the owner's purchases and sales in an epoch, under rules 2. Ties go to the older
+    /// contract.
     pub(crate) fn place_in(&self, epoch: Epoch) -> (bool, i64) {
         let sells = self.contract.terms.direction == Direction::To;
         (sells, self.priority_in(epoch))
@@ -368,7 +372,8 @@ impl Record {
         Epoch::new(self.served_within(from.get()..before.get()).last()?.end).ok()
     }
 
-    /// The contract's end, if a cancellation from this epoch would postpone it and so put the contract back in force.
+    /// The contract's end, if a cancellation from this epoch would postpone it and so put the contract back
+    /// in force.
     pub(crate) fn revived_from(&self, cancellation: Epoch) -> Option<Epoch> {
         let history = self.history.as_ref()?;
         let end = history.end?;

@@ -1,7 +1,8 @@
 //! A PPA with its versions, and the table of all contracts.
 //!
-//! Each version is a contract with its own number, because a stored statement derives its id and value from that number. Everything
-//! else belongs to the first version's record, so the work of sealing doesn't grow with the versions.
+//! Each version is a contract with its own number, because a stored statement derives its id and value from
+//! that number. Everything else belongs to the first version's record, so the work of sealing doesn't grow
+//! with the versions.
 
 use crate::base::canonical::canonical_struct;
 use crate::base::chunks::Chunks;

@@ -1,8 +1,8 @@
 //! Seals a whole epoch under rules 1: downstream before upstream, and contract owners before their partners.
 //!
-//! Passes repeat until one produces no seal. A pass is O(n log n) in the epoch's assets with their upstreams, downstreams and
-//! contracts; other assets are never visited. The steps are those of docs/reference/rules.md, "Sealing a
-//! whole epoch".
+//! Passes repeat until one produces no seal. A pass is O(n log n) in the epoch's assets with their upstreams,
+//! downstreams and contracts; other assets are never visited. The steps are those of docs/reference/rules.md,
+//! "Sealing a whole epoch".
 
 use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
@@ -271,8 +271,8 @@ impl Queue {
     }
 }
 
-/// The first sixteen bytes of a name as a sort key. Names that differ in these bytes sort like their keys, because no name contains
-/// a NUL.
+/// The first sixteen bytes of a name as a sort key. Names that differ in these bytes sort like their keys,
+/// because no name contains a NUL.
 fn sort_prefix(name: &str) -> u128 {
     let mut bytes = [0; 16];
     let length = name.len().min(bytes.len());

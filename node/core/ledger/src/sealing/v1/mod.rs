@@ -1,4 +1,5 @@
-//! Seals one asset under rules 1: checks the preconditions, calls [`crate::model::seal::close`] and books its result.
+//! Seals one asset under rules 1: checks the preconditions, calls [`crate::model::seal::close`] and books its
+//! result.
 //!
 //! That function is pure, so a refused seal changes nothing. The steps are those of
 //! docs/reference/rules.md, "Sealing an asset".
@@ -217,7 +218,8 @@ impl Ledger {
             if let Kind::Contract { contract, .. } = &statement.kind
                 && let Some(number) = self.own_contract(asset, contract)
             {
-                // The delivery uses up part of any `energy_total`, which outdates other epochs' cached allocations.
+                // The delivery uses up part of any `energy_total`, which outdates other epochs' cached
+                // allocations.
                 self.allocations.spent(epoch);
                 let record = self.contracts.get_mut(number);
                 record.contract.balanced += statement.energy.wide();

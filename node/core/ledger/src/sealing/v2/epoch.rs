@@ -1,4 +1,5 @@
-//! Seals a whole epoch under rules 2: books all trades first, then seals each due asset once, from the leaves to the root.
+//! Seals a whole epoch under rules 2: books all trades first, then seals each due asset once, from the leaves
+//! to the root.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +36,8 @@ impl Ledger {
         self.leaves = self.take_leaves(epoch, scope.is_none());
         let unsettled = self.allocations.unsettled(epoch, &allocation);
 
-        // A trade is booked to both of its parties, so all trades come first. Otherwise one would reopen a sealed account.
+        // A trade is booked to both of its parties, so all trades come first. Otherwise one would reopen a
+        // sealed account.
         self.book_trades(work, &allocation, epoch, scope, unsettled.as_ref());
 
         // A seal may release an asset that was held, so repeat until a pass seals nothing.
@@ -69,8 +71,8 @@ impl Ledger {
         Ok((seals, held))
     }
 
-    /// Closes each asset before its upstreams, because closing books its balance to them. Adds the new seals to `seals`, and returns the
-    /// assets that couldn't be closed.
+    /// Closes each asset before its upstreams, because closing books its balance to them. Adds the new seals
+    /// to `seals`, and returns the assets that couldn't be closed.
     fn close_from_leaves(
         &mut self,
         work: &mut ApplyContext,
@@ -100,8 +102,8 @@ impl Ledger {
         refused
     }
 
-    /// Books the outstanding contract and counter statements, by owner in order of their oldest contract. If the affected owners
-    /// are known, only they are checked. The markets' deliveries follow.
+    /// Books the outstanding contract and counter statements, by owner in order of their oldest contract. If
+    /// the affected owners are known, only they are checked. The markets' deliveries follow.
     fn book_trades(
         &mut self,
         work: &mut ApplyContext,
@@ -146,7 +148,8 @@ impl Ledger {
             .collect()
     }
 
-    /// Books one part of an owner's outstanding statements. A refusal is ignored here, because closing the owner reports it.
+    /// Books one part of an owner's outstanding statements. A refusal is ignored here, because closing the
+    /// owner reports it.
     fn book_part(
         &mut self,
         work: &mut ApplyContext,
@@ -169,8 +172,8 @@ impl Ledger {
         self.note_lifetime_use(epoch, &plan.drafts);
     }
 
-    /// The assets that need closing. Of the assets without open statements, only those in `unsettled` are examined, if that set is
-    /// known.
+    /// The assets that need closing. Of the assets without open statements, only those in `unsettled` are
+    /// examined, if that set is known.
     fn due(
         &self,
         allocation: &EpochAllocation,

@@ -1,5 +1,5 @@
-//! Hashes and stores the seals of closed assets. No figure depends on a hash, so this is done for many assets at once, which is
-//! faster on processors that hash several messages in parallel.
+//! Hashes and stores the seals of closed assets. No figure depends on a hash, so this is done for many assets
+//! at once, which is faster on processors that hash several messages in parallel.
 
 use crate::base::units::Epoch;
 use crate::crypto::digest::digest_each;
@@ -13,7 +13,8 @@ use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::symbols::SymbolTable;
 use std::sync::Arc;
 
-/// The most seals that are hashed together. They are few enough for their statements to be still in the processor's cache.
+/// The most seals that are hashed together. They are few enough for their statements to be still in the
+/// processor's cache.
 pub(super) const MAX_BATCH: usize = 64;
 
 /// An asset whose closing is booked, and whose seal still lacks its watermark and root.
@@ -28,7 +29,8 @@ pub(super) struct Closing {
 }
 
 impl Ledger {
-    /// Completes, stores and emits the pending seals in order. Nothing may have been booked to their assets since they were closed.
+    /// Completes, stores and emits the pending seals in order. Nothing may have been booked to their assets
+    /// since they were closed.
     pub(super) fn finish_seals(&mut self, work: &mut ApplyContext, pending: &mut Vec<Closing>, epoch: Epoch) {
         if pending.is_empty() {
             return;

@@ -1,4 +1,5 @@
-//! Postings: the net delivery from one asset to another in an epoch, under one label or contract, booked by one asset.
+//! Postings: the net delivery from one asset to another in an epoch, under one label or contract, booked by
+//! one asset.
 //!
 //! A posting's amount is the sum of its statements, less reversals. The rules define its target, and
 //! [`Postings::adjustment`] returns the statement that books the difference.
@@ -216,7 +217,8 @@ impl Postings {
         self.all.iter()
     }
 
-    /// Returns the adjusting statement (target minus booked), or `None` if they are equal. `terms` are those of its contract.
+    /// Returns the adjusting statement (target minus booked), or `None` if they are equal. `terms` are those
+    /// of its contract.
     pub(crate) fn adjustment(
         &self,
         asset: Handle,

@@ -1,5 +1,5 @@
-//! Totals: a meter's amount under a label in an epoch. The ledger books only the difference from the previous total, so a
-//! file sent twice counts once, and a new value corrects the old one.
+//! Totals: a meter's amount under a label in an epoch. The ledger books only the difference from the previous
+//! total, so a file sent twice counts once, and a new value corrects the old one.
 
 use crate::base::units::{Epoch, GramsCo2, MAX_FIGURE, MAX_SETTLEMENT, OutOfRange, Wh};
 use crate::log::event::Event;
@@ -97,7 +97,8 @@ impl Ledger {
         self.set_totals(work, &totals)
     }
 
-    /// Checks that each total's adjustments are within a statement's range. Only postings with thousands of statements can exceed it.
+    /// Checks that each total's adjustments are within a statement's range. Only postings with thousands of
+    /// statements can exceed it.
     fn check_adjustments(&self, totals: &[Settlement]) -> Result<(), OutOfRange> {
         let mut seen = BTreeSet::new();
         let is_large = |total: &&Settlement| {
@@ -116,7 +117,8 @@ impl Ledger {
                 continue;
             };
 
-            // Check only a posting's first total in the batch: afterwards its amount is within a total's limit.
+            // Check only a posting's first total in the batch: afterwards its amount is within a total's
+            // limit.
             if let Some(label) = book.labels.known(&total.label)
                 && seen.insert((meter, total.epoch, label))
             {
@@ -188,8 +190,8 @@ impl Ledger {
 }
 
 impl Ledger {
-    /// Counts the totals that replaced an earlier value, among those that booked the statements `index.first` up to `index.(first +
-    /// count − 1)` of an epoch.
+    /// Counts the totals that replaced an earlier value, among those that booked the statements `index.first`
+    /// up to `index.(first + count − 1)` of an epoch.
     pub fn corrected(&self, epoch: Epoch, index: u64, first: u32, count: u32) -> usize {
         let Some(book) = self.book(epoch) else { return 0 };
         let id = |position| StatementId { index, position };

@@ -152,8 +152,8 @@ impl ArchivedEpoch {
             .map(|(index, (_, leaves))| (*index, leaves))
     }
 
-    /// Encodes the data beyond statements and seals: approvals, the leaves of blocks that have more than this epoch's seals,
-    /// and clearings if there are any.
+    /// Encodes the data beyond statements and seals: approvals, the leaves of blocks that have more than this
+    /// epoch's seals, and clearings if there are any.
     pub fn rest(&self) -> Vec<u8> {
         self.rest_after(0)
     }
@@ -183,7 +183,8 @@ impl ArchivedEpoch {
         out.into_bytes()
     }
 
-    /// Restores an epoch from the contents of its files. Metered statements come with their labels, which are renumbered.
+    /// Restores an epoch from the contents of its files. Metered statements come with their labels, which are
+    /// renumbered.
     ///
     /// # Errors
     /// [`SnapshotError`] if the data is inconsistent or exceeds the ledger's bounds.
@@ -259,7 +260,8 @@ impl ArchivedEpoch {
             let own = own.remove(index).unwrap_or_default();
             *leaves = match mixed.remove(index).or_else(|| omitted.get(index).cloned()) {
                 Some(all) => all,
-                // All of the block's leaves belong to this epoch, so their indexes must be consecutive from 0.
+                // All of the block's leaves belong to this epoch, so their indexes must be consecutive
+                // from 0.
                 None if own.keys().copied().eq((0..).take(own.len())) => own.into_values().collect(),
                 None => return Err(inconsistent("leaves of a block")),
             };

@@ -1,7 +1,8 @@
 //! Groups: neighbouring epochs that share one pair of files.
 //!
-//! A group's files are written once and never replaced. Statements and seals are only ever appended to an epoch, so the files stay
-//! correct after a late value; what the epoch gains is stored in a *supplement*, a pair of files of its own.
+//! A group's files are written once and never replaced. Statements and seals are only ever appended to an
+//! epoch, so the files stay correct after a late value; what the epoch gains is stored in a *supplement*, a
+//! pair of files of its own.
 
 use super::epoch::ArchivedEpoch;
 use super::file::ArchiveFile;
@@ -22,8 +23,9 @@ pub struct Slice {
     pub offset: u64,
     /// The length in bytes.
     pub bytes: u64,
-    /// The length in bytes of the epoch's table, at the start of the slice. Only the last slice has more: the file's footer.
-    /// In a compact group, this is an equal share of the file, so that limits count the file once.
+    /// The length in bytes of the epoch's table, at the start of the slice. Only the last slice has more: the
+    /// file's footer. In a compact group, this is an equal share of the file, so that limits count the file
+    /// once.
     pub table_bytes: u64,
     /// The slice's SHA-256 digest.
     pub digest: Digest,
@@ -59,7 +61,8 @@ impl Extent {
         Extent::with_rest(archived, &archived.rest())
     }
 
-    /// The extent of an epoch in a compact group. It omits the leaves, which would be hashed again for each epoch of their block.
+    /// The extent of an epoch in a compact group. It omits the leaves, which would be hashed again for each
+    /// epoch of their block.
     #[doc(hidden)]
     pub fn compact(archived: &ArchivedEpoch) -> Extent {
         Extent::with_rest(archived, &archived.rest_without_leaves())
@@ -86,7 +89,8 @@ pub struct GroupPart {
 canonical_struct!(GroupPart { slices, extent });
 
 impl GroupPart {
-    /// Whether the group with these files is compact. A group has several epochs, so no other slice is a whole file.
+    /// Whether the group with these files is compact. A group has several epochs, so no other slice is a
+    /// whole file.
     #[doc(hidden)]
     pub fn is_compact(&self, files: &[ArchiveFile]) -> bool {
         let first = files.first().zip(self.slices.first());

@@ -1,18 +1,21 @@
 //! Archived epochs, which are stored in files and evicted from memory.
 //!
-//! Archiving is local to a node. Outcomes, seals, digests and proofs don't depend on it, provided that the epochs an entry
-//! [needs](crate::Ledger::needs) are loaded before it is applied. An epoch can be archived when only the root is open and all its
-//! seals and clearings are certified. It needs no seal if it has only clearings.
+//! Archiving is local to a node. Outcomes, seals, digests and proofs don't depend on it, provided that the
+//! epochs an entry [needs](crate::Ledger::needs) are loaded before it is applied. An epoch can be archived
+//! when only the root is open and all its seals and clearings are certified. It needs no seal if it has only
+//! clearings.
 //!
-//! Eviction has three steps, so that the ledger is never locked for long: [`crate::Ledger::snapshot_epoch`] shares the epoch,
-//! [`ArchivedEpoch::scan`] indexes it without the ledger, and once the files are written, [`crate::Ledger::evict`] drops it if it is
-//! unchanged. [`crate::Ledger::load`] brings it back for writing, [`crate::Ledger::cache_archived`] for reading only.
+//! Eviction has three steps, so that the ledger is never locked for long: [`crate::Ledger::snapshot_epoch`]
+//! shares the epoch, [`ArchivedEpoch::scan`] indexes it without the ledger, and once the files are written,
+//! [`crate::Ledger::evict`] drops it if it is unchanged. [`crate::Ledger::load`] brings it back for writing,
+//! [`crate::Ledger::cache_archived`] for reading only.
 //!
-//! [`crate::Ledger::plan_archive`] decides when epochs are evicted, and which of them share their files as a group.
+//! [`crate::Ledger::plan_archive`] decides when epochs are evicted, and which of them share their files as a
+//! group.
 //!
-//! Memory then holds the names of the files and a bitmap of the assets with a journal (pages of 4096 bits, shared between epochs).
-//! A block's Merkle leaves are dropped with the last epoch that has seals in it; headers and signatures stay. The server owns the
-//! files and their format.
+//! Memory then holds the names of the files and a bitmap of the assets with a journal (pages of 4096 bits,
+//! shared between epochs). A block's Merkle leaves are dropped with the last epoch that has seals in it;
+//! headers and signatures stay. The server owns the files and their format.
 
 mod asset_bitmap;
 mod cache_queue;
@@ -41,7 +44,8 @@ use std::sync::{Arc, Weak};
 /// Selects the epochs to evict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EvictionPolicy {
-    /// The age in epochs beyond which an epoch is evicted, counted from the newest booked epoch or, if earlier, the current one.
+    /// The age in epochs beyond which an epoch is evicted, counted from the newest booked epoch or, if
+    /// earlier, the current one.
     pub after_epochs: u64,
     /// The maximum number of seals in memory. Above it, the oldest epochs are evicted regardless of age.
     pub keep_seals: usize,
@@ -54,7 +58,8 @@ pub struct EvictionPolicy {
 #[doc(hidden)]
 pub struct ArchivePolicy {
     pub eviction: EvictionPolicy,
-    /// Small days stay in memory while their values may be corrected, until they have more seals than this together.
+    /// Small days stay in memory while their values may be corrected, until they have more seals than this
+    /// together.
     pub correctable_seals: usize,
 }
 
@@ -135,7 +140,8 @@ pub(crate) struct Archive {
     pub(crate) cached: cache_queue::CacheQueue,
     /// Books that were loaded and haven't changed since, with their files.
     pub(crate) clean: BTreeMap<Epoch, (Weak<Book>, Vec<ArchiveFile>)>,
-    /// The number of archived seals of each block. A block's leaves are dropped once all its seals are archived.
+    /// The number of archived seals of each block. A block's leaves are dropped once all its seals are
+    /// archived.
     pub(crate) leaves: BTreeMap<u64, u32>,
     /// The groups, encoded separately, because only newer snapshots have them.
     pub(crate) groups: Groups,

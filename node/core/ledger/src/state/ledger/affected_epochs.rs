@@ -1,10 +1,13 @@
-//! Determines which epochs need a dry run after a change of terms, without reading the archive. No outcome depends on this.
+//! Determines which epochs need a dry run after a change of terms, without reading the archive. No outcome
+//! depends on this.
 //!
-//! Assets that contracts and upstreams connect, other than through the root, form a component, and components are allocated
-//! independently. Energy enters one only through a meter's value or a firm contract; a market delivers only what these back. So if the
-//! changed components have neither a statement nor a firm contract in an epoch, they book nothing there under the old terms or the new.
+//! Assets that contracts and upstreams connect, other than through the root, form a component, and components
+//! are allocated independently. Energy enters one only through a meter's value or a firm contract; a market
+//! delivers only what these back. So if the changed components have neither a statement nor a firm contract
+//! in an epoch, they book nothing there under the old terms or the new.
 //!
-//! Looking at a contract's two sides isn't enough: even one that delivers nothing can change the parts of a pool or the order of turns.
+//! Looking at a contract's two sides isn't enough: even one that delivers nothing can change the parts of a
+//! pool or the order of turns.
 
 use crate::base::epoch_set::{EpochSet, only};
 use crate::base::units::{EPOCHS, Epoch};
@@ -12,7 +15,8 @@ use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::state::ledger::Ledger;
 use crate::state::seal_progress::Changes;
 
-/// The maximum numbers of contracts, of passes over them, and of assets to look up in each epoch. They bound the work of an entry.
+/// The maximum numbers of contracts, of passes over them, and of assets to look up in each epoch. They bound
+/// the work of an entry.
 const MAX_CONTRACTS: usize = 10_000;
 const MAX_PASSES: usize = 8;
 const MAX_BOOKED: usize = 64;
@@ -27,7 +31,8 @@ struct Activity {
 }
 
 impl Ledger {
-    /// Forgets that epochs need no seal, unless the current entry's changes can't affect them. A batch thus costs one search.
+    /// Forgets that epochs need no seal, unless the current entry's changes can't affect them. A batch thus
+    /// costs one search.
     pub(crate) fn doubt_affected_epochs(&mut self) {
         let Changes { epochs, assets } = std::mem::take(&mut self.seal_progress.changes);
         if epochs.is_empty() {
@@ -41,7 +46,8 @@ impl Ledger {
         self.seal_progress.checked.subtract(&affected);
     }
 
-    /// Searches the components of these assets, by the rules and contracts of all epochs. `None` if that is too much work.
+    /// Searches the components of these assets, by the rules and contracts of all epochs. `None` if that is
+    /// too much work.
     fn activity_around(&self, mut to_visit: Vec<Handle>) -> Option<Activity> {
         let mut activity = Activity::default();
         let mut is_member = vec![false; self.assets.records().len()];

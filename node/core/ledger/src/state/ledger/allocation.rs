@@ -1,4 +1,5 @@
-//! Computes an epoch's allocation by converting the ledger's terms and values into the input of [`allocation`].
+//! Computes an epoch's allocation by converting the ledger's terms and values into the input of
+//! [`allocation`].
 
 use crate::base::radix_map::RadixMap;
 use crate::base::units::Epoch;
@@ -172,8 +173,8 @@ impl AllocationInput {
         place
     }
 
-    /// Adds all assets that are connected to these through upstreams, with or without values, so that the terms don't depend on which
-    /// meters have reported.
+    /// Adds all assets that are connected to these through upstreams, with or without values, so that the
+    /// terms don't depend on which meters have reported.
     fn finish(mut self, assets: &Assets, epoch: Epoch) -> (allocation::Terms, Values, RadixMap<u32>) {
         // The list grows while it is read, because `place` appends the assets that are new.
         let mut place = 0;

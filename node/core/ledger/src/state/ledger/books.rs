@@ -76,8 +76,8 @@ impl Ledger {
         self.append(epoch, stored);
     }
 
-    /// Appends a statement to its epoch's book and both journals. It is late for a side that is sealed. Returns the symbol table
-    /// that resolves its numbers.
+    /// Appends a statement to its epoch's book and both journals. It is late for a side that is sealed.
+    /// Returns the symbol table that resolves its numbers.
     pub(crate) fn append(&mut self, epoch: Epoch, stored: Stored) -> SymbolTable<'_> {
         self.archive.assert_live(epoch);
         self.allocations.booked(epoch, &stored);
@@ -110,10 +110,12 @@ impl Ledger {
         self.symbols(book).statement(epoch, stored)
     }
 
-    /// Converts a statement from [`crate::model::seal::close`] to stored form. `asset` must be one side, and all names must exist.
+    /// Converts a statement from [`crate::model::seal::close`] to stored form. `asset` must be one side, and
+    /// all names must exist.
     pub(crate) fn stored(&self, asset: Handle, statement: &Statement) -> Option<Stored> {
         let contract = |id: &ContractId| self.own_contract(asset, id);
-        // A side is usually the asset, an upstream or the partner. Comparing these names is faster than a lookup.
+        // A side is usually the asset, an upstream or the partner. Comparing these names is faster than a
+        // lookup.
         let [from, to] = self.assets.links(asset).upstreams();
         let traded = statement.contract().and_then(contract);
         let partner = traded.map_or(asset, |number| self.contracts.get(number).partner);

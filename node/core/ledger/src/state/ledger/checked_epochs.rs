@@ -1,4 +1,5 @@
-//! Carries the epochs that are known to need no seal over a restart. Snapshots can't, because nodes differ in what they know.
+//! Carries the epochs that are known to need no seal over a restart. Snapshots can't, because nodes differ in
+//! what they know.
 
 use crate::base::canonical::{Canonical as _, canonical_struct};
 use crate::base::epoch_set::EpochSet;

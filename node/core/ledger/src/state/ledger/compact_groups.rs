@@ -1,7 +1,7 @@
 //! Decides which groups are archived as compact tables, and which epochs may therefore share a block.
 //!
-//! A compact group has one table for all its epochs, and the leaves of a shared block once. Any other group has a table for each
-//! epoch, with all leaves of its blocks, so that a large epoch can be read alone.
+//! A compact group has one table for all its epochs, and the leaves of a shared block once. Any other group
+//! has a table for each epoch, with all leaves of its blocks, so that a large epoch can be read alone.
 
 use super::grouping::window_epochs;
 use crate::base::epoch_set::only;
@@ -17,7 +17,8 @@ const MAX_COMPACT_BYTES: usize = 1 << 20;
 const STATEMENT_BYTES: usize = 32;
 const SEAL_BYTES: usize = 256;
 
-/// The maximum number of seals in a shared block. An epoch that ends up outside a compact group stores all its leaves.
+/// The maximum number of seals in a shared block. An epoch that ends up outside a compact group stores all
+/// its leaves.
 const MAX_SHARED_SEALS: usize = EpochRange::MAX_SEALS;
 
 fn estimated_bytes(size: MemoryUsage) -> usize {
@@ -31,7 +32,8 @@ impl Ledger {
         self.compact_since.is_some()
     }
 
-    /// Whether a group of these epochs is compact. That doesn't depend on when a node asks, because archivers lag.
+    /// Whether a group of these epochs is compact. That doesn't depend on when a node asks, because archivers
+    /// lag.
     #[doc(hidden)]
     pub fn is_compact_group(&self, epochs: &[ArchivedEpoch]) -> bool {
         let Some(since) = self.compact_since else {
@@ -45,7 +47,8 @@ impl Ledger {
 
     /// Whether sealing `next` may share a block with sealing the `earlier` epochs.
     ///
-    /// This is a forecast that only affects the archive's size. It assumes that each of an epoch's own assets gets a new seal.
+    /// This is a forecast that only affects the archive's size. It assumes that each of an epoch's own assets
+    /// gets a new seal.
     #[doc(hidden)]
     pub fn may_share_block(&self, earlier: &[Epoch], next: Epoch, policy: &EvictionPolicy) -> bool {
         let Some(&first) = earlier.first() else {
@@ -66,13 +69,15 @@ impl Ledger {
         })
     }
 
-    /// An epoch that a plan has included gets files of its own for a correction, so it must not share a block.
+    /// An epoch that a plan has included gets files of its own for a correction, so it must not share a
+    /// block.
     fn will_join_group(&self, epoch: Epoch) -> bool {
         let has_seals = self.epochs.get(&epoch).is_some_and(|book| book.sealed > 0);
         !self.archive.contains(epoch) && (!has_seals || self.epochs.is_unplanned(epoch))
     }
 
-    /// The number of seals that sealing an epoch may add; `None` if a window of `span` such epochs wouldn't fit a compact table.
+    /// The number of seals that sealing an epoch may add; `None` if a window of `span` such epochs wouldn't
+    /// fit a compact table.
     pub(super) fn forecast(&self, epoch: Epoch, span: u64) -> Option<usize> {
         let book = self.epochs.get(&epoch);
         let sealed = book.map_or(0, |book| book.sealed);

@@ -1,15 +1,16 @@
 //! Decides which epochs are archived together.
 //!
-//! Nodes repair their files from each other, so they must write the same ones. The plan therefore depends only on the log and the
-//! policy, never on how far a node's archiver has got: it is made after an entry, considers only epochs that no earlier plan
-//! included, and keeps their books as they are at that entry.
+//! Nodes repair their files from each other, so they must write the same ones. The plan therefore depends
+//! only on the log and the policy, never on how far a node's archiver has got: it is made after an entry,
+//! considers only epochs that no earlier plan included, and keeps their books as they are at that entry.
 //!
-//! Epochs are divided into aligned *windows* of `after_epochs` epochs, 96 at most. The evictable epochs of a window form one group,
-//! or several if they exceed the size bound. A group is due when its last epoch is old enough, or when too much is in memory,
-//! counting the seals that a large unsealed epoch will get.
+//! Epochs are divided into aligned *windows* of `after_epochs` epochs, 96 at most. The evictable epochs of a
+//! window form one group, or several if they exceed the size bound. A group is due when its last epoch is old
+//! enough, or when too much is in memory, counting the seals that a large unsealed epoch will get.
 //!
-//! Correcting an archived epoch costs two files of its own. So the policy may keep a small window until it has left the sealing policy's
-//! correction window, or until another correction could make it too large for a compact table.
+//! Correcting an archived epoch costs two files of its own. So the policy may keep a small window until it
+//! has left the sealing policy's correction window, or until another correction could make it too large for a
+//! compact table.
 
 use crate::base::units::Epoch;
 use crate::state::archive::{
@@ -53,7 +54,8 @@ impl Run {
     }
 }
 
-/// Splits a window's evictable epochs into runs. `held` is the size of this and all newer windows; this window's is subtracted.
+/// Splits a window's evictable epochs into runs. `held` is the size of this and all newer windows; this
+/// window's is subtracted.
 fn runs(window: &[Waiting], held: &mut MemoryUsage, policy: &EvictionPolicy) -> Vec<Run> {
     let mut runs: Vec<Run> = Vec::new();
     for waiting in window {
@@ -92,8 +94,9 @@ fn windows(waiting: &[Waiting], span: u64) -> impl DoubleEndedIterator<Item = (u
 }
 
 impl Ledger {
-    /// Plans the archiving tasks that are due, and returns whether there were any. Call it after every entry and after restoring; it
-    /// returns at once unless a block was made or certified, an epoch has begun, a large one has grown, or other windows may await corrections.
+    /// Plans the archiving tasks that are due, and returns whether there were any. Call it after every entry
+    /// and after restoring; it returns at once unless a block was made or certified, an epoch has begun, a
+    /// large one has grown, or other windows may await corrections.
     pub fn plan_archive(&mut self, policy: &EvictionPolicy) -> bool {
         self.plan_archive_under(&(*policy).into())
     }
@@ -174,7 +177,8 @@ impl Ledger {
         due
     }
 
-    /// The numbers of the small windows that stay in memory because their values may be corrected. The newest have precedence.
+    /// The numbers of the small windows that stay in memory because their values may be corrected. The newest
+    /// have precedence.
     fn windows_awaiting_corrections(&self, waiting: &[Waiting], policy: &ArchivePolicy) -> BTreeSet<u64> {
         let mut kept = BTreeSet::new();
         let Some(first_correctable) = self.first_correctable_window(policy) else {
@@ -198,17 +202,18 @@ impl Ledger {
         kept
     }
 
-    /// Whether a window would still fit a compact table if all its assets were corrected. One that outgrew it while waiting would take
-    /// more space than if it had never waited.
+    /// Whether a window would still fit a compact table if all its assets were corrected. One that outgrew it
+    /// while waiting would take more space than if it had never waited.
     fn has_room_for_correction(&self, window: &[Waiting], span: u64) -> bool {
-        // Late values prompt no new plan, but a restart does. If they counted before they are sealed, a node that restarts in between
-        // could write other files than its peers.
+        // Late values prompt no new plan, but a restart does. If they counted before they are sealed, a node
+        // that restarts in between could write other files than its peers.
         let evictable = window.iter().filter(|waiting| waiting.evictable);
         let largest = evictable.max_by_key(|waiting| (waiting.size.seals, waiting.size.statements));
         largest.is_none_or(|largest| self.forecast(largest.epoch, span).is_some())
     }
 
-    /// The number of the oldest window with an epoch whose values may be corrected without consent; `None` if no window waits for that.
+    /// The number of the oldest window with an epoch whose values may be corrected without consent; `None` if
+    /// no window waits for that.
     fn first_correctable_window(&self, policy: &ArchivePolicy) -> Option<u64> {
         if policy.correctable_seals == 0 {
             return None;
@@ -219,8 +224,8 @@ impl Ledger {
         Some(first_epoch / window_epochs(&policy.eviction))
     }
 
-    /// The seals that the largest of the newest unsealed epochs is going to get, rounded down. Making room for them beforehand lowers
-    /// the peak of memory, and keeps archiving out of the way of sealing.
+    /// The seals that the largest of the newest unsealed epochs is going to get, rounded down. Making room
+    /// for them beforehand lowers the peak of memory, and keeps archiving out of the way of sealing.
     fn expected_seals(&self) -> usize {
         // The result must not depend on whether this node has already archived a newer epoch.
         let archived = self.archive.epochs.last_key_value().map(|(epoch, _)| epoch);
@@ -230,8 +235,8 @@ impl Ledger {
         open.unwrap_or(0) / EXPECTED_STEP * EXPECTED_STEP
     }
 
-    /// Whether more of a window is likely to become evictable soon. History that is imported is old from the start, so age alone
-    /// would archive its epochs one by one.
+    /// Whether more of a window is likely to become evictable soon. History that is imported is old from the
+    /// start, so age alone would archive its epochs one by one.
     fn is_being_sealed(&self, window: &[Waiting], mut epochs: std::ops::Range<u64>) -> bool {
         let newest_block = window.iter().map(|waiting| waiting.newest_block).max();
         if newest_block > self.chain.certified {
@@ -293,7 +298,8 @@ impl Ledger {
             .filter(|(_, book)| self.can_evict(book))
     }
 
-    /// Shares the data of all epochs that [`ArchiveTask::Epoch`] would name in turn. They are not scanned yet.
+    /// Shares the data of all epochs that [`ArchiveTask::Epoch`] would name in turn. They are not scanned
+    /// yet.
     #[doc(hidden)]
     pub fn released_epochs(&self) -> impl Iterator<Item = ArchivedEpoch> {
         self.evictable_released()
@@ -313,7 +319,8 @@ impl Ledger {
         self.archive.groups.planned.len() > 1
     }
 
-    /// Whether these epochs are the next planned group. They aren't if the ledger was replaced by a snapshot since.
+    /// Whether these epochs are the next planned group. They aren't if the ledger was replaced by a snapshot
+    /// since.
     pub fn is_next_group(&self, epochs: &[ArchivedEpoch]) -> bool {
         self.archive.groups.planned.front().is_some_and(|planned| {
             let planned = planned.iter().map(|(_, book)| Arc::as_ptr(book));
@@ -321,8 +328,8 @@ impl Ledger {
         })
     }
 
-    /// Records that the next planned group is in these durable files, with one part for each epoch; `false` if it isn't the next.
-    /// Its epochs can then be evicted with these files, unless they have changed.
+    /// Records that the next planned group is in these durable files, with one part for each epoch; `false`
+    /// if it isn't the next. Its epochs can then be evicted with these files, unless they have changed.
     pub fn add_group(
         &mut self,
         epochs: &[ArchivedEpoch],
@@ -346,12 +353,14 @@ impl Ledger {
         true
     }
 
-    /// The files of an epoch's group and its part of them. An archived epoch's files start with these; any others are its supplement.
+    /// The files of an epoch's group and its part of them. An archived epoch's files start with these; any
+    /// others are its supplement.
     pub fn group_of(&self, epoch: Epoch) -> Option<(&[ArchiveFile], &GroupPart)> {
         self.archive.groups.of(epoch)
     }
 
-    /// Forgets all files if no epoch is archived, so that the snapshot equals that of a ledger that never archived.
+    /// Forgets all files if no epoch is archived, so that the snapshot equals that of a ledger that never
+    /// archived.
     pub fn forget_archive_files(&mut self) {
         if self.archive.epochs.is_empty() {
             *self.archive = crate::state::archive::Archive::default();

@@ -9,13 +9,16 @@ use crate::state::ledger::Ledger;
 
 /// The number of assets from which a seal counts as large, because it takes tens of milliseconds.
 const LARGE_SEAL: usize = 4096;
-/// The maximum number of earlier seals per new seal for which a copy pays off. While it exists, sealing duplicates them.
+/// The maximum number of earlier seals per new seal for which a copy pays off. While it exists, sealing
+/// duplicates them.
 const COPIED_PER_SEAL: usize = 8;
 
 impl Ledger {
-    /// Copies the current state for queries. It shares the large tables with the original, which copies what it changes.
+    /// Copies the current state for queries. It shares the large tables with the original, which copies what
+    /// it changes.
     ///
-    /// The copy lacks the outcomes stored for retries, so it must not check envelopes, apply entries or be snapshotted.
+    /// The copy lacks the outcomes stored for retries, so it must not check envelopes, apply entries or be
+    /// snapshotted.
     pub fn read_copy(&self) -> Ledger {
         Ledger {
             cluster: self.cluster,
@@ -51,7 +54,8 @@ impl Ledger {
         }
     }
 
-    /// The number of assets, contracts, statements and orders that sealing an epoch in memory may have to visit.
+    /// The number of assets, contracts, statements and orders that sealing an epoch in memory may have to
+    /// visit.
     #[doc(hidden)]
     pub fn sealing_size(&self, epoch: Epoch) -> usize {
         let book = self.epochs.get(&epoch);

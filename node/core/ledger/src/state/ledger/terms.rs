@@ -56,7 +56,8 @@ impl Ledger {
         self.rules_of(epoch) >= Rules::Five
     }
 
-    /// Checks that the rules in force support this kind of action. Others must not reach the log: an older build would halt.
+    /// Checks that the rules in force support this kind of action. Others must not reach the log: an older
+    /// build would halt.
     ///
     /// # Errors
     /// Returns the refusal that applying the action would produce.
@@ -118,7 +119,8 @@ impl Ledger {
             .collect()
     }
 
-    /// The assets whose rule in `epoch` differs from the most recently set one, each with its rule in that epoch.
+    /// The assets whose rule in `epoch` differs from the most recently set one, each with its rule in that
+    /// epoch.
     pub fn other_rules_in(&self, epoch: Epoch) -> BTreeMap<AssetId, Rule> {
         let dated = self.assets.dated().iter();
         let others = dated.filter(|(handle, by_epoch)| *by_epoch.at(epoch) != self.assets.links(**handle));
@@ -141,7 +143,8 @@ impl Ledger {
         upstreams.map(|upstream| self.assets.id(upstream).clone())
     }
 
-    /// An asset's own contracts that are served in `epoch`, in merit order, each with what it booked there already.
+    /// An asset's own contracts that are served in `epoch`, in merit order, each with what it booked there
+    /// already.
     pub(crate) fn served(&self, owner: Handle, epoch: Epoch) -> Vec<(&Contract, i128)> {
         let own = self.assets.get(owner).contracts.iter();
         let mut served: Vec<&Record> = own

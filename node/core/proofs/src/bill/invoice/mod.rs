@@ -1,6 +1,8 @@
-//! Writes a community's invoices as pages, as text and as one table. Verifiers compare these bytes, so a change needs a new proof format.
+//! Writes a community's invoices as pages, as text and as one table. Verifiers compare these bytes, so a
+//! change needs a new proof format.
 //!
-//! All figures come from the signed invoice. Names and addresses never enter the ledger, so a page carries them as its [`Letterhead`].
+//! All figures come from the signed invoice. Names and addresses never enter the ledger, so a page carries
+//! them as its [`Letterhead`].
 
 mod chart;
 mod content;

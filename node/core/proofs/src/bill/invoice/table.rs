@@ -6,7 +6,8 @@ use formatting::short_decimal;
 use super::{Letterhead, amount, kind, kwh};
 use crate::bill::render::csv::text;
 
-/// A row for each invoice, and a last one for the community's account, with which each column of amounts adds up to zero.
+/// A row for each invoice, and a last one for the community's account, with which each column of amounts adds
+/// up to zero.
 pub fn csv(invoices: &[(Invoice, Letterhead)], is_draft: bool) -> String {
     let mut out =
         "kind,invoice,member,name,iban,month,currency,energy,fees,vat,rounding,total\r\n".to_owned();

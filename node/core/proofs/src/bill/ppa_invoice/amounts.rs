@@ -1,4 +1,5 @@
-//! An invoice's items and totals. Each item is rounded by itself, and VAT is computed from the sum at each rate, as a reader would do it.
+//! An invoice's items and totals. Each item is rounded by itself, and VAT is computed from the sum at each
+//! rate, as a reader would do it.
 
 use billing::Month;
 use billing::money::{WHOLE, decimal, scale};

@@ -46,7 +46,8 @@ pub enum Difference {
 pub struct Comparison {
     /// The corrected period, if the proof doesn't have it.
     pub uncompared: Option<String>,
-    /// Set if the proof's corrections come to another amount. That is no fault, since the parties' earlier bills can differ.
+    /// Set if the proof's corrections come to another amount. That is no fault, since the parties' earlier
+    /// bills can differ.
     pub warning: Option<String>,
 }
 
@@ -127,7 +128,8 @@ impl Supply {
     fn other_corrections(&self, proved: &Supply) -> Option<String> {
         let corrected = proved.corrected.as_ref()?;
 
-        // The next period's proof repeats this one. Unless it has changed, the invoice is just what the earlier bill showed.
+        // The next period's proof repeats this one. Unless it has changed, the invoice is just what the
+        // earlier bill showed.
         let is_first_invoice = self
             .billed
             .as_ref()
@@ -180,7 +182,8 @@ fn blocks(stated: &Part, proved: &Part) -> String {
     )
 }
 
-/// No proof covers what was charged before, and the page shows it only as energy. So each amount must at least fit its energy.
+/// No proof covers what was charged before, and the page shows it only as energy. So each amount must at
+/// least fit its energy.
 fn check_arithmetic(part: &Part) -> Result<(), Box<Difference>> {
     // The ledger rounds each epoch to a millionth, and under rules 1 each delivery.
     let tolerance = i128::from(CENT / 2) + i128::from(part.period.epochs());

@@ -5,8 +5,9 @@
 //!              Letterhead ─┘     └─ compared with the Supply of either party's proof
 //! ```
 //!
-//! The seller's proof shows all its customers, so it isn't sent along. Instead the page embeds the [`Invoice`] from which it was
-//! rendered. A verifier renders that again, and compares its [`Supply`] with a proof of its own.
+//! The seller's proof shows all its customers, so it isn't sent along. Instead the page embeds the
+//! [`Invoice`] from which it was rendered. A verifier renders that again, and compares its [`Supply`] with a
+//! proof of its own.
 
 mod amounts;
 mod compare;
@@ -35,7 +36,8 @@ pub struct Invoice {
     pub date: String,
     pub letterhead: Letterhead,
     pub supply: Supply,
-    /// In millionths. It is set only if the corrections have another rate than the other items, which have the letterhead's.
+    /// In millionths. It is set only if the corrections have another rate than the other items, which have
+    /// the letterhead's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correction_vat_rate: Option<u32>,
 }

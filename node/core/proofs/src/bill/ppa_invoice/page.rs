@@ -1,4 +1,5 @@
-//! Writes an invoice as a page, and reads it back. Verifiers compare these bytes, so a change needs a new [`FORMAT`].
+//! Writes an invoice as a page, and reads it back. Verifiers compare these bytes, so a change needs a new
+//! [`FORMAT`].
 
 use formatting::short_decimal;
 use ledger::crypto::jws::{base64url, base64url_decode};

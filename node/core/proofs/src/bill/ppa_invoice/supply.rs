@@ -22,7 +22,8 @@ pub struct Supply {
     pub buyer: String,
     /// The period that is billed for the first time.
     pub billed: Option<Part>,
-    /// A period that was billed before. It has its unchanged lines too, so that a verifier notices an omitted one.
+    /// A period that was billed before. It has its unchanged lines too, so that a verifier notices an omitted
+    /// one.
     pub corrected: Option<Part>,
 }
 
@@ -103,7 +104,8 @@ fn figures_of(proof: Option<&Proof>) -> Result<Figures, Invalid> {
 }
 
 impl Supply {
-    /// What the asset of a checked proof charges a buyer. The previous period is left out unless it has changed.
+    /// What the asset of a checked proof charges a buyer. The previous period is left out unless it has
+    /// changed.
     pub fn sold(proof: &Proof, buyer: &str) -> Result<Supply, Invalid> {
         let mut supply = Supply::between(proof, proof.asset.as_str(), buyer)?;
         if supply.billed.is_some() {
@@ -112,7 +114,8 @@ impl Supply {
         Ok(supply)
     }
 
-    /// Unlike [`Supply::sold`], it keeps an unchanged previous period. The proof's asset must be one of the two.
+    /// Unlike [`Supply::sold`], it keeps an unchanged previous period. The proof's asset must be one of the
+    /// two.
     pub fn between(proof: &Proof, seller: &str, buyer: &str) -> Result<Supply, Invalid> {
         let buys = proof.asset.as_str() != seller;
         let counterparty = if buys { seller } else { buyer };
@@ -134,7 +137,8 @@ impl Supply {
         Ok(reverse.parts().any(Part::has_changes))
     }
 
-    /// The months that begin in the newly billed period. An epoch belongs to one period, so a chain of bills has each month once.
+    /// The months that begin in the newly billed period. An epoch belongs to one period, so a chain of bills
+    /// has each month once.
     pub fn fee_months(&self) -> Result<Vec<Month>, Malformed> {
         let Some(part) = &self.billed else {
             return Ok(Vec::new());
@@ -190,7 +194,8 @@ impl Supply {
                 if !seen.insert(line.key()) {
                     return Err(Malformed::Repeated(line.contract.clone()));
                 }
-                // No proof is compared with this figure, and a negative one would charge more than was delivered.
+                // No proof is compared with this figure, and a negative one would charge more than was
+                // delivered.
                 if line.before.energy < 0 {
                     return Err(Malformed::Negative(line.contract.clone()));
                 }
@@ -253,7 +258,8 @@ impl Line {
     }
 }
 
-/// The deals in one direction with one counterparty, by contract and price. Those that were wholly reversed are left out.
+/// The deals in one direction with one counterparty, by contract and price. Those that were wholly reversed
+/// are left out.
 fn sums(figures: &Figures, counterparty: &str, buys: bool) -> Result<BTreeMap<(String, i64), Sum>, Invalid> {
     let narrow = |number: i128| i64::try_from(number).map_err(|_| Invalid(Malformed::TooLarge.to_string()));
 

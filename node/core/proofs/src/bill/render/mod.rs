@@ -1,4 +1,5 @@
-//! Writes a bill as text, CSV, HTML, JSON or an invoice. Verifiers compare these bytes, so a change needs a new proof format.
+//! Writes a bill as text, CSV, HTML, JSON or an invoice. Verifiers compare these bytes, so a change needs a
+//! new proof format.
 
 pub(super) mod csv;
 pub(super) mod frame;

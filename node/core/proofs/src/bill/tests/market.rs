@@ -6,7 +6,8 @@ use ledger::model::balancing_rule::Rule;
 use super::*;
 use crate::bill::proof::Fills;
 
-/// Opens a market whose gate is an epoch's start. A seller's imbalance costs 0.45 per kWh, and a buyer's earns 0.05.
+/// Opens a market whose gate is an epoch's start. A seller's imbalance costs 0.45 per kWh, and a buyer's
+/// earns 0.05.
 fn open_market(market: AssetId) -> Action {
     let terms = MarketTerms {
         kind: MarketKind::Uniform,
@@ -204,7 +205,8 @@ fn values_of_zero_make_bills_final_even_if_they_leave_no_journal() {
     cluster.assert_due([("0.300000", true), ("0.100000", true), ("-0.400000", true)]);
 }
 
-/// The seller's roof has reported before the traded epoch, but not in it. Its heat pump reports only later, and its attic has no meter.
+/// The seller's roof has reported before the traded epoch, but not in it. Its heat pump reports only later,
+/// and its attic has no meter.
 fn without_the_roof() -> Cluster {
     let mut cluster = ordered();
     for (asset, above) in [

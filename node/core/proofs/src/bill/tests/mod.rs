@@ -216,7 +216,8 @@ fn terms(buyer: &str) -> Terms {
     }
 }
 
-/// Ann buys 500 Wh in epoch 1 and 1,000 Wh in epoch 2, under a contract that both sides signed. Only epoch 2's block has signatures.
+/// Ann buys 500 Wh in epoch 1 and 1,000 Wh in epoch 2, under a contract that both sides signed. Only epoch
+/// 2's block has signatures.
 fn community() -> Cluster {
     let mut cluster = Cluster::new(3, 2);
     for (seed, asset) in [(HOUSE, "house"), (ANN, "ann")] {

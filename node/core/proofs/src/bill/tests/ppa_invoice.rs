@@ -27,7 +27,8 @@ fn invoice(proof: &Proof) -> Invoice {
     }
 }
 
-/// The house's and Ann's proofs of a period, after Ann's 1,000 Wh in epoch 2 became 400, and she bought 100 Wh in epoch 3.
+/// The house's and Ann's proofs of a period, after Ann's 1,000 Wh in epoch 2 became 400, and she bought 100
+/// Wh in epoch 3.
 fn proofs(period: (u64, u64)) -> [Proof; 2] {
     let mut cluster = community();
     let earlier = ["house", "ann"].map(|asset| cluster.proof(asset, (1, 2), &[1, 2]));

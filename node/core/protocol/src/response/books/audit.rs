@@ -58,7 +58,8 @@ pub struct LogChunk {
     /// The index and digest of the newest certified block. The last chunk includes its signatures.
     #[serde(deserialize_with = "Option::deserialize")]
     pub certified: Option<(u64, String)>,
-    /// Where reads are private, the log ends before the first order of a book that is still open: at this index. `certified` is then null.
+    /// Where reads are private, the log ends before the first order of a book that is still open: at this
+    /// index. `certified` is then null.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub withheld_from: Option<u64>,
 }

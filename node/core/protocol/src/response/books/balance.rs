@@ -18,7 +18,8 @@ pub struct OpenBalance {
     pub epoch: u64,
     pub r#in: Sum,
     pub out: Sum,
-    /// Net Wh from the upstream once sealed; an open balance ignores contracts. In unsealedBalance: `out` minus `in`.
+    /// Net Wh from the upstream once sealed; an open balance ignores contracts. In unsealedBalance: `out`
+    /// minus `in`.
     pub energy: Sum,
     pub upstream: String,
     pub upstream_from: String,
@@ -63,7 +64,8 @@ pub struct Peers {
 #[schemars(inline)]
 pub struct Peer {
     pub energy: Sum,
-    /// The peer's energy in Wh, split among the peers on the other side; empty if there are more than 10 000 pairs.
+    /// The peer's energy in Wh, split among the peers on the other side; empty if there are more than 10 000
+    /// pairs.
     #[schemars(with = "BTreeMap<String, Sum>")]
     pub tx: BTreeMap<Text, Sum>,
 }
@@ -88,7 +90,8 @@ pub struct Sealed {
     /// The log index of the seal's block.
     pub block: u64,
     pub index: u64,
-    /// The asset's surplus (negative: deficit) over the whole journal, in Wh. Present only where epochs are allocated as a whole.
+    /// The asset's surplus (negative: deficit) over the whole journal, in Wh. Present only where epochs are
+    /// allocated as a whole.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub standing: Option<i64>,
     /// The asset's fill in a market, if it has one.

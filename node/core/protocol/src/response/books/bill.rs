@@ -13,8 +13,8 @@ pub struct BillWithProof {
     pub bill: Bill,
     #[schemars(with = "Object")]
     pub proof: Proof,
-    /// The contract partners whose estimated meter values the amounts depend on; absent if there are none. This is the node's own
-    /// word: the proof doesn't cover it.
+    /// The contract partners whose estimated meter values the amounts depend on; absent if there are none.
+    /// This is the node's own word: the proof doesn't cover it.
     #[serde(rename = "estimatedPartners", default, skip_serializing_if = "Vec::is_empty")]
     pub estimated_partners: Vec<EstimatedPartner>,
 }
@@ -32,7 +32,8 @@ pub struct EstimatedPartner {
     pub last: u64,
 }
 
-/// Recomputes the bill from the proof, so the two always agree. It does not check that the proof's genesis is the expected one.
+/// Recomputes the bill from the proof, so the two always agree. It does not check that the proof's genesis is
+/// the expected one.
 impl<'de> Deserialize<'de> for BillWithProof {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]

@@ -99,7 +99,8 @@ pub struct ListedRun {
     #[serde(default = "two_decimals")]
     #[schemars(!default)]
     pub decimals: u32,
-    /// The amount that the member has to pay, in the currency's minor unit. Present if the request names a `member`.
+    /// The amount that the member has to pay, in the currency's minor unit. Present if the request names a
+    /// `member`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<i64>,
 }

@@ -45,10 +45,12 @@ pub struct ContractFields {
 pub struct Contract {
     #[serde(flatten)]
     pub fields: ContractFields,
-    /// The contract's zero-based number in creation order. Sellers with the same claim take turns in this order.
+    /// The contract's zero-based number in creation order. Sellers with the same claim take turns in this
+    /// order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub age: Option<u32>,
-    /// The version whose price and energy are shown, if that isn't `contractId`. Statements, seals and bills name this id.
+    /// The version whose price and energy are shown, if that isn't `contractId`. Statements, seals and bills
+    /// name this id.
     #[serde(rename = "versionId", skip_serializing_if = "Option::is_none")]
     pub version_id: Option<String>,
     /// Only from meritorder.set: a warning about effects that may be unexpected.

@@ -13,7 +13,8 @@ pub struct Diagnosis {
     /// Whether the PPA is active in some epoch of the period.
     #[serde(default)]
     pub active: bool,
-    /// The period's epochs before this one have ended, and were checked for missing values. Absent if the bill isn't for payment.
+    /// The period's epochs before this one have ended, and were checked for missing values. Absent if the
+    /// bill isn't for payment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checked_before: Option<u64>,
 }
@@ -23,9 +24,9 @@ pub struct Diagnosis {
 #[schemars(inline)]
 #[doc(hidden)]
 pub struct Cause {
-    /// `missing_values`, `estimated_values`, `cleared_values`, `values_unchecked`, `awaits_approval`, `proposed`, `cap_has_room`,
-    /// `cap_unchecked`, `cap_out_of_order`, `firm_unsealed`, `cap_used_up`, `partners_unchecked`, `registers_unchecked`, `only_zeros` or
-    /// `dates`. More may be added.
+    /// `missing_values`, `estimated_values`, `cleared_values`, `values_unchecked`, `awaits_approval`,
+    /// `proposed`, `cap_has_room`, `cap_unchecked`, `cap_out_of_order`, `firm_unsealed`, `cap_used_up`,
+    /// `partners_unchecked`, `registers_unchecked`, `only_zeros` or `dates`. More may be added.
     pub code: String,
     /// Whether it needs a remedy. Otherwise it may be intended.
     pub warning: bool,

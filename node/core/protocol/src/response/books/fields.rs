@@ -1,6 +1,7 @@
 //! Reads an object whose type depends on the fields that it has.
 //!
-//! Serde's untagged enums and flattened options discard errors, so they would take a malformed seal for an open balance.
+//! Serde's untagged enums and flattened options discard errors, so they would take a malformed seal for an
+//! open balance.
 
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, Error};

@@ -62,7 +62,8 @@ pub struct MemberOrders {
     #[serde(rename = "assetId")]
     pub asset: String,
     pub epoch: u64,
-    /// `open`, `closed`, `cleared` or `void`, by the ledger's time. Only the orders of an open book can change.
+    /// `open`, `closed`, `cleared` or `void`, by the ledger's time. Only the orders of an open book can
+    /// change.
     pub state: String,
     #[serde(deserialize_with = "Option::deserialize")]
     pub gate_at: Option<u64>,
@@ -196,7 +197,8 @@ pub struct MemberFill {
     pub payment: i64,
     /// Whether the clearing is certified.
     pub certified: bool,
-    /// Whether the member's epoch is sealed, or has all its values and leaves nothing to seal. Until then `backed` and the imbalance are null.
+    /// Whether the member's epoch is sealed, or has all its values and leaves nothing to seal. Until then
+    /// `backed` and the imbalance are null.
     pub sealed: bool,
     /// The Wh of the fill that meter values and contracts back, by the newest seal.
     #[serde(deserialize_with = "Option::deserialize")]
@@ -206,7 +208,8 @@ pub struct MemberFill {
     pub imbalance: Option<i64>,
     #[serde(deserialize_with = "Option::deserialize")]
     pub imbalance_payment: Option<i64>,
-    /// Up to 16 meters whose values the fill awaits. While there are any, the imbalance is provisional and the bill is not final.
+    /// Up to 16 meters whose values the fill awaits. While there are any, the imbalance is provisional and
+    /// the bill is not final.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing_meters: Vec<String>,
 }

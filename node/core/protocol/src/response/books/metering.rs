@@ -29,7 +29,8 @@ pub struct CounterReading {
     pub reason: Option<Ignored>,
 }
 
-/// Why a reading changed nothing: it is the last one again, it isn't newer than that, or it is newer but lower.
+/// Why a reading changed nothing: it is the last one again, it isn't newer than that, or it is newer but
+/// lower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(inline)]

@@ -114,7 +114,8 @@ pub struct Proofs {
 /// What a month lacks for a final run.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Completeness {
-    /// Whether no value, seal or price is missing, and no value has the wrong direction. Estimates count as values.
+    /// Whether no value, seal or price is missing, and no value has the wrong direction. Estimates count as
+    /// values.
     pub complete: bool,
     /// Includes the gaps that a backdated change has opened in a billed month since the last run.
     pub missing: Vec<MeterDays>,

@@ -11,8 +11,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::response::Text;
 
 /// A statement: energy in Wh that one asset delivered to another in an epoch.
-// A response may have a million of these, so they are not converted to a `Value` first. The fields are declared in the order of
-// their names, as a `Value` would write them.
+// A response may have a million of these, so they are not converted to a `Value` first. The fields are
+// declared in the order of their names, as a `Value` would write them.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Statement", rename_all = "camelCase")]
 pub struct Booking {

@@ -40,7 +40,8 @@ pub struct Pending {
 pub struct Missing {
     /// The assets whose operators have yet to sign; at most 16 are listed.
     pub parties: Vec<String>,
-    /// The number of further admin signatures that would complete the action instead; 0 if admins can't complete it.
+    /// The number of further admin signatures that would complete the action instead; 0 if admins can't
+    /// complete it.
     pub admins: u32,
 }
 

@@ -34,7 +34,8 @@ impl AwaitedCertificate {
         Self::count(block.header.index, &block.voters, &has_signed)
     }
 
-    /// During a membership change both configurations need a quorum, so this counts in the one that is further from it.
+    /// During a membership change both configurations need a quorum, so this counts in the one that is
+    /// further from it.
     fn count(block: u64, voters: &Voters, has_signed: &dyn Fn(NodeId) -> bool) -> Option<Self> {
         let configs = voters.0.iter().map(|config| {
             let nodes = config.iter().map(|voter| voter.node);

@@ -1,6 +1,7 @@
 //! The data of the server-sent events of `/api/events`.
 //!
-//! A `statement` event has a statement, and `denied` and `unavailable` have an error. Fields are sent in alphabetical order.
+//! A `statement` event has a statement, and `denied` and `unavailable` have an error. Fields are sent in
+//! alphabetical order.
 
 use ledger::NodeId;
 use serde::{Deserialize, Serialize};

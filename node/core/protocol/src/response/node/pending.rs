@@ -27,7 +27,8 @@ pub struct Waiting {
 pub struct WaitingAction {
     /// The action's digest.
     pub digest: Hex,
-    /// The action's canonical bytes in base64url; null if they exceed 4 KiB and `digest` was not given, or if they are `withheld`.
+    /// The action's canonical bytes in base64url; null if they exceed 4 KiB and `digest` was not given, or if
+    /// they are `withheld`.
     #[serde(deserialize_with = "Option::deserialize")]
     pub action: Option<String>,
     /// A one-sentence description of the action.
@@ -41,16 +42,19 @@ pub struct WaitingAction {
     pub missing: Missing,
     /// The time at which the pending action expires, in Unix milliseconds.
     pub expires: u64,
-    /// Whether the action contains values that the reader may not read. It can be signed by its digest with `Cosign`.
+    /// Whether the action contains values that the reader may not read. It can be signed by its digest with
+    /// `Cosign`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub withheld: bool,
-    /// The sums of the action's values for each meter that the reader may read. Present if the request gives `digest`.
+    /// The sums of the action's values for each meter that the reader may read. Present if the request gives
+    /// `digest`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub values: Option<Vec<PendingValues>>,
     /// The epoch from which the action applies even without the missing signatures.
     #[serde(rename = "deferredUntil", skip_serializing_if = "Option::is_none")]
     pub deferred_until: Option<u64>,
-    /// For a change of a contract: what a third party needs to know of that contract, which excludes its price. For an admin action: a warning if it is already in force.
+    /// For a change of a contract: what a third party needs to know of that contract, which excludes its
+    /// price. For an admin action: a warning if it is already in force.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub about: Option<String>,
 }

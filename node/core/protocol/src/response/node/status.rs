@@ -1,7 +1,7 @@
 //! The response of `cluster.status`.
 //!
-//! A field that older nodes don't send is `None` for them. It has a default instead where the older node lacked the feature, so that
-//! the default is true of it.
+//! A field that older nodes don't send is `None` for them. It has a default instead where the older node
+//! lacked the feature, so that the default is true of it.
 
 use ledger::NodeId;
 use schemars::JsonSchema;
@@ -91,7 +91,8 @@ pub struct Status {
     /// The age of the oldest unfinished sync or other disk operation, in milliseconds.
     #[schemars(with = "u64")]
     pub disk_wait_ms: Option<u64>,
-    /// Whether `disk_wait_ms` has reached five seconds. The node then refuses requests and gives up leadership.
+    /// Whether `disk_wait_ms` has reached five seconds. The node then refuses requests and gives up
+    /// leadership.
     #[serde(default)]
     #[schemars(!default)]
     pub disk_hung: bool,
@@ -104,24 +105,30 @@ pub struct Status {
     /// The certification of this node's snapshots.
     #[schemars(with = "Checkpoints")]
     pub checkpoints: Option<Checkpoints>,
-    /// An epoch that has been due for its automatic seal for 30 seconds without getting one; null if there is none.
+    /// An epoch that has been due for its automatic seal for 30 seconds without getting one; null if there is
+    /// none.
     pub overdue_epoch: Option<u64>,
     /// Whether this node is set to seal automatically, and lacks a valid gateway key to do so.
     #[schemars(with = "bool")]
     pub needs_gateway_key: Option<bool>,
-    /// Why the blocks of former voters can't be certified; null if none are waiting. Only the leader reports it.
+    /// Why the blocks of former voters can't be certified; null if none are waiting. Only the leader reports
+    /// it.
     pub certification_blocked: Option<String>,
     /// The keys that peers presented in TLS, and that this node refuses because it doesn't know them.
     #[schemars(with = "Vec<PresentedKey>")]
     pub unknown_keys: Option<Vec<PresentedKey>>,
-    /// The signatures that the newest block lacks; null if it is certified. Its certificate will also cover all earlier blocks.
+    /// The signatures that the newest block lacks; null if it is certified. Its certificate will also cover
+    /// all earlier blocks.
     pub awaited_certificate: Option<AwaitedCertificate>,
-    /// The cluster's id according to this node's genesis file. Unlike `cluster`, it is known before the first election.
+    /// The cluster's id according to this node's genesis file. Unlike `cluster`, it is known before the first
+    /// election.
     pub configured_cluster: Option<Hex>,
-    /// Why this node doesn't vote until the others have a leader: it runs on a `copy` of its data, or after a `loss` of some.
+    /// Why this node doesn't vote until the others have a leader: it runs on a `copy` of its data, or after a
+    /// `loss` of some.
     #[schemars(extend("enum" = ["copy", "loss", null]))]
     pub quarantine: Option<String>,
-    /// The number of archive files that this node has found damaged or missing, and that no other node could supply.
+    /// The number of archive files that this node has found damaged or missing, and that no other node could
+    /// supply.
     #[schemars(with = "u64")]
     pub damaged_files: Option<u64>,
 }
@@ -296,7 +303,8 @@ pub struct Checkpoints {
     /// Why a snapshot has been waiting for more than ten seconds. The log grows meanwhile.
     #[serde(deserialize_with = "Option::deserialize")]
     pub problem: Option<String>,
-    /// The number of peers' snapshots and files refused since the process started. `notices` names the senders.
+    /// The number of peers' snapshots and files refused since the process started. `notices` names the
+    /// senders.
     pub refused: u64,
 }
 

@@ -1,7 +1,8 @@
-//! Running totals per asset and epoch under rules 2. Sealing needs nothing else, so sealed statements are never read again.
+//! Running totals per asset and epoch under rules 2. Sealing needs nothing else, so sealed statements are
+//! never read again.
 //!
-//! A *posting* is the sum of all statements with the same sides and subject. One of its two sides owns it, and lists it in its account.
-//! The other side only adds it to its foreign inflow or outflow.
+//! A *posting* is the sum of all statements with the same sides and subject. One of its two sides owns it,
+//! and lists it in its account. The other side only adds it to its foreign inflow or outflow.
 
 use std::collections::BTreeMap;
 
@@ -111,7 +112,8 @@ pub(crate) struct Open {
     pub(crate) traded: Traded,
 }
 
-/// The accounts of an epoch; the root has none. They are boxed, because a page of 64 would take 25 kB even if only one is used.
+/// The accounts of an epoch; the root has none. They are boxed, because a page of 64 would take 25 kB even if
+/// only one is used.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Accounts(RadixMap<Option<Box<Account>>>);
 
@@ -189,7 +191,8 @@ impl Account {
     /// Adds energy that another asset booked towards this one.
     fn add_foreign_inflow(&mut self, subject: Subject, amount: EnergyCo2) {
         match subject {
-            // Counters and netted residuals undo an earlier flow, so they reduce the opposite direction's total.
+            // Counters and netted residuals undo an earlier flow, so they reduce the opposite direction's
+            // total.
             Subject::Counter(_) | Subject::Residual { net: true } => self.gave -= amount,
             Subject::Contract(_)
             | Subject::Market

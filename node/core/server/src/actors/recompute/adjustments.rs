@@ -1,7 +1,8 @@
-//! Under rules 2: the targets of an asset's postings, and the statements that bring the postings to their targets.
+//! Under rules 2: the targets of an asset's postings, and the statements that bring the postings to their
+//! targets.
 //!
-//! Statements are never changed, so a first seal and a correction work alike: each books the target minus what is booked already.
-//! Nothing here changes the shadow ledger.
+//! Statements are never changed, so a first seal and a correction work alike: each books the target minus
+//! what is booked already. Nothing here changes the shadow ledger.
 
 use std::sync::LazyLock;
 
@@ -142,7 +143,8 @@ impl ShadowLedger {
         } = &mut adjustment.statement.kind
             && let Subject::Contract(version) = posting.subject
         {
-            // Value the two totals and not their difference, so that rounding errors don't add up over corrections.
+            // Value the two totals and not their difference, so that rounding errors don't add up over
+            // corrections.
             let terms = self.terms.terms_of(version);
             let difference = value(terms, target.energy) - value(terms, booked.energy);
             *added_value = MicroCurrency::new(difference).map_err(|error| error.to_string())?;
@@ -150,7 +152,8 @@ impl ShadowLedger {
         Ok(Some(adjustment))
     }
 
-    /// A statement that changes one of `asset`'s postings by an amount, without id and value. Negative energy makes it a reversal.
+    /// A statement that changes one of `asset`'s postings by an amount, without id and value. Negative energy
+    /// makes it a reversal.
     pub(super) fn adjustment_by(
         &self,
         asset: AssetNum,
@@ -222,7 +225,8 @@ impl ShadowLedger {
     }
 }
 
-/// Metered energy belongs on the posting with the upstream that now applies to the epoch, even if it was booked with another.
+/// Metered energy belongs on the posting with the upstream that now applies to the epoch, even if it was
+/// booked with another.
 fn add_metered_targets(targets: &mut Postings, account: &Account, asset: AssetNum, upstreams: Upstreams) {
     for (posting, booked) in account.postings.iter() {
         if !matches!(posting.subject, Subject::Metered(_)) {
@@ -245,7 +249,8 @@ fn add_metered_targets(targets: &mut Postings, account: &Account, asset: AssetNu
     }
 }
 
-/// What other assets have booked with this one is netted against its own metered flow, and the rest is passed upstream.
+/// What other assets have booked with this one is netted against its own metered flow, and the rest is passed
+/// upstream.
 fn add_residual_targets(
     targets: &mut Postings,
     account: &Account,
@@ -273,7 +278,8 @@ fn add_residual_targets(
     add(upstreams.from, asset, passed_on, residual.end_in);
 }
 
-/// A contract has two postings: the delivery, and a counter that takes the same energy out of the owner's exchange with its upstream.
+/// A contract has two postings: the delivery, and a counter that takes the same energy out of the owner's
+/// exchange with its upstream.
 fn add_contract_targets(
     targets: &mut Postings,
     state: &ContractState,

@@ -1,6 +1,8 @@
-//! Computes what an epoch's contracts and fills deliver from the shadow ledger's accounts, and caches the latest result.
+//! Computes what an epoch's contracts and fills deliver from the shadow ledger's accounts, and caches the
+//! latest result.
 //!
-//! The cache changes no result: a new metered value updates the cached allocation, and a change of any other input drops it.
+//! The cache changes no result: a new metered value updates the cached allocation, and a change of any other
+//! input drops it.
 
 use std::sync::Arc;
 
@@ -48,7 +50,8 @@ impl Allocation {
         delivered.copied().unwrap_or_default()
     }
 
-    /// The posting between a member and its market, and the backed part of its fill; `None` if nothing is backed.
+    /// The posting between a member and its market, and the backed part of its fill; `None` if nothing is
+    /// backed.
     pub(super) fn backed(&self, member: AssetNum) -> Option<(Posting, EnergyCo2)> {
         let IndexedFill { place, fill } = (*self.fills.get(member)?)?;
         let backed = self
@@ -97,7 +100,8 @@ impl AllocationCache {
         self.latest.take_if(|(known, _)| *known == epoch);
     }
 
-    /// Invalidates other epochs after a contract booked in this one, because less of its total may be left for them.
+    /// Invalidates other epochs after a contract booked in this one, because less of its total may be left
+    /// for them.
     pub(crate) fn forget_others(&mut self, epoch: Epoch) {
         self.latest.take_if(|(known, _)| *known != epoch);
     }
@@ -259,7 +263,8 @@ impl AllocationCache {
         Ok(&mut self.latest.insert((epoch, allocation)).1)
     }
 
-    /// Builds an epoch's allocation from its terms, fills and metered values. Its deliveries are computed on demand.
+    /// Builds an epoch's allocation from its terms, fills and metered values. Its deliveries are computed on
+    /// demand.
     fn compute(
         &mut self,
         epoch: Epoch,
@@ -284,7 +289,8 @@ impl AllocationCache {
             let agreed = terms.terms_of(state.version_in(epoch));
             input.contracts.push(columns.contract(*age, state, agreed, epoch));
 
-            // The epoch is allocated from scratch, so only the bookings of other epochs count against a contract's cap.
+            // The epoch is allocated from scratch, so only the bookings of other epochs count against a
+            // contract's cap.
             let booked_elsewhere = state.contract.balanced - terms.booked_in(*age, epoch);
             let cap = cap(agreed, 0, booked_elsewhere);
             values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));

@@ -17,7 +17,8 @@ pub(crate) struct AssetNumbers {
         reason = "it is only asked for single names, so its order can't leak"
     )]
     numbers: std::collections::HashMap<AssetId, AssetNum>,
-    /// The number after the one that was looked up last. Values and seals mostly come in the same order every time.
+    /// The number after the one that was looked up last. Values and seals mostly come in the same order every
+    /// time.
     expected: AssetNum,
 }
 
@@ -41,7 +42,8 @@ impl AssetNumbers {
         let number = if is_expected {
             self.expected
         } else if !self.names.is_empty() && self.name(ROOT_NUM) == name {
-            // Leave `expected` unchanged: in restored statements the root alternates with the meters, which come in order.
+            // Leave `expected` unchanged: in restored statements the root alternates with the meters, which
+            // come in order.
             return ROOT_NUM;
         } else {
             self.look_up(name)

@@ -1,7 +1,8 @@
 //! Recomputes one log entry: dispatches each accepted action and checks the ledger's events in order.
 //!
-//! The events come in a fixed order: first the clearings, and then for each accepted action its bookings or changes of terms, followed
-//! by its seals. A range of epochs repeats this for each one. Each step consumes the events that it has checked, and none may be left at the end.
+//! The events come in a fixed order: first the clearings, and then for each accepted action its bookings or
+//! changes of terms, followed by its seals. A range of epochs repeats this for each one. Each step consumes
+//! the events that it has checked, and none may be left at the end.
 
 use std::sync::Arc;
 
@@ -23,8 +24,8 @@ use super::shadow_ledger::{EntryCursor, ShadowLedger};
 use super::terms::Aspect;
 
 impl ShadowLedger {
-    /// Recomputes an entry, except for the hashes of its seals. Batches of at least `smallest_batch` statements go to `hand_out`.
-    /// Pass their results to [`Self::finish`] before the next entry begins.
+    /// Recomputes an entry, except for the hashes of its seals. Batches of at least `smallest_batch`
+    /// statements go to `hand_out`. Pass their results to [`Self::finish`] before the next entry begins.
     ///
     /// # Errors
     /// The first mismatch with the ledger.
@@ -79,7 +80,8 @@ impl ShadowLedger {
         }
     }
 
-    /// Completes an entry with the results of its batches, and returns the digests of its clearings and seals.
+    /// Completes an entry with the results of its batches, and returns the digests of its clearings and
+    /// seals.
     ///
     /// # Errors
     /// A seal differs from the ledger's, or the ledger made no block of the seals.
@@ -168,7 +170,8 @@ impl ShadowLedger {
         self.end_epoch(cursor, epoch, under, &sealed_assets)
     }
 
-    /// Recomputes the trades and then the seals of each epoch in a range. `counts` has their numbers of seals.
+    /// Recomputes the trades and then the seals of each epoch in a range. `counts` has their numbers of
+    /// seals.
     fn recompute_range(
         &mut self,
         cursor: &mut EntryCursor<'_>,
@@ -289,7 +292,8 @@ impl ShadowLedger {
 
             Action::SealEpoch { epoch, under } => self.begin_epoch(cursor, *epoch, under.as_ref())?,
 
-            // Any other action changes terms, or nothing that seals depend on. `contradiction` has reported missing events already.
+            // Any other action changes terms, or nothing that seals depend on. `contradiction` has reported
+            // missing events already.
             _ => {
                 for place in 0..event_check::event_count(action) {
                     let matches =

@@ -1,7 +1,8 @@
 //! One epoch of the shadow ledger: each asset's unsealed statements and a summary of its sealed ones.
 //!
-//! A statement is stored once and hashed when it is sealed, or on arrival in a very long journal. The sealed part keeps only a
-//! balance, a Merkle frontier and, under rules 2, the accounts. A completely sealed book can be [packed](super::packing).
+//! A statement is stored once and hashed when it is sealed, or on arrival in a very long journal. The sealed
+//! part keeps only a balance, a Merkle frontier and, under rules 2, the accounts. A completely sealed book
+//! can be [packed](super::packing).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -57,8 +58,8 @@ struct Tally {
     hashed: usize,
 }
 
-/// Open parts of at least this length are hashed as they grow. Shorter ones wait for the seal, which hashes a statement once for
-/// both of its journals.
+/// Open parts of at least this length are hashed as they grow. Shorter ones wait for the seal, which hashes a
+/// statement once for both of its journals.
 const HASH_AHEAD_FROM: usize = 1024;
 /// The number of statements hashed for each new settlement, until hashing has caught up.
 const HASHED_AT_ONCE: usize = 3;
@@ -258,7 +259,8 @@ impl EpochBook {
         (self.open == 0).then_some(self.sealed)
     }
 
-    /// Drops the accounts of a tiny unsealed epoch. They are larger than the rest of it, and quickly rebuilt from its statements.
+    /// Drops the accounts of a tiny unsealed epoch. They are larger than the rest of it, and quickly rebuilt
+    /// from its statements.
     pub(super) fn trim(&mut self) {
         if self.rules.is_none() && self.statements.numbers().len() <= MAX_STATEMENTS_WITHOUT_ACCOUNTS {
             self.accounts = None;
@@ -270,7 +272,8 @@ impl EpochBook {
         self.open == 0 && self.rules.is_none() && self.approvals.is_empty()
     }
 
-    /// Seals all of an asset's open part. Returns that part, and the previous seal's hashes unless they are still being computed.
+    /// Seals all of an asset's open part. Returns that part, and the previous seal's hashes unless they are
+    /// still being computed.
     pub(crate) fn seal(
         &mut self,
         asset: AssetNum,
@@ -358,8 +361,8 @@ mod tests {
         }
     }
 
-    /// Incremental hashing gives the same frontier and balance as hashing at once, for any journal length and whenever the hashes of the
-    /// last seal arrive.
+    /// Incremental hashing gives the same frontier and balance as hashing at once, for any journal length and
+    /// whenever the hashes of the last seal arrive.
     #[test]
     fn incremental_hashing_of_a_journal_equals_hashing_it_at_once() {
         let mut names = AssetNumbers::default();

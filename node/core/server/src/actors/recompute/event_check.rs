@@ -1,7 +1,8 @@
-//! Checks the ledger's events about rules, contracts, rosters and approvals against the entry's accepted actions. Otherwise a
-//! ledger that recorded one wrongly would pass the error on to the shadow ledger.
+//! Checks the ledger's events about rules, contracts, rosters and approvals against the entry's accepted
+//! actions. Otherwise a ledger that recorded one wrongly would pass the error on to the shadow ledger.
 //!
-//! Events follow the order of the actions, one each, except that a merit order emits one per contract and a known roster none.
+//! Events follow the order of the actions, one each, except that a merit order emits one per contract and a
+//! known roster none.
 
 use ledger::model::contract::{Change, Contract, Terms};
 use ledger::model::reading::MeterDirection;
@@ -19,10 +20,12 @@ pub(super) fn contradiction(entry: &Entry, applied: &Applied) -> Option<String> 
     }
 
     for (Envelope { action, signer, .. }, _) in accepted(entry, applied) {
-        // A batch emits the events of its items, and a contract's proposal or confirmation those of its effect, so expand them first.
+        // A batch emits the events of its items, and a contract's proposal or confirmation those of its
+        // effect, so expand them first.
         let items: Vec<Action> = action.items().chain(action.contract_effect()).collect();
         for action in items.iter().chain([action]) {
-            // Adding a known roster or adopting the rules in force changes nothing, so these actions may emit no event.
+            // Adding a known roster or adopting the rules in force changes nothing, so these actions may emit
+            // no event.
             let may_emit_none = matches!(action, Action::AddRoster { .. } | Action::AdoptRules { .. });
 
             for place in 0..event_count(action) {
@@ -112,8 +115,8 @@ fn is_agreed(event: &Event) -> bool {
     )
 }
 
-/// Whether the event matches this action and signer, or this position of a merit order. The shadow ledger checks that a contract's
-/// other fields are unchanged.
+/// Whether the event matches this action and signer, or this position of a merit order. The shadow ledger
+/// checks that a contract's other fields are unchanged.
 pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event: &Event) -> bool {
     match (action, event) {
         (
@@ -384,7 +387,8 @@ mod tests {
             }],
             Event::ContractSet { contract } => {
                 let mut all = vec![contract.clone()];
-                // Alter only fields that the action sets. The shadow ledger, not this check, verifies that the others stay unchanged.
+                // Alter only fields that the action sets. The shadow ledger, not this check, verifies that
+                // the others stay unchanged.
                 let is_new = contract.status == Status::Active && contract.priority == 3;
                 match contract.status {
                     Status::Suspended if contract.priority != 2 => all[0].status = Status::Active,

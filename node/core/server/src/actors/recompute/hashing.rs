@@ -1,8 +1,8 @@
 //! The part of sealing that can run in parallel: hashing statements, Merkle trees and seals.
 //!
-//! The shadow ledger computes each seal's figures in log order and collects the seals in [`Batch`]es. A batch carries all that it
-//! needs, so any actor can hash it while the shadow ledger goes on. A second seal of an asset within one entry builds on the
-//! first, and is hashed after all batches are back.
+//! The shadow ledger computes each seal's figures in log order and collects the seals in [`Batch`]es. A batch
+//! carries all that it needs, so any actor can hash it while the shadow ledger goes on. A second seal of an
+//! asset within one entry builds on the first, and is hashed after all batches are back.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -105,7 +105,8 @@ fn hash_jobs(
     }
     let digests = digest_each(&jobs, |(job, _), out| job.seal.write_preimage(out));
 
-    // `collect` would reuse the jobs' buffer, which is three times as large, and keep it until the entry ends.
+    // `collect` would reuse the jobs' buffer, which is three times as large, and keep it until the entry
+    // ends.
     let mut hashed = Vec::with_capacity(jobs.len());
     for ((job, Hashes { frontier, .. }), digest) in jobs.into_iter().zip(digests) {
         if digest != job.claim.digest {
@@ -186,7 +187,8 @@ pub(crate) struct PendingSeals {
 }
 
 impl PendingSeals {
-    /// Starts an entry in which the ledger made `claimed` seals. Batches have at least about `smallest_batch` statements.
+    /// Starts an entry in which the ledger made `claimed` seals. Batches have at least about `smallest_batch`
+    /// statements.
     pub(super) fn new(claimed: usize, smallest_batch: usize) -> Self {
         PendingSeals {
             claimed,
@@ -230,7 +232,8 @@ impl PendingSeals {
         };
 
         let seals = self.epochs.entry(job.seal.epoch).or_default();
-        // Reserve room for a whole batch only while all leaves are of this epoch, since an entry may touch very many epochs.
+        // Reserve room for a whole batch only while all leaves are of this epoch, since an entry may touch
+        // very many epochs.
         let is_only_epoch = seals.count == self.count;
         if seals.jobs.capacity() == 0 && is_only_epoch {
             seals
@@ -255,7 +258,8 @@ impl PendingSeals {
         })
     }
 
-    /// Stores the results of all batches in the books and hashes the remaining seals. Returns the digests in the order of the block.
+    /// Stores the results of all batches in the books and hashes the remaining seals. Returns the digests in
+    /// the order of the block.
     pub(super) fn finish(
         &mut self,
         batches: Vec<Vec<Hashed>>,

@@ -1,4 +1,5 @@
-//! The shadow ledger's markets: books built from the log's orders, their clearings, and the fills that seals depend on.
+//! The shadow ledger's markets: books built from the log's orders, their clearings, and the fills that seals
+//! depend on.
 //!
 //! Orders are dropped when their book clears, and fills when their epoch is archived.
 

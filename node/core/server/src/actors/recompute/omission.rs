@@ -1,7 +1,8 @@
 //! Detects seals that the ledger omitted.
 //!
-//! The ledger repeats its passes over an epoch until one makes no seal. So when a `sealEpoch` is done, every asset in its scope that
-//! is still due must be held: a direct downstream asset is open, approvals are missing, or a figure is out of range.
+//! The ledger repeats its passes over an epoch until one makes no seal. So when a `sealEpoch` is done, every
+//! asset in its scope that is still due must be held: a direct downstream asset is open, approvals are
+//! missing, or a figure is out of range.
 
 use ledger::base::radix_map::RadixMap;
 use ledger::{AssetId, Epoch, StatementId};
@@ -12,7 +13,8 @@ use super::shadow_ledger::ShadowLedger;
 use super::terms::Scope;
 
 impl ShadowLedger {
-    /// Checks that nothing is left to seal after a `sealEpoch` that sealed these assets. `next` is the id of the next statement.
+    /// Checks that nothing is left to seal after a `sealEpoch` that sealed these assets. `next` is the id of
+    /// the next statement.
     pub(super) fn check_nothing_omitted(
         &mut self,
         epoch: Epoch,
@@ -29,13 +31,14 @@ impl ShadowLedger {
             return Ok(());
         };
 
-        // Any asset with open statements is due, unless it has to wait for a downstream asset that has some too.
+        // Any asset with open statements is due, unless it has to wait for a downstream asset that has some
+        // too.
         let mut suspects: Vec<AssetNum> = book.assets().filter(|asset| book.has_open(*asset)).collect();
         let waiting = self.named_upstreams(&suspects, epoch);
 
         if allocation.is_some() {
-            // From rules 2 on, an asset without open statements is also due if its bookings differ from the allocation. So check all that
-            // this entry didn't seal.
+            // From rules 2 on, an asset without open statements is also due if its bookings differ from the
+            // allocation. So check all that this entry didn't seal.
             let without_journal = self
                 .terms
                 .owners()
@@ -49,7 +52,8 @@ impl ShadowLedger {
                 continue;
             }
 
-            // Drafting fails if approvals are missing or a figure is out of range. The ledger was then right not to seal the asset.
+            // Drafting fails if approvals are missing or a figure is out of range. The ledger was then right
+            // not to seal the asset.
             let can_be_sealed = match &allocation {
                 Some(allocation) => matches!(self.draft_v2(allocation, asset, epoch), Ok(Some(_))),
                 None => self.draft_v1(asset, epoch, next).is_ok(),

@@ -1,4 +1,5 @@
-//! Packs a completely sealed epoch into variable-length integers. Most epochs are never touched again before they are archived.
+//! Packs a completely sealed epoch into variable-length integers. Most epochs are never touched again before
+//! they are archived.
 
 use allocation::flows::EnergyCo2;
 use ledger::Digest;
@@ -77,7 +78,8 @@ impl Record {
     }
 }
 
-/// Appends postcard's output to a vector. Most numbers take one byte, for which its own flavours call `memcpy`.
+/// Appends postcard's output to a vector. Most numbers take one byte, for which its own flavours call
+/// `memcpy`.
 struct Append<'a>(&'a mut Vec<u8>);
 
 impl postcard::ser_flavors::Flavor for Append<'_> {

@@ -8,15 +8,16 @@ use super::shadow_ledger::ShadowLedger;
 const NEXT_EPOCH_SHARE: usize = 4;
 
 impl ShadowLedger {
-    /// Precomputes the next epoch's allocation as far as possible. Call it between entries; it changes no result.
+    /// Precomputes the next epoch's allocation as far as possible. Call it between entries; it changes no
+    /// result.
     pub(crate) fn prepare(&mut self) {
         let contracts = self.terms.contract_count();
         if self.in_force < Rules::Two || contracts == 0 {
             return;
         }
 
-        // Selecting an epoch takes time in proportion to the contracts and assets, and each change of terms undoes it. To amortize that
-        // cost, do it only after enough new values.
+        // Selecting an epoch takes time in proportion to the contracts and assets, and each change of terms
+        // undoes it. To amortize that cost, do it only after enough new values.
         let values_needed = contracts.max(self.names.all().len()).div_ceil(2);
         let arrival = if self.allocations.take_new_values(values_needed) {
             self.select_next_epoch()
@@ -26,7 +27,8 @@ impl ShadowLedger {
         self.allocations.allocate_ready(arrival);
     }
 
-    /// Caches the allocation of the oldest epoch that is newer than all with seals. Returns whether its values have all come.
+    /// Caches the allocation of the oldest epoch that is newer than all with seals. Returns whether its
+    /// values have all come.
     fn select_next_epoch(&mut self) -> Arrival {
         // Only a seal gives a book its rules, and a deferred epoch has seals too.
         let newest_first = self.books.iter().rev();

@@ -37,7 +37,8 @@ impl ShadowLedger {
         Ok(())
     }
 
-    /// Checks the ledger's event for a reading, and books the energy since the previous one. Without `time`, the ledger chose it.
+    /// Checks the ledger's event for a reading, and books the energy since the previous one. Without `time`,
+    /// the ledger chose it.
     pub(super) fn book_reading(
         &mut self,
         cursor: &mut EntryCursor<'_>,
@@ -48,7 +49,8 @@ impl ShadowLedger {
         let number = self.names.number(meter);
         let known = self.readings.get(&number).copied();
 
-        // A reading that changes nothing emits no event, so consume the next event only if it belongs to this reading.
+        // A reading that changes nothing emits no event, so consume the next event only if it belongs to this
+        // reading.
         let is_this_reading = |event: &&Event| match event {
             Event::Read {
                 meter: of, reading, ..
@@ -105,7 +107,8 @@ impl ShadowLedger {
                 continue;
             }
 
-            // A value is an estimate if the readings are far apart, or if it adds energy to an epoch that is marked already.
+            // A value is an estimate if the readings are far apart, or if it adds energy to an epoch that is
+            // marked already.
             let mark = estimate_mark(&settlement);
             let is_estimate = last.is_long_before(reading, epoch_ms)
                 || (settlement.consumption != Wh::ZERO && self.has_label(number, mark.epoch, &mark.label));

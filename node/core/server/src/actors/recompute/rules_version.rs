@@ -1,4 +1,5 @@
-//! How each rules version picks an asset's upstreams and a meter's side. Sealing is in [`super::v1`] and [`super::v2`].
+//! How each rules version picks an asset's upstreams and a meter's side. Sealing is in [`super::v1`] and
+//! [`super::v2`].
 
 use ledger::model::statement::MeterSide;
 
@@ -88,7 +89,8 @@ impl Rules {
         }
     }
 
-    /// The route of a value whose meter has no direction of its own. A positive value is feed-in if the rule has a `to`.
+    /// The route of a value whose meter has no direction of its own. A positive value is feed-in if the rule
+    /// has a `to`.
     pub(crate) fn route_by_rule(self, meter: AssetNum, links: Links, consumption: i64) -> Route {
         let feeds_in = links.to.is_some() == (consumption >= 0);
         let side = meter_side(feeds_in);

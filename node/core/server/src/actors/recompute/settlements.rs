@@ -1,4 +1,5 @@
-//! Rebuilds the statements of settlements, single or in a roster's batch, from the log and the meters' balancing rules.
+//! Rebuilds the statements of settlements, single or in a roster's batch, from the log and the meters'
+//! balancing rules.
 
 use std::sync::Arc;
 
@@ -13,7 +14,8 @@ use super::shadow_ledger::{EntryCursor, ShadowLedger, expect_booked};
 use super::statements::Row;
 
 impl ShadowLedger {
-    /// The route of a reported value. The meter's direction, or else its rule, says which sign stands for feed-in.
+    /// The route of a reported value. The meter's direction, or else its rule, says which sign stands for
+    /// feed-in.
     fn route_of(&self, rules: Rules, meter: AssetNum, epoch: Epoch, consumption: i64) -> Route {
         let links = self.terms.links_in(meter, epoch);
         match self.directions.get(&meter) {
@@ -59,7 +61,8 @@ impl ShadowLedger {
         Ok(())
     }
 
-    /// Books a batch from the log. The ledger emits no statements for it, but only its sums and then a checksum of its rows.
+    /// Books a batch from the log. The ledger emits no statements for it, but only its sums and then a
+    /// checksum of its rows.
     pub(super) fn book_roster_batch(
         &mut self,
         cursor: &mut EntryCursor<'_>,
@@ -70,7 +73,8 @@ impl ShadowLedger {
         }
         let meters = self.meters(batch)?;
 
-        // Compare the batch's sums now; otherwise a wrong booking would be noticed only when the epoch is sealed.
+        // Compare the batch's sums now; otherwise a wrong booking would be noticed only when the epoch is
+        // sealed.
         expect_roster_booked(cursor, batch)?;
 
         let epoch = batch.epoch;

@@ -1,7 +1,8 @@
 //! The shadow ledger's state: booking statements, and restoring from a snapshot or the archive.
 //!
-//! An epoch gets its accounts with its first total or seal, or when it is [prepared](super::preparation), and is packed once it is
-//! completely sealed. An epoch that had seals in the snapshot is rebuilt when an entry touches it.
+//! An epoch gets its accounts with its first total or seal, or when it is [prepared](super::preparation), and
+//! is packed once it is completely sealed. An epoch that had seals in the snapshot is rebuilt when an entry
+//! touches it.
 
 use std::collections::BTreeMap;
 use std::iter::Peekable;
@@ -30,8 +31,8 @@ use super::statements::Row;
 use super::terms::Terms;
 use crate::actors::mismatch;
 
-/// An entry packs a completely sealed epoch if it sealed at least one in this many of its assets. Small corrections thus don't pay
-/// for packing the whole epoch again.
+/// An entry packs a completely sealed epoch if it sealed at least one in this many of its assets. Small
+/// corrections thus don't pay for packing the whole epoch again.
 const PACK_FROM_ONE_IN: usize = 4;
 
 /// A second copy of the state that seals depend on, built from the log.
@@ -196,7 +197,8 @@ impl ShadowLedger {
         self.deferred.insert(epoch, export);
     }
 
-    /// Rebuilds an epoch if it is deferred or packed, and returns the rules that it follows. Call it before using the epoch's book.
+    /// Rebuilds an epoch if it is deferred or packed, and returns the rules that it follows. Call it before
+    /// using the epoch's book.
     pub(super) fn load_epoch(&mut self, epoch: Epoch) -> Result<Rules, String> {
         if let Some(export) = self.deferred.remove(&epoch) {
             export.events().try_for_each(|event| self.take(event))?;
@@ -210,7 +212,8 @@ impl ShadowLedger {
         Ok(book.rules.unwrap_or(self.in_force))
     }
 
-    /// Seals an asset's open statements, and queues the seal for hashing. `balance` is that of the whole journal.
+    /// Seals an asset's open statements, and queues the seal for hashing. `balance` is that of the whole
+    /// journal.
     pub(super) fn queue_seal(
         &mut self,
         cursor: &mut EntryCursor<'_>,
@@ -279,7 +282,8 @@ impl ShadowLedger {
         self.terms.link(asset, links, valid_from);
     }
 
-    /// Gives an epoch under rules 2 its accounts, unless it has them. Nothing is sealed before that, so the book has all statements.
+    /// Gives an epoch under rules 2 its accounts, unless it has them. Nothing is sealed before that, so the
+    /// book has all statements.
     pub(super) fn open_accounts(&mut self, epoch: Epoch) {
         let book = self.books.entry(epoch);
         if book.accounts.is_some() {

@@ -1,4 +1,5 @@
-//! The statements of one epoch that seals still need, in 32 bytes each. A clone shares its data, so that other actors can hash them.
+//! The statements of one epoch that seals still need, in 32 bytes each. A clone shares its data, so that
+//! other actors can hash them.
 
 use std::ops::Range;
 
@@ -36,8 +37,8 @@ struct StoredStatement {
     what: KindTag,
 }
 
-/// A settlement's meter side and label number, or the position of another statement's kind in [`Statements::kinds`].
-/// The top two bits say which, and the others hold the number.
+/// A settlement's meter side and label number, or the position of another statement's kind in
+/// [`Statements::kinds`]. The top two bits say which, and the others hold the number.
 #[derive(Clone, Copy, Debug)]
 struct KindTag(u32);
 

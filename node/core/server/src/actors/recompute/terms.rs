@@ -1,7 +1,8 @@
 //! Balancing rules, audit rules and contracts by epoch, and the energy that each contract has booked.
 //!
-//! Contracts are numbered in two ways, both from 0 in order of creation. A PPA has one *age*, under which its status, priority and
-//! bookings are kept. Each of its *versions* has an id and a number of its own, which postings use. Neither is ever removed.
+//! Contracts are numbered in two ways, both from 0 in order of creation. A PPA has one *age*, under which its
+//! status, priority and bookings are kept. Each of its *versions* has an id and a number of its own, which
+//! postings use. Neither is ever removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -87,7 +88,8 @@ impl Scope {
             [from, to].into_iter().flatten()
         };
 
-        // An asset is covered if one of its upstreams is. The search needs a stack of its own, because a chain may be very long.
+        // An asset is covered if one of its upstreams is. The search needs a stack of its own, because a
+        // chain may be very long.
         let mut stack = vec![Step::Visit(asset)];
         while let Some(step) = stack.pop() {
             match step {
@@ -151,7 +153,8 @@ impl ContractState {
         self.priority = ByEpoch::always(priority);
 
         if status == Status::Cancelled {
-            // Mark a cancelled contract as suspended too, so that it delivers nothing even if its end is moved later.
+            // Mark a cancelled contract as suspended too, so that it delivers nothing even if its end is
+            // moved later.
             self.status = ByEpoch::always(Status::Suspended);
             self.end = Some(Epoch::default());
         } else {
@@ -219,7 +222,8 @@ impl Terms {
 
     /// Replaces an upstream with the root, from an epoch on.
     pub(crate) fn unlink(&mut self, asset: AssetNum, upstream: AssetNum, valid_from: Epoch) {
-        // Collect the rule of that epoch and all later ones first, because setting one overwrites those after it.
+        // Collect the rule of that epoch and all later ones first, because setting one overwrites those after
+        // it.
         let mut rules = vec![(valid_from, self.links_in(asset, valid_from))];
         if let Some(dated) = self.dated.get(&asset) {
             for (epoch, _) in dated.iter() {
@@ -275,8 +279,8 @@ impl Terms {
         Ok(valid)
     }
 
-    /// Records a contract's current terms for all epochs. [`super::event_check`] checks them against the log, one change at a time.
-    /// The booked energy is tracked here, not taken from the ledger.
+    /// Records a contract's current terms for all epochs. [`super::event_check`] checks them against the log,
+    /// one change at a time. The booked energy is tracked here, not taken from the ledger.
     pub(crate) fn set(&mut self, now: &Contract, names: &mut AssetNumbers) -> Result<(), String> {
         let Some(state) = self.known(&now.terms.id) else {
             self.add(now.clone(), names);
@@ -342,7 +346,8 @@ impl Terms {
         number
     }
 
-    /// Checks that the ledger's new version is the one that was signed. As for other changes, a default date is taken from the ledger.
+    /// Checks that the ledger's new version is the one that was signed. As for other changes, a default date
+    /// is taken from the ledger.
     pub(crate) fn check_version(
         &self,
         signed: &Replacement,

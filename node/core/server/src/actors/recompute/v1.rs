@@ -1,5 +1,5 @@
-//! Recomputes a seal under rules 1: the residual, then the contracts in merit order. It follows the steps of the ledger's
-//! [`ledger::model::seal::close`], but leaves all hashing to [`super::hashing`].
+//! Recomputes a seal under rules 1: the residual, then the contracts in merit order. It follows the steps of
+//! the ledger's [`ledger::model::seal::close`], but leaves all hashing to [`super::hashing`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -111,7 +111,8 @@ impl Drafting<'_> {
         Ok(Some(statement))
     }
 
-    /// Makes a contract's statement and its counter. The energy has the CO2 intensity of the seller's position.
+    /// Makes a contract's statement and its counter. The energy has the CO2 intensity of the seller's
+    /// position.
     fn trade(
         &mut self,
         state: &ContractState,
@@ -296,7 +297,8 @@ impl ShadowLedger {
         ages
     }
 
-    /// Gives each contract its turn. `offered` is the asset's position before the first; each sees what the earlier ones left of it.
+    /// Gives each contract its turn. `offered` is the asset's position before the first; each sees what the
+    /// earlier ones left of it.
     fn serve_contracts(
         &self,
         drafting: &mut Drafting<'_>,

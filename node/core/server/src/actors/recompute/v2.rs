@@ -1,5 +1,5 @@
-//! Recomputes totals and seals under rules 2. An asset's account and the allocation give the target of each posting; the ledger must
-//! have booked the difference and sealed the result.
+//! Recomputes totals and seals under rules 2. An asset's account and the allocation give the target of each
+//! posting; the ledger must have booked the difference and sealed the result.
 
 use std::sync::Arc;
 
@@ -65,7 +65,8 @@ impl ShadowLedger {
         Ok(())
     }
 
-    /// The adjustments that leave `target` on this posting, and nothing on the meter's other postings with the same label.
+    /// The adjustments that leave `target` on this posting, and nothing on the meter's other postings with
+    /// the same label.
     fn adjustments_for_total(
         &self,
         meter: AssetNum,
@@ -157,8 +158,8 @@ impl ShadowLedger {
         self.add_metered(&row, statement.epoch, OpenSides::BOTH);
     }
 
-    /// Books the outstanding statements of contracts, and then those of fills. A `sealEpoch` does this before its first seal, so that
-    /// no trade is late for a partner that is sealed before the owner.
+    /// Books the outstanding statements of contracts, and then those of fills. A `sealEpoch` does this before
+    /// its first seal, so that no trade is late for a partner that is sealed before the owner.
     pub(super) fn book_trades(
         &mut self,
         cursor: &mut EntryCursor<'_>,
@@ -186,7 +187,8 @@ impl ShadowLedger {
             };
             let adjustments = self.adjustments(&allocation, owner, epoch, part, &merit_order);
 
-            // Book nothing if an approval is missing or a figure is out of range. The asset is held when it is to be sealed.
+            // Book nothing if an approval is missing or a figure is out of range. The asset is held when it
+            // is to be sealed.
             if is_approved && let Ok(adjustments) = adjustments {
                 for adjustment in adjustments {
                     self.book_checked(cursor, adjustment)?;
@@ -209,7 +211,8 @@ impl ShadowLedger {
         turns
     }
 
-    /// Recomputes a seal's statements and figures, and queues it for hashing. The figures are compared through the seal's digest.
+    /// Recomputes a seal's statements and figures, and queues it for hashing. The figures are compared
+    /// through the seal's digest.
     pub(super) fn seal_v2(
         &mut self,
         cursor: &mut EntryCursor<'_>,
@@ -285,7 +288,8 @@ impl ShadowLedger {
             root: Digest::ZERO,
             upstream_from: self.names.name(upstreams.from).clone(),
             upstream_to: self.names.name(upstreams.to).clone(),
-            // The asset's own adjustments don't affect the residual, position and standing, so these come straight from its account.
+            // The asset's own adjustments don't affect the residual, position and standing, so these come
+            // straight from its account.
             residual: energy(account.open.residual)?,
             position: energy(account.open.residual + account.open.own)?,
             standing: Some(energy(account.figures(asset).standing())?),
@@ -312,8 +316,8 @@ impl ShadowLedger {
             .get(epoch, rules, &self.terms, &self.markets, accounts)
     }
 
-    /// The contract results in an asset's seal: the valid contracts in merit order, then those that ended and were reversed.
-    /// `traded` lists their bookings since the last seal.
+    /// The contract results in an asset's seal: the valid contracts in merit order, then those that ended and
+    /// were reversed. `traded` lists their bookings since the last seal.
     fn contract_results(
         &self,
         allocation: &Allocation,
@@ -332,7 +336,8 @@ impl ShadowLedger {
             })
         };
 
-        // Take each valid contract's energy out of `traded`, so that only the energy of ended contracts remains.
+        // Take each valid contract's energy out of `traded`, so that only the energy of ended contracts
+        // remains.
         let mut results = Vec::with_capacity(merit_order.len());
         for age in merit_order {
             let delivered = allocation.get(*age);

@@ -1,8 +1,8 @@
 //! Passes every applied entry to the balancing actor in log order, and supervises it and its hashing actors.
 //!
 //! If one crashes, all are replaced and start from the ledger's journals, as after a restart. Blocks in
-//! between are left for other nodes to sign; this node's later blocks confirm them through the chain. After repeated crashes the
-//! router exits, which raises an alarm.
+//! between are left for other nodes to sign; this node's later blocks confirm them through the chain. After
+//! repeated crashes the router exits, which raises an alarm.
 
 #[cfg(test)]
 mod tests;
@@ -140,7 +140,8 @@ impl Router {
         }
     }
 
-    /// Reloads an epoch into the shadow ledger. It is dropped first, because a restart may already have loaded it.
+    /// Reloads an epoch into the shadow ledger. It is dropped first, because a restart may already have
+    /// loaded it.
     async fn loaded(&mut self, index: u64, epoch: Epoch, export: &Export) -> Result<(), Gone> {
         if self.is_known(index) {
             return Ok(());

@@ -1,4 +1,5 @@
-//! The balancing actor and the hashing actors verify blocks together, and the router replaces them if one crashes.
+//! The balancing actor and the hashing actors verify blocks together, and the router replaces them if one
+//! crashes.
 
 use std::sync::Arc;
 
@@ -29,7 +30,8 @@ fn settlement(of: u8, energy: i64) -> Settlement {
     }
 }
 
-/// A failed actor loses its state, so all actors restart. Only the block that reveals the failure is left to other nodes.
+/// A failed actor loses its state, so all actors restart. Only the block that reveals the failure is left to
+/// other nodes.
 #[tokio::test]
 async fn verification_resumes_after_the_balancing_actor_crashes() {
     let verifying = async {
@@ -95,8 +97,8 @@ async fn verification_resumes_after_the_balancing_actor_crashes() {
     verified.expect("it would not sign any more");
 }
 
-/// Seals four epochs of 2,000 meters with `actors` actors. The ledger's first seal of the last one is wrong, and the actors that hash
-/// are lost before the second.
+/// Seals four epochs of 2,000 meters with `actors` actors. The ledger's first seal of the last one is wrong,
+/// and the actors that hash are lost before the second.
 async fn seal_large_epochs(rules: u32, actors: usize) {
     let ((key, _), genesis) = (testing::key(), testing::genesis().with_rules(rules));
     let cluster = genesis.cluster();
@@ -154,7 +156,8 @@ async fn seal_large_epochs(rules: u32, actors: usize) {
 
     send(ApplyEvent::HasherDeath).await;
     seal(3).await;
-    // This node skips the block that revealed the crash. Send another event, to wait until the router has restarted the actors.
+    // This node skips the block that revealed the crash. Send another event, to wait until the router has
+    // restarted the actors.
     send(ApplyEvent::Applied {
         entry: Arc::new(Entry {
             at: Timestamp::ZERO,

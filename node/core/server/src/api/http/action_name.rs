@@ -3,7 +3,8 @@
 use ledger::Action;
 use ledger::model::contract::Change;
 
-/// The API's name for an action, or one in the same style if it has no route. Single meter values and batches are one action.
+/// The API's name for an action, or one in the same style if it has no route. Single meter values and batches
+/// are one action.
 pub(crate) fn of(action: &Action) -> &'static str {
     match action {
         Action::UpsertAsset { .. } | Action::UpsertAssetFrom { .. } => "asset.upsert",

@@ -1,5 +1,5 @@
-//! Finds the row of a batch that caused a refusal. The ledger refuses a batch as a whole and gives the reason but not the row, which
-//! a client that sent thousands of settlements needs.
+//! Finds the row of a batch that caused a refusal. The ledger refuses a batch as a whole and gives the reason
+//! but not the row, which a client that sent thousands of settlements needs.
 
 use ledger::base::units::MAX_SETTLEMENT;
 use ledger::model::reading::{AHEAD_MS, MOST_EPOCHS};
@@ -26,7 +26,8 @@ pub(crate) fn single(_: usize, field: &str) -> String {
     field.to_owned()
 }
 
-/// Adds the location of the error to a refusal. `action` is the refused action, parsed again from the request.
+/// Adds the location of the error to a refusal. `action` is the refused action, parsed again from the
+/// request.
 pub(crate) fn locate(
     error: ApiError,
     backend: &dyn Backend,
@@ -55,7 +56,8 @@ pub(crate) fn locate(
     }
 }
 
-/// The error for an action that needs newer rules. For an asset or contract batch it names the first item that does.
+/// The error for an action that needs newer rules. For an asset or contract batch it names the first item
+/// that does.
 pub(crate) fn not_adopted(backend: &dyn Backend, action: &Action) -> ApiError {
     let ledger = backend.query();
     let mut items = action.items().enumerate();

@@ -16,8 +16,8 @@ use super::error::ApiError;
 
 /// The timeout for receiving a request body.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Bytes that are read and discarded after an oversized body. Most clients send everything before they read the response, and would
-/// see a connection reset instead of the error.
+/// Bytes that are read and discarded after an oversized body. Most clients send everything before they read
+/// the response, and would see a connection reset instead of the error.
 const MAX_DISCARDED_BYTES: usize = 64 << 20;
 /// The size in bytes above which a compressed body is decompressed off the async executor.
 const LARGE_BYTES: usize = 16 << 10;

@@ -26,7 +26,8 @@ pub(crate) struct ClusterNodes {
     clients: Mutex<BTreeMap<NodeId, Arc<Client>>>,
     /// The host names of the APIs, in a development cluster.
     pub(crate) development_hosts: Option<Vec<String>>,
-    /// The timeout for another node's status: [`Self::TIMEOUT`], or longer if the timing is configured for distant nodes.
+    /// The timeout for another node's status: [`Self::TIMEOUT`], or longer if the timing is configured for
+    /// distant nodes.
     timeout: Duration,
     /// The cached response of `cluster.nodes`, and when it was requested.
     pub(crate) cache: tokio::sync::Mutex<Option<(Instant, Value)>>,
@@ -73,7 +74,8 @@ impl ClusterNodes {
         Arc::new(Client::new([api.to_owned()], Self::TIMEOUT))
     }
 
-    /// The nodes of the cluster file and all voters, by ascending id. Other nodes than this one are left out once they are removed.
+    /// The nodes of the cluster file and all voters, by ascending id. Other nodes than this one are left out
+    /// once they are removed.
     pub(crate) fn current(&self, backend: &dyn Backend) -> Vec<ClusterNode> {
         let status = backend.status();
         let health = backend.health();

@@ -24,8 +24,8 @@ pub(crate) fn may_write(headers: &HeaderMap) -> Result<(), ApiError> {
 
 /// The further checks of a node that signs for its clients. `own_names` are its cluster file's host names.
 ///
-/// Over plain HTTP, except to localhost, a browser sends no `Sec-Fetch-Site`, and with a GET no `Origin`. A foreign page can also
-/// hide its `Referer`, or point its own name at the node (DNS rebinding).
+/// Over plain HTTP, except to localhost, a browser sends no `Sec-Fetch-Site`, and with a GET no `Origin`. A
+/// foreign page can also hide its `Referer`, or point its own name at the node (DNS rebinding).
 pub(crate) fn may_write_unsigned(
     method: &Method,
     headers: &HeaderMap,
@@ -92,9 +92,9 @@ pub(crate) fn host_name(authority: &str) -> &str {
     name.trim_matches(['[', ']'])
 }
 
-/// Whether a browser sends this for a page of another origin. It would hide the response from the page, but the write would happen:
-/// any visited page could settle at a node on the same machine. Only browsers report a request's origin (W3C Fetch Metadata,
-/// `Sec-Fetch-Site`; older ones RFC 6454, `Origin`).
+/// Whether a browser sends this for a page of another origin. It would hide the response from the page, but
+/// the write would happen: any visited page could settle at a node on the same machine. Only browsers report
+/// a request's origin (W3C Fetch Metadata, `Sec-Fetch-Site`; older ones RFC 6454, `Origin`).
 fn is_cross_origin(headers: &HeaderMap) -> bool {
     if let Some(site) = header(headers, "sec-fetch-site") {
         // `none` means that the user made the request, for example by typing its URL.
@@ -110,8 +110,8 @@ fn is_cross_origin(headers: &HeaderMap) -> bool {
     }
 }
 
-/// Whether the request is a browser's prefetch or preview. Browsers indicate this in `Sec-Purpose` (Fetch standard); older ones use
-/// their own headers.
+/// Whether the request is a browser's prefetch or preview. Browsers indicate this in `Sec-Purpose` (Fetch
+/// standard); older ones use their own headers.
 fn is_prefetch(headers: &HeaderMap) -> bool {
     ["sec-purpose", "purpose", "x-purpose", "x-moz"]
         .into_iter()

@@ -1,10 +1,12 @@
 //! API errors and their HTTP status, code and message.
 //!
-//! [`ApiError::status`] and [`InputError::status`] assign all status codes. The body is `{"error": {"code", "message", "field"?, …}, "err"?,
-//! "now"}`: `code` is for programs and never changes, `message` is for people, `field` names the parameter, and further fields
-//! identify the subject of a refusal (`assets`, `seal`, …). `err` is EAF's own string where EAF had one.
+//! [`ApiError::status`] and [`InputError::status`] assign all status codes. The body is
+//! `{"error": {"code", "message", "field"?, …}, "err"?, "now"}`: `code` is for programs and never changes,
+//! `message` is for people, `field` names the parameter, and further fields identify the subject of a refusal
+//! (`assets`, `seal`, …). `err` is EAF's own string where EAF had one.
 //!
-//! There is deliberately no 500: a request that fails either had no effect or is reported as `outcome_unknown`.
+//! There is deliberately no 500: a request that fails either had no effect or is reported as
+//! `outcome_unknown`.
 
 use std::time::Duration;
 
@@ -89,7 +91,8 @@ pub(crate) enum ApiError {
         refusal: Refusal,
         now: Option<Timestamp>,
     },
-    /// The ledger refused a batch because of one row. `row` gives the message and the field, `refused` the status and code.
+    /// The ledger refused a batch because of one row. `row` gives the message and the field, `refused` the
+    /// status and code.
     #[error("{row}")]
     RefusedRow {
         row: Box<ApiError>,

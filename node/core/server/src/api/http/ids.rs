@@ -1,7 +1,8 @@
 //! Applies the normalization of ids ([`protocol::input::ids`]) to requests.
 //!
-//! An id that the ledger already has in another form, from before this rule or from a node without it, is used as sent. An
-//! action that can't be changed, because it is signed or named by its digest, is refused if it would create an unnormalized id.
+//! An id that the ledger already has in another form, from before this rule or from a node without it, is
+//! used as sent. An action that can't be changed, because it is signed or named by its digest, is refused if
+//! it would create an unnormalized id.
 
 use ledger::{Action, AssetId, Ledger, Settlement};
 use protocol::input::ids::{Kind, each_id, normalized};
@@ -63,7 +64,8 @@ pub(crate) async fn normalize_params(
     Ok(())
 }
 
-/// Returns the error for the first unnormalized id that an action would create. `item` is the action's position in a batch.
+/// Returns the error for the first unnormalized id that an action would create. `item` is the action's
+/// position in a batch.
 fn first_unnormalized(
     action: &Action,
     item: Option<usize>,

@@ -1,7 +1,7 @@
 //! Streams JSON to the client, so that a response of any length needs only a few chunks of memory.
 //!
-//! The writer waits in [`JsonWriter::flush_if_full`] until the client has read the previous chunk. Never write while holding the
-//! ledger's lock: a client may be slow.
+//! The writer waits in [`JsonWriter::flush_if_full`] until the client has read the previous chunk. Never
+//! write while holding the ledger's lock: a client may be slow.
 
 use bytes::Bytes;
 use futures::channel::mpsc;

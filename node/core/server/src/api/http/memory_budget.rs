@@ -1,8 +1,8 @@
 //! Limits the memory that all requests in progress may use together.
 //!
-//! A request's need is estimated in advance: a body by its length, a response by the rows held while it is written. Small amounts are
-//! not counted, because the number of connections is limited. When the budget is used up, requests wait in arrival order and get a
-//! 429 after a timeout.
+//! A request's need is estimated in advance: a body by its length, a response by the rows held while it is
+//! written. Small amounts are not counted, because the number of connections is limited. When the budget is
+//! used up, requests wait in arrival order and get a 429 after a timeout.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Pagination, the same for every long list.
 //!
-//! `offset` is the number of items to skip and `limit` the maximum to return. While there are more, the header `GridSeal-Next` has
-//! the `offset` of the next page.
+//! `offset` is the number of items to skip and `limit` the maximum to return. While there are more, the
+//! header `GridSeal-Next` has the `offset` of the next page.
 
 use std::ops::Range;
 

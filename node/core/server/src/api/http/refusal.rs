@@ -32,8 +32,8 @@ pub(super) fn refusal_message(refusal: &Refusal) -> String {
     }
 }
 
-/// The HTTP status of a refusal: 404 for a missing object, 403 for a signer without permission, 409 for a conflict with the
-/// ledger's state.
+/// The HTTP status of a refusal: 404 for a missing object, 403 for a signer without permission, 409 for a
+/// conflict with the ledger's state.
 pub(super) fn refusal_status(refusal: &Refusal) -> StatusCode {
     match refusal {
         Refusal::UnknownAsset { .. }

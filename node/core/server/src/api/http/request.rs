@@ -161,7 +161,8 @@ pub(crate) async fn ledger_at(
             }
         }
 
-        // Another request may evict the epoch before the next check. That request then makes progress, so this is no livelock.
+        // Another request may evict the epoch before the next check. That request then makes progress, so
+        // this is no livelock.
         backend.readable(epoch).await?;
     }
 }

@@ -1,6 +1,7 @@
 //! Gives each request an id, and at the level `debug` a span and one log line.
 //!
-//! Nothing that a client has sent is logged but a plain id, because paths, headers and bodies may hold tokens and meter values.
+//! Nothing that a client has sent is logged but a plain id, because paths, headers and bodies may hold tokens
+//! and meter values.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU64, Ordering};

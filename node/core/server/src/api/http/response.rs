@@ -1,7 +1,7 @@
 //! A response: JSON, and the ledger's time at which it is valid.
 //!
-//! A short response is a value. One that grows with a group or with history is streamed as the client reads it
-//! ([`super::json_writer`]); if it turns out to be short, it is sent in one piece.
+//! A short response is a value. One that grows with a group or with history is streamed as the client reads
+//! it ([`super::json_writer`]); if it turns out to be short, it is sent in one piece.
 
 use axum::body::Body;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};

@@ -1,7 +1,7 @@
 //! An entry of the route table, which drives routing, parameter checking and the OpenAPI document.
 //!
-//! A handler can read only the parameters that its route declares (checked in debug builds and tests). A request with other
-//! parameters is refused, unless the route keeps them.
+//! A handler can read only the parameters that its route declares (checked in debug builds and tests). A
+//! request with other parameters is refused, unless the route keeps them.
 
 use axum::http::Method;
 use futures::future::BoxFuture;

@@ -32,8 +32,8 @@ impl Methods {
     }
 }
 
-/// Who may call a route where reads are private. "May read" means the role `operator`, `reader` or `auditor`, or a place in the
-/// asset's audit rule.
+/// Who may call a route where reads are private. "May read" means the role `operator`, `reader` or `auditor`,
+/// or a place in the asset's audit rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReadScope {
     /// Nobody. It is the default, and right for unsigned writes.
@@ -50,7 +50,8 @@ pub(crate) enum ReadScope {
     Asset,
     /// As `Asset` if that parameter is given, else as `All`.
     AssetOrAll,
-    /// Keys that may read or meter the asset in this parameter. The handler hides trades from the role `metering`.
+    /// Keys that may read or meter the asset in this parameter. The handler hides trades from the role
+    /// `metering`.
     Meter(&'static str),
     /// Keys that may read a side of the contract in the parameter `contractId`.
     Contract,

@@ -20,7 +20,8 @@ pub(crate) struct AppState {
     pub(crate) backend: Arc<dyn Backend>,
     pub(crate) limits: Limits,
     pub(crate) budget: MemoryBudget,
-    /// The budget for large frames of binary streams. It is separate, so that stalled streams hold up no HTTP request.
+    /// The budget for large frames of binary streams. It is separate, so that stalled streams hold up no HTTP
+    /// request.
     pub(crate) frame_budget: MemoryBudget,
     pub(crate) reads: ReadLimiter,
     pub(crate) metrics: Arc<Metrics>,

@@ -25,7 +25,8 @@ use crate::api::http::spec::{Access, Body, ReadScope};
 use crate::api::routes::contract_version::PendingVersion;
 use crate::api::routes::{self, events};
 
-// The schema of an envelope's response, which is that of the action in it. `Accepted` also covers `AcceptedItems` and `AcceptedOrders`.
+// The schema of an envelope's response, which is that of the action in it. `Accepted` also covers
+// `AcceptedItems` and `AcceptedOrders`.
 #[derive(JsonSchema)]
 #[expect(dead_code, reason = "schema only")]
 #[schemars(untagged)]
@@ -70,8 +71,9 @@ fn schema(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_default()
 }
 
-/// Adapts a derived schema to the document's conventions: objects are closed unless they have a flattened map, an optional
-/// field is absent rather than null unless it is marked `nullable`, alternatives are exclusive, and numbers have no `format`.
+/// Adapts a derived schema to the document's conventions: objects are closed unless they have a flattened
+/// map, an optional field is absent rather than null unless it is marked `nullable`, alternatives are
+/// exclusive, and numbers have no `format`.
 fn normalize(schema: &mut Schema) {
     schema.remove("format");
     // Client generators don't take `true` for a schema.

@@ -1,7 +1,8 @@
 //! The OpenAPI document.
 //!
-//! Nodes serve the checked-in `openapi.json`, so only the tests compile the generator. A test fails when that file is out of date, and
-//! `UPDATE=1 cargo test -p gridseal-server openapi` rewrites it. Other tests validate every action's response against its schema.
+//! Nodes serve the checked-in `openapi.json`, so only the tests compile the generator. A test fails when that
+//! file is out of date, and `UPDATE=1 cargo test -p gridseal-server openapi` rewrites it. Other tests
+//! validate every action's response against its schema.
 
 #[cfg(test)]
 mod generator;

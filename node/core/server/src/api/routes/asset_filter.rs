@@ -7,9 +7,10 @@
 //! path       name.name…
 //! ```
 //!
-//! A string in a query also equals a number with the same text, because query strings have no numbers. A query is matched against
-//! every asset while no entry can be applied, so its cost is bounded: the parser limits depth, this module limits conditions and
-//! regular expressions, and those run in linear time. `$where` and other computing operators are deliberately absent.
+//! A string in a query also equals a number with the same text, because query strings have no numbers. A
+//! query is matched against every asset while no entry can be applied, so its cost is bounded: the parser
+//! limits depth, this module limits conditions and regular expressions, and those run in linear time.
+//! `$where` and other computing operators are deliberately absent.
 
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
@@ -130,7 +131,8 @@ impl Condition {
     }
 }
 
-/// Compiles a regular expression with size limits, so that matching takes time linear in the length of the text.
+/// Compiles a regular expression with size limits, so that matching takes time linear in the length of the
+/// text.
 pub(crate) fn pattern(text: &str) -> Result<Regex, String> {
     const EXPECTED: &str = "an exact id, or a regular expression of at most 256 characters";
     if text.chars().count() > 256 {
@@ -141,7 +143,8 @@ pub(crate) fn pattern(text: &str) -> Result<Regex, String> {
         .size_limit(1 << 20)
         .build()
         .map_err(|error| {
-            // The last line of the error has the reason; the earlier ones only mark its position in the pattern.
+            // The last line of the error has the reason; the earlier ones only mark its position in the
+            // pattern.
             let error = error.to_string();
             format!("{EXPECTED}: {}", error.lines().last().unwrap_or_default())
         })

@@ -1,7 +1,8 @@
 //! Audits: the approvals needed before an asset's epoch is sealed.
 //!
-//! The rule and the approvals are in the log; the auditing itself is external. An auditor inspects the open balance at any time and
-//! approves it, and nodes never call auditors. An approval applies to the next seal only.
+//! The rule and the approvals are in the log; the auditing itself is external. An auditor inspects the open
+//! balance at any time and approves it, and nodes never call auditors. An approval applies to the next seal
+//! only.
 
 use bytes::Bytes;
 use ledger::{Ledger, PublicKey, Role};
@@ -165,7 +166,8 @@ async fn set_rule(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     outcome::submit(&request, rule(&request, default_auditors)?).await
 }
 
-/// The gateways' keys, in a development cluster. A node that has just joined has to learn first which cluster it is.
+/// The gateways' keys, in a development cluster. A node that has just joined has to learn first which cluster
+/// it is.
 async fn gateways(request: &ApiRequest) -> Result<Option<Vec<PublicKey>>, ApiError> {
     let is_known = request.ledger().genesis().is_some();
     if !is_known {

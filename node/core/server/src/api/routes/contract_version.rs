@@ -45,7 +45,8 @@ impl NewVersion {
         }
     }
 
-    /// An envelope doesn't say how its epoch was written. One in this century may well be a date, such as that of a price step.
+    /// An envelope doesn't say how its epoch was written. One in this century may well be a date, such as
+    /// that of a price step.
     pub(super) fn signed(replacement: &Replacement, request: &ApiRequest) -> Self {
         let epoch_ms = request.limits.epoch_ms.unsigned_abs();
         let is_no_date = |epoch: &Epoch| !THIS_CENTURY_MS.contains(&epoch.get().saturating_mul(epoch_ms));
@@ -121,7 +122,8 @@ impl NewVersion {
 
         let near = review::years_around(number, ledger.epoch_ms()?);
         let is_near = |epoch: Epoch| near.contains(&epoch.get());
-        // EAF's lesson, which the demonstration books, is in epoch 1338. That must not make 2028 look like an epoch.
+        // EAF's lesson, which the demonstration books, is in epoch 1338. That must not make 2028 look like an
+        // epoch.
         let is_year = (2000..2100).contains(&number);
         if is_near(ledger.epoch_now()) || (!is_year && ledger.epochs().any(is_near)) {
             return None;
@@ -154,7 +156,8 @@ impl NewVersion {
     }
 }
 
-/// Warns of a version that is dated back into rules 1. The ledger can't refuse that, since an archived epoch's rules are in its files.
+/// Warns of a version that is dated back into rules 1. The ledger can't refuse that, since an archived
+/// epoch's rules are in its files.
 async fn rules_1_note(request: &ApiRequest, from: Epoch) -> Option<String> {
     let epoch = request.ledger().next_epoch_before_rules_3(from)?;
     let keeps_rules_1 = request.ledger_at(epoch).await.ok()?.check_totals(epoch).is_err();

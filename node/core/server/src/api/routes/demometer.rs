@@ -1,9 +1,10 @@
 //! A demonstration meter: the last 24 hours of a fictional household.
 //!
-//! `demometer.populate24h` generates 96 readings of 15 minutes from a standard profile, scaled to a yearly consumption. The noise
-//! depends only on the meter and the quarter-hour, so every node and every retry generates the same readings. Epochs in which the
-//! meter has already reported are skipped, so a repeated request books nothing twice, with or without an `Idempotency-Key`. Unlike
-//! EAF's, it needs no internet and uses only the ledger's clock.
+//! `demometer.populate24h` generates 96 readings of 15 minutes from a standard profile, scaled to a yearly
+//! consumption. The noise depends only on the meter and the quarter-hour, so every node and every retry
+//! generates the same readings. Epochs in which the meter has already reported are skipped, so a repeated
+//! request books nothing twice, with or without an `Idempotency-Key`. Unlike EAF's, it needs no internet and
+//! uses only the ledger's clock.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +24,8 @@ const QUARTER_MS: u64 = 900_000;
 const QUARTERS: u64 = 96;
 /// The default annual consumption of a household, in kWh.
 const DEFAULT_ANNUAL_KWH: i64 = 3500;
-/// A household's hourly load profile (UTC), in thousandths of its daily consumption: low at night, a rise at noon, the peak in the
-/// evening.
+/// A household's hourly load profile (UTC), in thousandths of its daily consumption: low at night, a rise at
+/// noon, the peak in the evening.
 const PROFILE: [u64; 24] = [
     24, 20, 18, 17, 18, 23, 34, 43, 45, 44, 44, 46, 51, 49, 44, 42, 44, 52, 64, 70, 67, 58, 47, 36,
 ];
@@ -51,7 +52,8 @@ struct Quarter {
 }
 
 fn quarters(meter: &AssetId, annual_kwh: i64, now_ms: u64, epoch_ms: u64) -> Vec<Quarter> {
-    // If an epoch spans several quarter-hours, end the day on an epoch boundary, so that no epoch is partly booked.
+    // If an epoch spans several quarter-hours, end the day on an epoch boundary, so that no epoch is partly
+    // booked.
     let step = if epoch_ms.is_multiple_of(QUARTER_MS) && epoch_ms <= QUARTERS * QUARTER_MS {
         epoch_ms
     } else {
@@ -80,7 +82,8 @@ fn energy(meter: &AssetId, annual_kwh: i64, start_ms: u64) -> i64 {
     let noise = digest("demometer", name.as_bytes()).0;
     let noise = u64::from(u16::from_be_bytes([noise[0], noise[1]]));
 
-    // Daily Wh × the hour's share ÷ 4 × (0.75 + noise / 2), with noise in [0, 1). A single division rounds only once.
+    // Daily Wh × the hour's share ÷ 4 × (0.75 + noise / 2), with noise in [0, 1). A single division rounds
+    // only once.
     let share =
         i128::from(annual_kwh) * 1000 * i128::from(PROFILE[hour]) * (i128::from(noise) + FACTOR_ONE * 3 / 4);
     let divisor = 365 * 1000 * 4 * FACTOR_ONE;

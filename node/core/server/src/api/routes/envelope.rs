@@ -1,6 +1,7 @@
 //! `envelope.submit`: for clients that hold their own key.
 //!
-//! The envelope has its own nonce, so an Idempotency-Key is ignored. The response is that of the signed action.
+//! The envelope has its own nonce, so an Idempotency-Key is ignored. The response is that of the signed
+//! action.
 
 use ledger::base::canonical::Canonical;
 use ledger::crypto::jws::base64url_decode;

@@ -1,9 +1,10 @@
-//! `/api/break`: lists and injects faults in a development cluster ([`crate::fault_injection`]). `/api/live`: shows and switches
-//! its live trading.
+//! `/api/break`: lists and injects faults in a development cluster ([`crate::fault_injection`]). `/api/live`:
+//! shows and switches its live trading.
 //!
-//! Only clients on this machine are accepted, and in a browser only this node's own page. A page of another origin is refused, and so
-//! is one that gets the same origin by DNS rebinding: the `Host` header must name the loopback interface. A reverse proxy is a
-//! client on this machine too, so forwarded requests are refused.
+//! Only clients on this machine are accepted, and in a browser only this node's own page. A page of another
+//! origin is refused, and so is one that gets the same origin by DNS rebinding: the `Host` header must name
+//! the loopback interface. A reverse proxy is a client on this machine too, so forwarded requests are
+//! refused.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -22,8 +23,8 @@ use crate::fault_injection::wire::{FaultReport, Injection};
 use crate::fault_injection::{FaultCommand, LiveCommand, ParentChannel, ParentRequest};
 use crate::runtime::http_server::ClientAddr;
 
-/// Reverse proxies that are recognised by their process. Since version 1.29.7, an unconfigured nginx forwards with HTTP/1.1 and adds
-/// no header, so the request itself shows nothing.
+/// Reverse proxies that are recognised by their process. Since version 1.29.7, an unconfigured nginx forwards
+/// with HTTP/1.1 and adds no header, so the request itself shows nothing.
 const LOCAL_PROXIES: [&str; 3] = ["nginx", "openresty", "haproxy"];
 
 pub(crate) const PATH: &str = "/api/break";
@@ -149,7 +150,8 @@ fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel,
     })
 }
 
-/// Whether a proxy forwarded the request. Before version 1.29.7, an unconfigured nginx adds no header, but uses HTTP/1.0.
+/// Whether a proxy forwarded the request. Before version 1.29.7, an unconfigured nginx adds no header, but
+/// uses HTTP/1.0.
 fn is_forwarded(request: &Parts) -> bool {
     let mut names = request.headers.keys().map(|name| name.as_str());
     request.version < Version::HTTP_11

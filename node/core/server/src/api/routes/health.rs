@@ -41,7 +41,8 @@ pub(crate) fn missing(status: &NodeStatus, ledger: &LedgerStatus, health: &Healt
     }
 
     if !ledger.begun {
-        // Without the genesis the node knows neither the ledger's time nor any key, so it would refuse valid requests.
+        // Without the genesis the node knows neither the ledger's time nor any key, so it would refuse valid
+        // requests.
         missing.push("the genesis is not applied yet".to_owned());
     }
     match status.ready_at {
@@ -85,8 +86,8 @@ fn no_entries(node: NodeId, leader: NodeId, waited: Duration) -> String {
     )
 }
 
-/// Explains the consequences of a lost majority and the remedy. The node can't tell whether the others are down or work without it, so
-/// it must not suggest a recovery, which would fork a working cluster.
+/// Explains the consequences of a lost majority and the remedy. The node can't tell whether the others are
+/// down or work without it, so it must not suggest a recovery, which would fork a working cluster.
 fn no_majority(voters: &[NodeId], silent_for: Duration) -> String {
     let voters: Vec<String> = voters.iter().map(ToString::to_string).collect();
     format!(
@@ -101,7 +102,8 @@ pub(crate) async fn healthz(State(state): State<AppState>) -> Response {
     response::json(StatusCode::OK, json!({ "alive": true }), state.now())
 }
 
-/// The readiness probe: the node has a leader whose entries arrive, has applied the genesis and all entries committed at its start, and has no alarm.
+/// The readiness probe: the node has a leader whose entries arrive, has applied the genesis and all entries
+/// committed at its start, and has no alarm.
 pub(crate) async fn readyz(State(state): State<AppState>) -> Response {
     let missing = not_ready(&*state.backend);
     let status = if missing.is_empty() {
@@ -116,7 +118,8 @@ pub(crate) async fn readyz(State(state): State<AppState>) -> Response {
     response::json(status, body, state.now())
 }
 
-/// The metrics as OpenMetrics, or in Prometheus's text format (which `promtool` reads) for a client whose `Accept` doesn't name OpenMetrics.
+/// The metrics as OpenMetrics, or in Prometheus's text format (which `promtool` reads) for a client whose
+/// `Accept` doesn't name OpenMetrics.
 pub(crate) async fn metrics(State(state): State<AppState>, headers: HeaderMap) -> Response {
     let ready = not_ready(&*state.backend).is_empty();
     let text = state.metrics.text(&*state.backend, ready);

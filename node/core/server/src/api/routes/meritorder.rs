@@ -93,8 +93,9 @@ impl Submitted {
         })
     }
 
-    /// The whole order in the change's first epoch. The listed contracts are as this change left them, so that a retry doesn't report a
-    /// later change as its own. The outcome doesn't record the others, which are as they are now.
+    /// The whole order in the change's first epoch. The listed contracts are as this change left them, so
+    /// that a retry doesn't report a later change as its own. The outcome doesn't record the others, which
+    /// are as they are now.
     pub(super) async fn response(
         self,
         request: &ApiRequest,
@@ -187,7 +188,8 @@ impl Submitted {
         }
     }
 
-    /// The ages of the contracts that formed a pool, and no longer have one priority. `after` is in creation order.
+    /// The ages of the contracts that formed a pool, and no longer have one priority. `after` is in creation
+    /// order.
     fn split_pools(&self, after: &Listing<Record>, epoch: Epoch) -> BTreeSet<u32> {
         struct Member {
             age: u32,

@@ -1,8 +1,10 @@
-//! Meter register readings: `metering.updateReading`, `.exchange`, `.setDirection`, `.lastReading`, `.assets`.
+//! Meter register readings: `metering.updateReading`, `.exchange`, `.setDirection`, `.lastReading`,
+//! `.assets`.
 //!
-//! The ledger stores each meter's last reading and books the consumption since. A reading that spans more epochs than one log entry
-//! may fill, or more archived epochs than can be loaded at once, is submitted in stages, as interpolated readings. If the request is
-//! aborted, the last stage remains and the next reading continues from it.
+//! The ledger stores each meter's last reading and books the consumption since. A reading that spans more
+//! epochs than one log entry may fill, or more archived epochs than can be loaded at once, is submitted in
+//! stages, as interpolated readings. If the request is aborted, the last stage remains and the next reading
+//! continues from it.
 
 use ledger::model::reading::{MOST_EPOCHS, Reading, interpolate};
 use ledger::{Action, AssetId, Ledger, Refusal, Timestamp};
@@ -36,8 +38,8 @@ pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::metering::Assets>(|request| Box::pin(assets(request))).scope(ReadScope::Filtered),
 ];
 
-/// The next intermediate reading, if a reading is too far from the last one to be booked at once. It is interpolated at the start of
-/// the first epoch beyond the limit.
+/// The next intermediate reading, if a reading is too far from the last one to be booked at once. It is
+/// interpolated at the start of the first epoch beyond the limit.
 fn stage(ledger: &Ledger, action: &Action, max_archived: usize) -> Option<Action> {
     let Action::UpdateReading {
         meter, time, reading, ..
@@ -69,7 +71,8 @@ fn stage(ledger: &Ledger, action: &Action, max_archived: usize) -> Option<Action
     })
 }
 
-/// Refuses a reading that conflicts with totals in any of its stages, since the earlier stages would book a share of their energy.
+/// Refuses a reading that conflicts with totals in any of its stages, since the earlier stages would book a
+/// share of their energy.
 fn check_all_stages(ledger: &Ledger, action: &Action) -> Result<(), Refusal> {
     match action {
         Action::UpdateReading {

@@ -74,7 +74,8 @@ pub(crate) fn find(service: &str, action: &str) -> Option<&'static Route> {
     all().find(|route| route.service() == service && route.action() == action)
 }
 
-/// Whether an action's parameter (`assetId`, `balancerule.to`) is a string, so that a numeric value is treated as a name.
+/// Whether an action's parameter (`assetId`, `balancerule.to`) is a string, so that a numeric value is
+/// treated as a name.
 pub fn takes_text(action: &str, parameter: &str) -> bool {
     let mut path = parameter.split('.');
     let name = path.next().unwrap_or_default();

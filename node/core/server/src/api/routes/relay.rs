@@ -1,7 +1,8 @@
 //! `/api/relay`: passes a call of the web page's trade panel on to another node of a development cluster.
 //!
-//! A browser lets the page call only the node that served it. The panel needs every node's own result, and a node that takes writes
-//! while the page's node is cut off. The target is always a node of the cluster file, and the call carries no credentials.
+//! A browser lets the page call only the node that served it. The panel needs every node's own result, and a
+//! node that takes writes while the page's node is cut off. The target is always a node of the cluster file,
+//! and the call carries no credentials.
 
 use axum::Json;
 use axum::extract::State;

@@ -1,8 +1,9 @@
 //! The server side of the binary stream; [`crate::base::stream_protocol`] describes the format.
 //!
-//! One task serves one connection: it reads what has arrived, submits each frame, and writes all finished responses at once. A client
-//! that sends faster than the node responds, or reads too slowly, gets backpressure from the socket. Open requests, their bytes,
-//! unread responses and the idle time before the next request are all limited. Large frames of all connections share a memory budget.
+//! One task serves one connection: it reads what has arrived, submits each frame, and writes all finished
+//! responses at once. A client that sends faster than the node responds, or reads too slowly, gets
+//! backpressure from the socket. Open requests, their bytes, unread responses and the idle time before the
+//! next request are all limited. Large frames of all connections share a memory budget.
 
 use std::io;
 use std::pin::{Pin, pin};
@@ -128,8 +129,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
                 return pin!(&mut self.io).poll_shutdown(cx);
             }
 
-            // Repeat if this freed capacity for requests that are still buffered. Otherwise one of the futures just polled
-            // will wake this task.
+            // Repeat if this freed capacity for requests that are still buffered. Otherwise one of the
+            // futures just polled will wake this task.
             if starved || !self.has_capacity() {
                 let timeout = self.idle_timer.as_mut().poll(cx);
                 return timeout.map(|()| Err(io::ErrorKind::TimedOut.into()));
@@ -180,8 +181,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
         Pin::new(reserved).poll(cx)
     }
 
-    /// Collects all finished responses, even if the client isn't reading: an unpolled request would keep its slot in the node, and
-    /// there are at most [`MAX_OPEN_REQUESTS`].
+    /// Collects all finished responses, even if the client isn't reading: an unpolled request would keep its
+    /// slot in the node, and there are at most [`MAX_OPEN_REQUESTS`].
     fn poll_responses(&mut self, cx: &mut Context<'_>) {
         while let Poll::Ready(Some(completed)) = self.open.poll_next_unpin(cx) {
             self.open_bytes -= completed.request_bytes;

@@ -1,5 +1,6 @@
-//! The web page at `/`, which shows energy flows and node status. Its files are in `node/core/server/src/page` and are served unchanged.
-//! It calls only this node's API and loads nothing from elsewhere.
+//! The web page at `/`, which shows energy flows and node status. Its files are in
+//! `node/core/server/src/page` and are served unchanged. It calls only this node's API and loads nothing from
+//! elsewhere.
 
 use axum::body::Body;
 use axum::extract::{Path, State};

@@ -1,4 +1,5 @@
-//! Batches of settlements, assets and contracts. Refusals name the row, field and value and what was expected, in every encoding.
+//! Batches of settlements, assets and contracts. Refusals name the row, field and value and what was
+//! expected, in every encoding.
 
 use ledger::base::canonical::Canonical;
 use ledger::model::roster::{Row, roster_id};

@@ -193,7 +193,8 @@ fn many_epochs_are_sealed_once_however_a_retry_groups_them() {
     }
 }
 
-/// A node whose archive is compact, so that small epochs share their actions. Meter `a` has a value in each of these epochs.
+/// A node whose archive is compact, so that small epochs share their actions. Meter `a` has a value in each
+/// of these epochs.
 fn compact_client(epochs: impl IntoIterator<Item = u64>) -> Client {
     let client = Client::newest();
     client.solo.apply(ledger::Body::CompactArchive {});

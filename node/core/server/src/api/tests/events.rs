@@ -7,7 +7,8 @@ use super::Client;
 use super::tutorial::taught;
 use crate::runtime::events::NodeEvent;
 
-/// The event names and data, and the last position, that a subscriber gets when resuming from entry `after`. Stops the node.
+/// The event names and data, and the last position, that a subscriber gets when resuming from entry `after`.
+/// Stops the node.
 fn heard(client: &Client, query: &str, after: u64) -> (Vec<(String, Value)>, u64) {
     client.solo.events.end();
     let after = after.to_string();

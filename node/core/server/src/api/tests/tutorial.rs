@@ -98,7 +98,8 @@ fn the_seal_has_eafs_figures_and_ours() {
     ] {
         assert_eq!(seal[name], value, "{name}");
     }
-    // Each source lists its whole energy for the buyer, whose 200 Wh are attributed to the sources in proportion.
+    // Each source lists its whole energy for the buyer, whose 200 Wh are attributed to the sources in
+    // proportion.
     let peers = json!({
         "from": { "production1": { "energy": 500, "tx": { "buyer1": 500 } },
                   "bigbalancer": { "energy": 200, "tx": { "buyer1": 200 } } },

@@ -1,7 +1,7 @@
 //! Reads a prefix of a journal in batches.
 //!
-//! A journal is append-only, so reading its first `len` statements in batches while others are booked gives the same result as
-//! reading them at once.
+//! A journal is append-only, so reading its first `len` statements in batches while others are booked gives
+//! the same result as reading them at once.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -52,7 +52,8 @@ impl JournalPrefix {
         JournalPrefix::of(ledger, asset, epoch, ledger.journal_len(asset, epoch))
     }
 
-    /// Writes the statements at `places` as a list. `annotate` also gets each statement's position in the journal.
+    /// Writes the statements at `places` as a list. `annotate` also gets each statement's position in the
+    /// journal.
     pub(crate) async fn write(
         &self,
         backend: &dyn Backend,

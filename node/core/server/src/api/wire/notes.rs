@@ -1,4 +1,5 @@
-//! Warnings about writes to contracts that probably did something other than their author meant. Each names the way to correct it.
+//! Warnings about writes to contracts that probably did something other than their author meant. Each names
+//! the way to correct it.
 
 use std::collections::BTreeSet;
 
@@ -33,7 +34,8 @@ pub(crate) fn regardless_of_need(terms: &Terms) -> Option<String> {
     })
 }
 
-/// Warns of the first of the requested contracts whose bills would depend on what is sealed, and in which order.
+/// Warns of the first of the requested contracts whose bills would depend on what is sealed, and in which
+/// order.
 pub(crate) fn depends_on_sealing(action: &Action) -> Option<String> {
     match action {
         Action::AddContract { terms, .. } => firm_without_start(terms).or_else(|| capped_pool(terms)),

@@ -49,7 +49,8 @@ impl Submitted {
         }
     }
 
-    /// Describes a signed action's settlements. With exactly one settlement, it gets the single settlement's response.
+    /// Describes a signed action's settlements. With exactly one settlement, it gets the single settlement's
+    /// response.
     pub(crate) fn signed(action: &Action) -> Submitted {
         match action {
             Action::Settle { settlements }

@@ -6,10 +6,12 @@
 //! to[y].tx[x]                the reverse
 //! ```
 //!
-//! Energy is fungible, so shares are proportional. They add up exactly: the remainder of the integer division goes to the largest
-//! remainders, ties to the lowest id. The closing entry (`.end`) belongs to no peer and is left out.
+//! Energy is fungible, so shares are proportional. They add up exactly: the remainder of the integer division
+//! goes to the largest remainders, ties to the lowest id. The closing entry (`.end`) belongs to no peer and
+//! is left out.
 //!
-//! With hundreds of peers on both sides, `tx` is empty: there would be too many pairs to read or to hold in memory.
+//! With hundreds of peers on both sides, `tx` is empty: there would be too many pairs to read or to hold in
+//! memory.
 
 use std::collections::BTreeMap;
 

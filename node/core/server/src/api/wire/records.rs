@@ -16,7 +16,8 @@ use serde_json::{Value, json};
 
 use crate::runtime::status::BlockSummary;
 
-/// Converts a sum, which may exceed 64 bits, to JSON. JSON readers are exact up to 2^53 and approximate beyond.
+/// Converts a sum, which may exceed 64 bits, to JSON. JSON readers are exact up to 2^53 and approximate
+/// beyond.
 pub(crate) fn sum(figure: i128) -> Value {
     i64::try_from(figure).map_or_else(|_| Value::from(figure as f64), Value::from)
 }
@@ -74,7 +75,8 @@ pub(crate) fn offered(ledger: &Ledger, ppa: Ppa<'_>, epoch: Epoch) -> Contract {
     }
 }
 
-/// A contract with what it has booked so far. `changed_from` replaces `valid_from` in the response to a change.
+/// A contract with what it has booked so far. `changed_from` replaces `valid_from` in the response to a
+/// change.
 pub(crate) fn contract_fields(contract: &contract::Contract, changed_from: Option<Epoch>) -> ContractFields {
     let terms = &contract.terms;
     let fraction = |share| f64::from(share) / f64::from(WHOLE_SHARE);

@@ -1,11 +1,13 @@
 //! The response for a seal: EAF's figures, the seal's own fields, and this node's token.
 //!
-//! `in`, `out` and their CO2 cover everything up to the watermark. `energy` equals `upstreamenergy`: energy from the upstream minus
-//! energy to it, after contracts. `balancesum` is EAF's figure, without this seal's own bookings. `upstream` is the side on which that energy flowed. `block`
-//! is the log index of the seal's block, which is also the `index` of the entry that made it.
+//! `in`, `out` and their CO2 cover everything up to the watermark. `energy` equals `upstreamenergy`: energy
+//! from the upstream minus energy to it, after contracts. `balancesum` is EAF's figure, without this seal's
+//! own bookings. `upstream` is the side on which that energy flowed. `block` is the log index of the seal's
+//! block, which is also the `index` of the entry that made it.
 //!
-//! `seal` is a compact JWT ([`crate::keys::jwt`]), which this node issues only for a block that it signed. It is null if the node's
-//! own calculation didn't finish within about a second of sealing; `balancing.balance` returns it later.
+//! `seal` is a compact JWT ([`crate::keys::jwt`]), which this node issues only for a block that it signed. It
+//! is null if the node's own calculation didn't finish within about a second of sealing; `balancing.balance`
+//! returns it later.
 
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
@@ -54,7 +56,8 @@ impl UnsignedSeal {
         balance
     }
 
-    /// The balance for a read, which doesn't wait for a signature: a block that isn't signed yet has no token.
+    /// The balance for a read, which doesn't wait for a signature: a block that isn't signed yet has no
+    /// token.
     pub(crate) fn read(self, backend: &dyn Backend) -> Balance {
         let signed = backend.has_signed(self.claims.block);
         self.finish(backend, signed)

@@ -16,7 +16,8 @@ use crate::base::id_text::quoted_id;
 /// The maximum number of list items that a summary names.
 const NAMED: usize = 8;
 
-/// One sentence that says what an action does. Of long lists it names only the first items; [`details`] has them all.
+/// One sentence that says what an action does. Of long lists it names only the first items; [`details`] has
+/// them all.
 #[must_use]
 pub fn summary(action: &Action) -> String {
     let sentence = match action {

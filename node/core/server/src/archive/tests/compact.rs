@@ -51,7 +51,8 @@ impl Node {
         self.act(epochs.map(seal).collect()).await;
     }
 
-    /// Books these epochs, seals them in the blocks that the gateway would make, and archives them. Returns the number of blocks.
+    /// Books these epochs, seals them in the blocks that the gateway would make, and archives them. Returns
+    /// the number of blocks.
     async fn import(&mut self, meters: u32, epochs: Range<u64>) -> usize {
         self.act(epochs.clone().map(|at| settle_many(0..meters, at)).collect())
             .await;
@@ -77,7 +78,8 @@ impl Node {
     }
 }
 
-/// Blocks within a group, across two groups and with an epoch that is archived alone, a correction before its group is written, and two after.
+/// Blocks within a group, across two groups and with an epoch that is archived alone, a correction before its
+/// group is written, and two after.
 async fn history(node: &mut Node, archives: bool) {
     for epochs in [4..6, 6..10, 10..11, 11..18] {
         node.seal_together(epochs).await;
@@ -291,7 +293,8 @@ async fn reading_an_epoch_again_notices_damage_although_its_table_is_cached() {
     }
 }
 
-/// A peer's file is decoded before anything is known about it. Only the Parquet library may panic, which its check catches.
+/// A peer's file is decoded before anything is known about it. Only the Parquet library may panic, which its
+/// check catches.
 #[tokio::test]
 async fn a_table_with_changed_metadata_is_refused_or_decoded_without_a_panic() {
     let mut node = compact_node(4);

@@ -142,7 +142,8 @@ async fn neither_restarts_nor_a_slow_archiver_change_the_files_or_the_state() {
     for restarts_after in 0..8 {
         for archives in [true, false] {
             let node = history(Some(restarts_after), archives, 50_000).await;
-            // A restart between planning a group and writing it may change any group's files. The first is planned in step 3.
+            // A restart between planning a group and writing it may change any group's files. The first is
+            // planned in step 3.
             if archives || restarts_after < 3 {
                 assert_eq!(
                     node.files(),

@@ -19,7 +19,8 @@ async fn a_batch_syncs_the_directory_once_and_has_the_files_of_single_correction
     let disk = FileDisk::new(batched.directory.path());
     batched.archive.attachments = Attachments::new(Arc::new(disk.clone()));
 
-    // The batch spans three groups. Epoch 2 has no group, and every other epoch of the groups is loaded but stays unchanged.
+    // The batch spans three groups. Epoch 2 has no group, and every other epoch of the groups is loaded but
+    // stays unchanged.
     let corrected = [2, 5, 7, 9, 11, 13, 15];
     for energy in [11, 12] {
         let all = (2..16).map(epoch).collect();

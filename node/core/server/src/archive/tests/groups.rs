@@ -240,7 +240,8 @@ async fn a_late_value_goes_into_a_supplement_and_leaves_the_groups_files_unchang
 
     for node in [&mut node, &mut plain] {
         node.act(vec![settle("pv", 5, 11), settle("new", 5, 3)]).await;
-        // Restart while the epoch is in memory. The snapshot must record which of its rows the group's files already have.
+        // Restart while the epoch is in memory. The snapshot must record which of its rows the group's files
+        // already have.
         node.restart();
         node.act(vec![seal(5)]).await;
         node.archive().await;
@@ -303,8 +304,8 @@ async fn an_epoch_that_was_loaded_but_not_changed_gets_no_supplement() {
     assert_eq!(node.archive.status().epochs, 4);
 }
 
-/// A name has the start of its file's SHA-256. If one changes, for example with the Parquet library, then nodes of different releases
-/// can't repair each other's files.
+/// A name has the start of its file's SHA-256. If one changes, for example with the Parquet library, then
+/// nodes of different releases can't repair each other's files.
 #[tokio::test]
 async fn every_kind_of_file_keeps_its_released_bytes() {
     let mut node = Node::small();

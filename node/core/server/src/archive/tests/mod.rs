@@ -413,7 +413,8 @@ fn files_of_another_kind_or_epoch_are_refused() {
     drop(Arc::new(out));
 }
 
-/// Limits exceeded by the fixture's two evictable sealed epochs, which have four statements and at least six seals.
+/// Limits exceeded by the fixture's two evictable sealed epochs, which have four statements and at least six
+/// seals.
 const FULL: Archiving = Archiving {
     after_epochs: 96,
     keep_seals: 0,

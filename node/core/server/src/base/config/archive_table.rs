@@ -1,4 +1,5 @@
-//! The table `[archive]` as written. Its keys go into two types, because programs construct [`Archiving`] from its fields.
+//! The table `[archive]` as written. Its keys go into two types, because programs construct [`Archiving`]
+//! from its fields.
 
 use serde::Deserialize;
 

@@ -15,7 +15,8 @@ use super::{Actors, Cluster, ConfigError, Limits, Log, Member, Retention, Sealin
 
 /// The allowed epoch lengths in milliseconds: one second to one day.
 const EPOCH_MS: std::ops::RangeInclusive<u64> = 1_000..=86_400_000;
-/// The further lengths of a development cluster, with which a benchmark gets through months of auctions in minutes.
+/// The further lengths of a development cluster, with which a benchmark gets through months of auctions in
+/// minutes.
 const DEVELOPMENT_EPOCH_MS: std::ops::Range<u64> = 10..1_000;
 
 impl Cluster {
@@ -258,7 +259,8 @@ impl Located<'_> {
             "segment_bytes",
             Rule::between(log.segment_bytes, 64 << 10, 1 << 30),
         )?;
-        // A batch may not exceed the maximum entry size, which every node accepts even if their cluster files differ.
+        // A batch may not exceed the maximum entry size, which every node accepts even if their cluster files
+        // differ.
         let batch_bytes = u64::try_from(log.batch_bytes).unwrap_or(u64::MAX);
         check("batch_bytes", Rule::between(batch_bytes, 4 << 10, 8 << 20))
     }

@@ -1,11 +1,12 @@
 //! The cluster file: nodes, timeouts and limits.
 //!
-//! [`Cluster::parse`] refuses an invalid file and names the file, line, field and expected value. Unknown keys are errors, so a
-//! misspelt option never falls back to its default. Everything but the nodes has a default; `node/core/server/cluster.toml` lists all
-//! options and is built into the binary ([`Cluster::shipped`]).
+//! [`Cluster::parse`] refuses an invalid file and names the file, line, field and expected value. Unknown
+//! keys are errors, so a misspelt option never falls back to its default. Everything but the nodes has a
+//! default; `node/core/server/cluster.toml` lists all options and is built into the binary
+//! ([`Cluster::shipped`]).
 //!
-//! Keys have their own files ([`crate::keys::identity`]). No option affects what the ledger computes, except `epoch_ms` and
-//! `development`, which the genesis fixes.
+//! Keys have their own files ([`crate::keys::identity`]). No option affects what the ledger computes, except
+//! `epoch_ms` and `development`, which the genesis fixes.
 
 mod archive_table;
 mod file;
@@ -87,7 +88,8 @@ pub struct Timing {
 pub struct Log {
     /// The number of entries after which a snapshot is taken.
     pub snapshot_after_entries: u64,
-    /// The bytes of entries after which a snapshot is taken, unless the last snapshot was larger. Either limit triggers one.
+    /// The bytes of entries after which a snapshot is taken, unless the last snapshot was larger. Either
+    /// limit triggers one.
     pub snapshot_after_bytes: u64,
     /// The number of entries retained in the log after a snapshot covers them.
     pub keep_entries: u64,
@@ -95,7 +97,8 @@ pub struct Log {
     pub keep_bytes: u64,
     /// The size of a preallocated log file, in bytes.
     pub segment_bytes: u64,
-    /// The maximum size of a batch of entries to replicate or apply, in bytes. A larger entry forms its own batch.
+    /// The maximum size of a batch of entries to replicate or apply, in bytes. A larger entry forms its own
+    /// batch.
     pub batch_bytes: usize,
 }
 
@@ -123,7 +126,8 @@ pub struct Sealing {
     pub grace_epochs: u64,
 }
 
-/// The `[actors]` table. It is read apart from [`Cluster`], whose fields are fixed for programs that construct one.
+/// The `[actors]` table. It is read apart from [`Cluster`], whose fields are fixed for programs that
+/// construct one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Actors {
@@ -146,12 +150,14 @@ impl Actors {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct Retention {
-    /// Small days stay in memory while their values may be corrected, until they have more seals than this together.
+    /// Small days stay in memory while their values may be corrected, until they have more seals than this
+    /// together.
     pub correctable_seals: usize,
 }
 
 impl Retention {
-    /// What founding and joining write into a new cluster file: about 50 MB, or the correction window of a few meters.
+    /// What founding and joining write into a new cluster file: about 50 MB, or the correction window of a
+    /// few meters.
     pub const FOUNDED: Retention = Retention {
         correctable_seals: 50_000,
     };
@@ -198,16 +204,18 @@ fn read_text(path: &Path) -> Result<String, ConfigError> {
 pub struct Archiving {
     /// The age, in epochs, after which a sealed epoch is archived.
     pub after_epochs: u64,
-    /// The oldest epochs are also archived while more than this many seals are in memory, or will be once a large epoch is
-    /// sealed.
+    /// The oldest epochs are also archived while more than this many seals are in memory, or will be once a
+    /// large epoch is sealed.
     pub keep_seals: usize,
-    /// The oldest epochs are also archived while more than this many statements of sealed epochs are in memory.
+    /// The oldest epochs are also archived while more than this many statements of sealed epochs are in
+    /// memory.
     pub keep_statements: usize,
     /// Applying entries pauses while more than this many seals are in memory and some can be evicted.
     pub most_seals: usize,
     /// Like `most_seals`, for the number of statements of sealed epochs.
     pub most_statements: usize,
-    /// The maximum number of archived statements cached for readers. One epoch is always cached, regardless of its size.
+    /// The maximum number of archived statements cached for readers. One epoch is always cached, regardless
+    /// of its size.
     pub cache_statements: usize,
 }
 
@@ -221,8 +229,8 @@ impl Archiving {
         }
     }
 
-    /// Whether archiving should stop yielding to other work: memory usage is a quarter of the way from the retention target to the
-    /// maximum.
+    /// Whether archiving should stop yielding to other work: memory usage is a quarter of the way from the
+    /// retention target to the maximum.
     pub(crate) fn is_late(&self, held: MemoryUsage) -> bool {
         let late = |keep: usize, most: usize| keep + most.saturating_sub(keep) / 4;
         held.exceeds(
@@ -236,8 +244,8 @@ impl Archiving {
         held.exceeds(self.most_seals, self.most_statements)
     }
 
-    /// Whether late values must be corrected before more epochs are loaded for them. The limit is at least the default retention
-    /// target, which fits on any machine.
+    /// Whether late values must be corrected before more epochs are loaded for them. The limit is at least
+    /// the default retention target, which fits on any machine.
     pub(crate) fn is_full_of_late(&self, held: MemoryUsage) -> bool {
         let least = Self::default();
         held.exceeds(
@@ -311,7 +319,8 @@ pub struct ConfigError {
     pub file: String,
     /// The line number, starting at 1; 0 if the file could not be read.
     pub line: usize,
-    /// The field, such as `timing.heartbeat_ms` or `node[2].api`; empty if the error is not about a single field.
+    /// The field, such as `timing.heartbeat_ms` or `node[2].api`; empty if the error is not about a single
+    /// field.
     pub field: String,
     /// A description of the expected and the actual value.
     pub message: String,

@@ -1,6 +1,8 @@
-//! Limits how many archived epochs requests may load, because every node must load them before it applies anything else.
+//! Limits how many archived epochs requests may load, because every node must load them before it applies
+//! anything else.
 //!
-//! A node's in-flight requests share [`ARCHIVE_SHARES`]. A request takes one per epoch, and more if the epoch's files are large.
+//! A node's in-flight requests share [`ARCHIVE_SHARES`]. A request takes one per epoch, and more if the
+//! epoch's files are large.
 
 use std::time::Duration;
 
@@ -11,7 +13,8 @@ use crate::gateway::{Deadlines, Gateway, RequestError};
 
 /// The number of shares in a node's budget for loading archived epochs.
 pub(crate) const ARCHIVE_SHARES: u32 = 64;
-/// The bytes of archive files per share. All shares together hold about 250 000 seals or eight million statements.
+/// The bytes of archive files per share. All shares together hold about 250 000 seals or eight million
+/// statements.
 const BYTES_PER_SHARE: u64 = 1 << 20;
 
 const BUSY: RequestError = RequestError::ArchiveBusy {
@@ -63,7 +66,8 @@ impl Gateway {
         let share = {
             let ledger = self.read_ledger().await;
             let share = needed(&ledger, action)?;
-            // Only new values are refused. Seals and corrections must pass, because they let loaded epochs return to the archive.
+            // Only new values are refused. Seals and corrections must pass, because they let loaded epochs
+            // return to the archive.
             if action.books_values() && share > 0 && !self.inner.archive.has_room_for_late(&ledger) {
                 return Err(BUSY);
             }
@@ -72,7 +76,8 @@ impl Gateway {
         self.reserve_shares(share, until).await
     }
 
-    /// Likewise for a wave of seals. It takes its shares in one step, because it could otherwise wait for those that it holds.
+    /// Likewise for a wave of seals. It takes its shares in one step, because it could otherwise wait for
+    /// those that it holds.
     pub(in crate::gateway) async fn room_for_wave(
         &self,
         seals: &[Action],

@@ -1,7 +1,9 @@
-//! Decides whether a client's envelope goes into the log. A key with roles needs the permission, the budget and the rate for it.
+//! Decides whether a client's envelope goes into the log. A key with roles needs the permission, the budget
+//! and the rate for it.
 //!
-//! An envelope is let through on this node's state, however old: the ledger checks it again. It is turned away only after a read
-//! barrier, because this node may lack a grant, a raised limit, or the envelope's own first attempt.
+//! An envelope is let through on this node's state, however old: the ledger checks it again. It is turned
+//! away only after a read barrier, because this node may lack a grant, a raised limit, or the envelope's own
+//! first attempt.
 
 pub(super) mod archive_budget;
 pub(super) mod resource_guard;
@@ -16,11 +18,13 @@ use crate::limits::rate::{Exceeded, InFlight, Rate};
 
 /// What to do with a client's envelope.
 enum Verdict<'a> {
-    /// Send it to the log. If its key has a rate limit, the envelope counts against that while it is in flight.
+    /// Send it to the log. If its key has a rate limit, the envelope counts against that while it is in
+    /// flight.
     Propose(Option<InFlight<'a>>),
     /// The signature, the time or the signer is wrong.
     Invalid(Receipt),
-    /// The log isn't needed to answer this envelope of a known key: it is a retry, or the key lacks the permission or the budget.
+    /// The log isn't needed to answer this envelope of a known key: it is a retry, or the key lacks the
+    /// permission or the budget.
     Answer(Receipt),
     /// Its key has exceeded its rate.
     Wait(Exceeded),
@@ -78,7 +82,8 @@ impl Gateway {
         Ok(receipt)
     }
 
-    /// Whether sealing by the cluster file's settings, which the ledger doesn't know, will make room in a key's budget.
+    /// Whether sealing by the cluster file's settings, which the ledger doesn't know, will make room in a
+    /// key's budget.
     async fn fits_after_sealing(&self, key: &PublicKey, needed: u64, budget: u64) -> bool {
         let ledger = self.read_ledger().await;
         let sealing = self.inner.sealing;
@@ -100,7 +105,8 @@ impl Gateway {
             return Verdict::Invalid(unlogged_receipt(ledger, refusal.into()));
         }
 
-        // A key that may do everything has no limits to check. Its retries go into the log too, and the ledger recognises them there.
+        // A key that may do everything has no limits to check. Its retries go into the log too, and the
+        // ledger recognises them there.
         let Some(rate) = Rate::of(ledger, envelope) else {
             return Verdict::Propose(None);
         };
@@ -112,7 +118,8 @@ impl Gateway {
         };
         let permitted = ledger.check_permission(key, &envelope.action);
 
-        // Look for a retry before refusing anything: it gets the first outcome, even if the key has lost its role or budget since.
+        // Look for a retry before refusing anything: it gets the first outcome, even if the key has lost its
+        // role or budget since.
         if let Some((outcome, expires_later)) = ledger.outcome_of_retry(envelope) {
             // Only the log can extend a nonce's lifetime. The first outcome stands either way.
             let may_renew = expires_later && permitted.is_ok() && self.why_values_are_refused().is_none();
@@ -130,7 +137,8 @@ impl Gateway {
 
         match permitted.and_then(|()| ledger.check_budget(key, &envelope.action)) {
             Ok(()) => {}
-            // The required wait has passed in real time. Admit the envelope, because only a new entry advances an idle ledger's time.
+            // The required wait has passed in real time. Admit the envelope, because only a new entry
+            // advances an idle ledger's time.
             Err(Refusal::TooManyOutcomes { seconds })
                 if self.inner.rates.lag(key, ledger.now()).as_secs() >= seconds => {}
             Err(refusal) => return Verdict::Answer(unlogged_receipt(ledger, refusal.into())),
@@ -143,7 +151,8 @@ impl Gateway {
     }
 }
 
-/// The receipt of an envelope that stays out of the log. It names the newest applied entry instead of one of its own.
+/// The receipt of an envelope that stays out of the log. It names the newest applied entry instead of one of
+/// its own.
 fn unlogged_receipt(ledger: &Ledger, outcome: Outcome) -> Receipt {
     Receipt {
         index: ledger.applied().unwrap_or(0),

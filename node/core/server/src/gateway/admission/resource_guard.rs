@@ -1,7 +1,7 @@
 //! Refuses new data while the cluster depends on a node that is low on disk space or memory.
 //!
-//! Such a node tells the other members with each measurement. While the remaining voters form a responding majority, writes
-//! continue, and that node alone stops if it runs out.
+//! Such a node tells the other members with each measurement. While the remaining voters form a responding
+//! majority, writes continue, and that node alone stops if it runs out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

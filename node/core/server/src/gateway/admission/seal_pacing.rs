@@ -1,7 +1,8 @@
 //! Holds back a request to seal an epoch while many earlier seals await their certificates.
 //!
-//! The ledger seals faster than the actors recompute. Without this, a client that seals large epochs back to back would fill the
-//! nodes' memory with unchecked seals, and settlements would wait behind each of them. The request waits here, outside the log.
+//! The ledger seals faster than the actors recompute. Without this, a client that seals large epochs back to
+//! back would fill the nodes' memory with unchecked seals, and settlements would wait behind each of them.
+//! The request waits here, outside the log.
 
 use std::time::Duration;
 

@@ -1,9 +1,10 @@
 //! Merges the retry of a large offer with the original, while that is still under way.
 //!
-//! On a slow link a large batch can take longer than a client waits. If each retry were replicated too, it would delay the next batch,
-//! which would be retried in turn.
+//! On a slow link a large batch can take longer than a client waits. If each retry were replicated too, it
+//! would delay the next batch, which would be retried in turn.
 //!
-//! This only saves bandwidth. It is the ledger that keeps a retry from taking effect twice (see [`crate::gateway`]).
+//! This only saves bandwidth. It is the ledger that keeps a retry from taking effect twice (see
+//! [`crate::gateway`]).
 
 use bytes::Bytes;
 use futures::future::{FutureExt as _, Shared};

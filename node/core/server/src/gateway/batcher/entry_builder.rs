@@ -41,8 +41,9 @@ pub(crate) fn entry(at: Timestamp, kind: BodyKind, parts: &[Bytes]) -> Bytes {
 
 /// Splits encoded envelopes into entries, between consecutive seals of whole epochs.
 ///
-/// An entry's seals form one block, whose leaves most archived epochs store. So an epoch joins the entry of the earlier ones only if
-/// `may_share` agrees; otherwise the archive would grow with the square of their number. A range of epochs fills a block by itself.
+/// An entry's seals form one block, whose leaves most archived epochs store. So an epoch joins the entry of
+/// the earlier ones only if `may_share` agrees; otherwise the archive would grow with the square of their
+/// number. A range of epochs fills a block by itself.
 pub(crate) fn split(envelopes: &[Bytes], may_share: impl Fn(&[Epoch], Epoch) -> bool) -> Vec<&[Bytes]> {
     let mut entries = Vec::new();
     let mut start = 0;

@@ -1,6 +1,8 @@
-//! Decides when the leader writes an entry for a market's gate. Only entries advance the ledger's time, and so clear books.
+//! Decides when the leader writes an entry for a market's gate. Only entries advance the ledger's time, and
+//! so clear books.
 //!
-//! The next gate comes from the ledger, so a new leader needs no handover. Without an open book no timer runs.
+//! The next gate comes from the ledger, so a new leader needs no handover. Without an open book no timer
+//! runs.
 
 use std::time::Duration;
 
@@ -18,7 +20,8 @@ pub(super) struct GateTimer {
 }
 
 impl GateTimer {
-    /// Whether to propose an entry with the timestamp `stamp` now. If the gate is still ahead, this sets the timer.
+    /// Whether to propose an entry with the timestamp `stamp` now. If the gate is still ahead, this sets the
+    /// timer.
     pub(super) fn is_due(&mut self, gate: Timestamp, stamp: Timestamp, now: Instant) -> bool {
         let due = now + Duration::from_millis(gate.get().saturating_sub(stamp.get()));
         self.wake_at = Some(due).max(self.not_before).filter(|at| *at > now);

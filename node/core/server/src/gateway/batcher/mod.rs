@@ -1,10 +1,11 @@
 //! Group commit: offers that arrive while batches are in flight form the next batch.
 //!
-//! On the leader a batch becomes one timestamped log entry of envelopes (and one of attestations); on a follower it is one
-//! request to the leader. There is no timer: an idle batcher sends a single envelope at once. Only signatures are held back
-//! ([`Signatures`]).
+//! On the leader a batch becomes one timestamped log entry of envelopes (and one of attestations); on a
+//! follower it is one request to the leader. There is no timer: an idle batcher sends a single envelope at
+//! once. Only signatures are held back ([`Signatures`]).
 //!
-//! Clients' offers are proposed only after the genesis is applied, and only while the ledger's time is near the clocks.
+//! Clients' offers are proposed only after the genesis is applied, and only while the ledger's time is near
+//! the clocks.
 //!
 //! The batcher never retries; the caller decides that ([`super::delivery`]).
 
@@ -40,7 +41,8 @@ use crate::runtime::status;
 const MAX_IN_FLIGHT: usize = 3;
 /// The maximum size of a batch in bytes, unless a single offer is larger.
 const MAX_BATCH_BYTES: usize = 1 << 20;
-/// An idle leader advances the ledger's time at least this often, so that a client can derive a valid `not_after` from `now`.
+/// An idle leader advances the ledger's time at least this often, so that a client can derive a valid
+/// `not_after` from `now`.
 const TICK: Duration = Duration::from_secs(20);
 /// An idle leader checks the clocks at least this often ([`super::timestamp`]).
 const CLOCK_CHECK: Duration = Duration::from_secs(1);
@@ -88,7 +90,8 @@ impl Batcher {
 
         let mut flights: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut queue: VecDeque<Offer> = VecDeque::new();
-        // Signatures are tracked separately: the leader may buffer them, which must not delay clients' batches.
+        // Signatures are tracked separately: the leader may buffer them, which must not delay clients'
+        // batches.
         let mut signing: FuturesUnordered<Flight> = FuturesUnordered::new();
         let mut signatures = Signatures::default();
         // At most one entry for a market's gate is in flight, and it doesn't count towards `MAX_IN_FLIGHT`.
@@ -180,7 +183,8 @@ impl Batcher {
         }
     }
 
-    /// Brings the leader's timestamp up to date. Returns the next gate of a market, as of the same state of the ledger.
+    /// Brings the leader's timestamp up to date. Returns the next gate of a market, as of the same state of
+    /// the ledger.
     fn update_stamper(&self, stamper: &mut Stamper) -> Option<Timestamp> {
         // The block releases the ledger's lock before the prober takes its own.
         let (now, next_gate) = {
@@ -191,7 +195,8 @@ impl Batcher {
         next_gate
     }
 
-    /// Sends as many batches of queued offers as may be in flight: to the log if this node is `leading`, or else to the leader.
+    /// Sends as many batches of queued offers as may be in flight: to the log if this node is `leading`, or
+    /// else to the leader.
     fn send_offers(
         &self,
         leading: Option<&Stamper>,
@@ -222,7 +227,8 @@ impl Batcher {
         }
     }
 
-    /// Sends the buffered signatures that are due. They needn't wait for the genesis, because no block can exist before it.
+    /// Sends the buffered signatures that are due. They needn't wait for the genesis, because no block can
+    /// exist before it.
     fn send_signatures(
         &self,
         leading: Option<&Stamper>,
@@ -275,13 +281,16 @@ impl Batcher {
         stamper.policy().serves() && self.has_genesis()
     }
 
-    /// Proposes a new leader's first entry: the genesis if the log has none, else a tick or a jump. `None` if it must wait.
+    /// Proposes a new leader's first entry: the genesis if the log has none, else a tick or a jump. `None` if
+    /// it must wait.
     fn propose_first_entry(&self, stamper: &Stamper) -> Option<Flight> {
         let status = self.replica.status();
         let (at, body) = match stamper.policy() {
-            // The unapplied entries may include a genesis. A second one would be refused, but its timestamp would expire all nonces.
+            // The unapplied entries may include a genesis. A second one would be refused, but its timestamp
+            // would expire all nonces.
             _ if !self.has_genesis() && status.applied < status.last_log => return None,
-            // Start at the majority's time, because the genesis's `created` comes from one machine's clock and may be days old.
+            // Start at the majority's time, because the genesis's `created` comes from one machine's clock
+            // and may be days old.
             policy if !self.has_genesis() => (policy.target()?, Body::founding(self.genesis.clone())),
             TimePolicy::Jump(at) => {
                 tracing::info!(from = %stamper.stamp(), to = %at, "advancing the ledger's time to the majority's clocks");
@@ -383,7 +392,8 @@ pub(super) async fn call_leader(replica: &Replica, leader: u64, request: Bytes) 
     call_while_leader(replica, leader, request, within).await
 }
 
-/// Calls the leader, and gives up when it loses leadership: a dead leader must not hold a request until the deadline.
+/// Calls the leader, and gives up when it loses leadership: a dead leader must not hold a request until the
+/// deadline.
 pub(super) async fn call_while_leader(
     replica: &Replica,
     leader: u64,

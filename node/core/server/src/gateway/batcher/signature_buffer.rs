@@ -1,8 +1,8 @@
 //! Buffers block signatures on the leader until they certify a block.
 //!
-//! A block then costs one extra log entry and sync instead of one per signer; later signatures are dropped. Without a quorum they
-//! are proposed after [`PATIENCE`] anyway. Signatures are verified only when applied, so an invalid one just flushes the buffer
-//! early.
+//! A block then costs one extra log entry and sync instead of one per signer; later signatures are dropped.
+//! Without a quorum they are proposed after [`PATIENCE`] anyway. Signatures are verified only when applied,
+//! so an invalid one just flushes the buffer early.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -50,8 +50,8 @@ impl Signatures {
         self.since.unwrap_or_else(Instant::now) + PATIENCE
     }
 
-    /// On the leader: returns the waiters whose blocks are already certified, and the offers to propose now because they complete
-    /// a certificate or have waited long enough.
+    /// On the leader: returns the waiters whose blocks are already certified, and the offers to propose now
+    /// because they complete a certificate or have waited long enough.
     pub(super) fn sort_out(&mut self, ledger: &Ledger) -> (Answers, Option<Vec<Offer>>) {
         let certified = ledger.certified();
         let needless = self

@@ -1,8 +1,9 @@
 //! Decides which entry versions may be written, so that no member receives an entry that it can't decode.
 //!
-//! A version that the log implies waits for nobody: a member that can't read it has halted already. Any other version waits until all
-//! members were once seen to read it. From then on, only a member that answers with an older version holds it back. A node that founds
-//! a cluster begins as if it had seen all members read price changes.
+//! A version that the log implies waits for nobody: a member that can't read it has halted already. Any other
+//! version waits until all members were once seen to read it. From then on, only a member that answers with
+//! an older version holds it back. A node that founds a cluster begins as if it had seen all members read
+//! price changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -139,9 +140,11 @@ impl MemberVersions {
     /// Checks that a log entry with this action may be written.
     pub(super) fn check(&self, action: &Action) -> Result<(), RequestError> {
         match (action, action.version()) {
-            // The ledger asks only the voters. A learner of an older build would refuse the adoption, and diverge.
+            // The ledger asks only the voters. A learner of an older build would refuse the adoption, and
+            // diverge.
             (Action::AdoptRules { rules }, _) => self.check_answers(version_of_rules(*rules)),
-            // Either the rules in force imply these versions, or the leader refuses the action without logging it.
+            // Either the rules in force imply these versions, or the leader refuses the action without
+            // logging it.
             (_, SAFEGUARDS_VERSION | LIMITS_VERSION | RULES_5_VERSION) => Ok(()),
             (_, version) => self.check_version(version),
         }

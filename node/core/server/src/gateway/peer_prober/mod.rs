@@ -1,7 +1,7 @@
 //! Probes every other member regularly for its clock, its entry version, and whether this node was removed.
 //!
-//! The leader stamps entries by these clocks ([`super::timestamp`]). Followers probe too, to report lag and skew and to know the
-//! time as soon as they lead.
+//! The leader stamps entries by these clocks ([`super::timestamp`]). Followers probe too, to report lag and
+//! skew and to know the time as soon as they lead.
 
 mod member_versions;
 
@@ -80,7 +80,8 @@ impl State {
         (answer.received.elapsed() <= VALID).then_some(answer)
     }
 
-    /// A member's clock according to its last answer. The response's transit time is ignored, so this underestimates it.
+    /// A member's clock according to its last answer. The response's transit time is ignored, so this
+    /// underestimates it.
     fn clock_of(&self, node: NodeId) -> Option<Timestamp> {
         let answer = self.fresh(node)?;
         let read = Timestamp::ZERO.plus(answer.report?.clock_ms);
@@ -127,16 +128,19 @@ impl PeerProber {
         self.state.lock().versions.note_genesis(genesis, is_recovered);
     }
 
-    /// Assumes that all founders read price changes, so that one which hasn't started yet doesn't hold them back.
+    /// Assumes that all founders read price changes, so that one which hasn't started yet doesn't hold them
+    /// back.
     ///
-    /// Newer versions still wait for every member. Nothing depends on them, and one of them is written unasked.
+    /// Newer versions still wait for every member. Nothing depends on them, and one of them is written
+    /// unasked.
     pub(crate) fn note_founding(&self) {
         self.state.lock().versions.note_seen(REPLACEMENT_VERSION);
     }
 
     /// Probes until the replica is gone.
     pub(crate) async fn run(self: Arc<Self>, replica: Replica, disk: Arc<dyn Disk>) {
-        // These run side by side, because a slow disk must not let the readings of the members' clocks expire.
+        // These run side by side, because a slow disk must not let the readings of the members' clocks
+        // expire.
         tokio::select! {
             biased;
             Err(error) = self.persist_versions(&*disk) => replica.disk_failed(&error),
@@ -169,10 +173,11 @@ impl PeerProber {
         Ok(())
     }
 
-    /// While a member is unreachable, asks the others what they have seen, before a request needs it. After a recovery only one node
-    /// knows, and that one may fail next.
+    /// While a member is unreachable, asks the others what they have seen, before a request needs it. After a
+    /// recovery only one node knows, and that one may fail next.
     async fn follow_seen_versions(&self, replica: &Replica) -> Infallible {
-        // A member that has answered isn't asked again, because release 0.8.0 logs a warning for each such request.
+        // A member that has answered isn't asked again, because release 0.8.0 logs a warning for each such
+        // request.
         let mut informants = BTreeSet::new();
         while self.seen_version() < NEWEST {
             tokio::time::sleep(EVERY).await;
@@ -188,7 +193,8 @@ impl PeerProber {
         std::future::pending().await
     }
 
-    /// Probes each other member whenever its last answer is about to become too old, with at most one probe under way for each.
+    /// Probes each other member whenever its last answer is about to become too old, with at most one probe
+    /// under way for each.
     async fn probe_members(&self, replica: &Replica) {
         let mut status = replica.watch_status();
         let mut known_status = Status::default();
@@ -198,7 +204,8 @@ impl PeerProber {
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
 
         loop {
-            // Probe at once after an election or a membership change: a new leader needs the members' clocks before it can serve.
+            // Probe at once after an election or a membership change: a new leader needs the members' clocks
+            // before it can serve.
             let has_changed = |now: &Status| {
                 now.leader != known_status.leader || now.membership_at != known_status.membership_at
             };
@@ -286,8 +293,8 @@ impl PeerProber {
         self.state.lock().versions.note_ledger(&registry);
     }
 
-    /// Detects this node's removal from the reports of most responding members, since a node that was offline never receives that entry.
-    /// With TLS, members report it in the handshake; `refusals` counts those.
+    /// Detects this node's removal from the reports of most responding members, since a node that was offline
+    /// never receives that entry. With TLS, members report it in the handshake; `refusals` counts those.
     fn notice_removal(&self, refusals: usize) {
         let in_ledger = self.registry().removed.contains(&self.node);
         let mut state = self.state.lock();
@@ -328,7 +335,8 @@ impl PeerProber {
         self.state.lock().versions.check(action)
     }
 
-    /// Like [`Self::check_readable`], but first waits for the members' first responses, as is necessary just after startup.
+    /// Like [`Self::check_readable`], but first waits for the members' first responses, as is necessary just
+    /// after startup.
     pub(super) async fn await_readable(
         &self,
         action: &Action,
@@ -359,7 +367,8 @@ impl PeerProber {
         self.state.lock().versions.seen()
     }
 
-    /// Asks the responding members what they have seen, since this node may have joined while a member was down.
+    /// Asks the responding members what they have seen, since this node may have joined while a member was
+    /// down.
     pub(super) async fn learn_seen_version(&self, replica: &Replica) {
         let mut responding = self.state.lock().members.clone();
         responding.retain(|node| self.answered_within(*node, VALID));

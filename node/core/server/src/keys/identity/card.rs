@@ -1,4 +1,5 @@
-//! Cards: what a party publishes to found a cluster with others, and the genesis that follows from everybody's cards.
+//! Cards: what a party publishes to found a cluster with others, and the genesis that follows from
+//! everybody's cards.
 
 use std::collections::BTreeMap;
 
@@ -62,7 +63,8 @@ struct CardJson {
     /// The certificate's DER in base64url.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     certificate: Option<String>,
-    /// The node's and admin's signatures over [`Card::signed_digest`]. They detect damage and prove possession of both keys.
+    /// The node's and admin's signatures over [`Card::signed_digest`]. They detect damage and prove
+    /// possession of both keys.
     signatures: [String; 2],
 }
 

@@ -1,4 +1,5 @@
-//! `generation.json`: the generation that the nodes of a data directory belong to. There is none until the cluster is recovered.
+//! `generation.json`: the generation that the nodes of a data directory belong to. There is none until the
+//! cluster is recovered.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -23,7 +24,8 @@ struct GenerationJson {
 }
 
 impl GenerationJson {
-    /// Checks the file's format, cluster and lineage. The ledger checks the signers' rights, because the admins may have changed.
+    /// Checks the file's format, cluster and lineage. The ledger checks the signers' rights, because the
+    /// admins may have changed.
     fn check(self, genesis: &Genesis) -> Result<Self, &'static str> {
         let mut parent = self.lineage.clone();
         if self.format != FORMAT {

@@ -1,4 +1,5 @@
-//! The self-signed HTTPS certificate in a card, and the file `DATA/https.key`, which holds it together with its private key.
+//! The self-signed HTTPS certificate in a card, and the file `DATA/https.key`, which holds it together with
+//! its private key.
 
 use std::path::{Path, PathBuf};
 
@@ -31,7 +32,8 @@ pub struct NewCertificate {
     key: KeyPair,
 }
 
-/// The files of the certificate that `gridseal keys card` makes. One file holds both parts, so that a renewal is atomic.
+/// The files of the certificate that `gridseal keys card` makes. One file holds both parts, so that a renewal
+/// is atomic.
 #[must_use]
 pub fn https_files(data: &Path) -> HttpsFiles {
     HttpsFiles {
@@ -73,7 +75,8 @@ impl HostCertificate {
         }
     }
 
-    /// Makes a P-256 key and a certificate for the host of an API address. Chromium refuses Ed25519 certificates.
+    /// Makes a P-256 key and a certificate for the host of an API address. Chromium refuses Ed25519
+    /// certificates.
     ///
     /// # Errors
     /// The host is neither a DNS name nor an IP address, or there is no randomness.

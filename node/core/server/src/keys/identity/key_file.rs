@@ -34,8 +34,8 @@ pub fn ensure_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityErr
     Ok(key)
 }
 
-/// Replaces the key in `path` with a new one, and keeps the old key next to it as `….old`. Only the ledger knows which key is
-/// registered, so an earlier `….old` is kept too, as `….old-1`, `….old-2` and so on.
+/// Replaces the key in `path` with a new one, and keeps the old key next to it as `….old`. Only the ledger
+/// knows which key is registered, so an earlier `….old` is kept too, as `….old-1`, `….old-2` and so on.
 ///
 /// # Errors
 /// There is no key to replace, the file can't be read or written, or `fill` fails.
@@ -58,7 +58,8 @@ pub fn renew_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityErro
                 path.with_extension(format!("old-{}", u64::from(number) + 1)),
             )?;
         }
-        // Linking and then renaming keeps a key at `path` at all times. The new key is durable before it is registered.
+        // Linking and then renaming keeps a key at `path` at all times. The new key is durable before it is
+        // registered.
         fs::hard_link(path, &old)?;
         fs::rename(&next, path)?;
         // If the sync fails, restore the old key, because the caller won't learn of the new one.
@@ -110,7 +111,8 @@ pub fn os_entropy(bytes: &mut [u8]) -> io::Result<()> {
     getrandom::fill(bytes).map_err(|error| io::Error::other(format!("no randomness: {error}")))
 }
 
-/// Creates a directory and its missing parents durably, accessible to their owner only. Existing ones keep their mode.
+/// Creates a directory and its missing parents durably, accessible to their owner only. Existing ones keep
+/// their mode.
 ///
 /// # Errors
 /// Returns any I/O error from the file system.

@@ -10,8 +10,9 @@
 //! DATA/node-<id>/node.key   signs that node's block headers
 //! ```
 //!
-//! [`init`] never overwrites and writes `genesis.json` last, so a data directory is either complete or can be completed. A key
-//! file that others can read is refused. A cluster file that disagrees with the genesis is refused with both values.
+//! [`init`] never overwrites and writes `genesis.json` last, so a data directory is either complete or can be
+//! completed. A key file that others can read is refused. A cluster file that disagrees with the genesis is
+//! refused with both values.
 //!
 //! Logs and messages show only public keys and thumbprints. All randomness comes from the caller.
 
@@ -48,7 +49,8 @@ pub struct Identity {
     pub genesis: Genesis,
     /// The key that signs block headers.
     pub node_key: SigningKey,
-    /// The key that signs this node's automatic sealing and, in a development cluster, unsigned client requests.
+    /// The key that signs this node's automatic sealing and, in a development cluster, unsigned client
+    /// requests.
     pub gateway_key: Option<SigningKey>,
     /// The shared secret that authenticates peers.
     pub peers_secret: raft::Secret,
@@ -129,7 +131,8 @@ impl Identity {
 
         let path = node_key_path(data, node);
         let node_key = read_key(&path)?;
-        // The key may have been renewed since the genesis, which only the log shows. So only another founder's key is refused here.
+        // The key may have been renewed since the genesis, which only the log shows. So only another
+        // founder's key is refused here.
         let held = public(&node_key);
         let of = |id: u64| genesis.nodes.iter().find(|(founder, _)| *founder == id);
         let anothers = genesis.nodes.iter().any(|(id, key)| *id != node && *key == held);
@@ -165,9 +168,10 @@ impl Identity {
     }
 }
 
-/// Creates the missing parts of a new cluster's identity in `data` and returns the genesis: the founders', gateways', admin's and
-/// peers' keys, and finally `genesis.json`. If a genesis exists, adds only the peers' key, which earlier versions lacked. The
-/// genesis names no rules, so the cluster begins with rules 1; see [`init_with_rules`].
+/// Creates the missing parts of a new cluster's identity in `data` and returns the genesis: the founders',
+/// gateways', admin's and peers' keys, and finally `genesis.json`. If a genesis exists, adds only the peers'
+/// key, which earlier versions lacked. The genesis names no rules, so the cluster begins with rules 1; see
+/// [`init_with_rules`].
 ///
 /// # Errors
 /// A file can't be written, an existing file is unusable, or `fill` fails.
@@ -327,7 +331,8 @@ pub fn backup_manifest_path(dir: &Path) -> PathBuf {
     dir.join("backup.json")
 }
 
-/// Refuses a backup directory. Starting a node from it would continue the old generation from an earlier state.
+/// Refuses a backup directory. Starting a node from it would continue the old generation from an earlier
+/// state.
 fn refuse_backup(dir: &Path) -> Result<(), IdentityError> {
     if backup_manifest_path(dir).exists() {
         Err(IdentityError::file(
@@ -370,7 +375,8 @@ fn agree(cluster: &Cluster, genesis: &Genesis, path: &Path) -> Result<(), Identi
     let here: Vec<u64> = cluster.founders().collect();
     let mut there: Vec<u64> = genesis.nodes.iter().map(|(id, _)| *id).collect();
     there.sort_unstable();
-    // A founder that was removed may be deleted from the file, but the file and the genesis must agree on which nodes are founders.
+    // A founder that was removed may be deleted from the file, but the file and the genesis must agree on
+    // which nodes are founders.
     let mut listed = cluster.nodes.iter();
     if listed.any(|node| node.genesis != there.contains(&node.id)) {
         return disagree(
@@ -453,7 +459,8 @@ mod tests {
         });
         assert_eq!(again.expect("nothing to do").cluster(), genesis.cluster());
 
-        // Simulate a crash before genesis.json was written: the keys must be kept, and a temporary file discarded.
+        // Simulate a crash before genesis.json was written: the keys must be kept, and a temporary file
+        // discarded.
         fs::remove_file(genesis_path(dir.path())).expect("remove");
         fs::write(dir.path().join("genesis.draft"), "half").expect("write");
         let finished = init(dir.path(), &two_nodes(), at(9), &mut counting()).expect("init finishes");

@@ -1,4 +1,5 @@
-//! Event ids: a log index and, on a restored node, a checksum that distinguishes histories with the same index.
+//! Event ids: a log index and, on a restored node, a checksum that distinguishes histories with the same
+//! index.
 
 use std::collections::VecDeque;
 use std::fmt;

@@ -1,7 +1,7 @@
 //! A bounded buffer of this node's recent events, which [`crate::api`] serves as `GET /api/events`.
 //!
-//! The state machine appends the result of each entry. Nothing is copied or serialized until a client subscribes. A subscriber
-//! that falls behind or resumes too late receives a gap and must read the journals.
+//! The state machine appends the result of each entry. Nothing is copied or serialized until a client
+//! subscribes. A subscriber that falls behind or resumes too late receives a gap and must read the journals.
 
 mod id;
 
@@ -95,7 +95,8 @@ struct Buffer {
     newest: u64,
     ended: bool,
     checks: Checks,
-    /// On a node that was started from a copy: the last index that is certainly the same in the history it may have lost.
+    /// On a node that was started from a copy: the last index that is certainly the same in the history it
+    /// may have lost.
     rollback: Option<u64>,
 }
 
@@ -132,7 +133,8 @@ impl Events {
             buffer.bytes += event.bytes();
             buffer.count += 1;
             buffer.latest.push_back(event);
-            // A large seal alone can exceed the memory limit, so the newest event is kept while there are subscribers.
+            // A large seal alone can exceed the memory limit, so the newest event is kept while there are
+            // subscribers.
             let spared = usize::from(self.0.count.receiver_count() > 0);
             while buffer.bytes > MAX_BUFFERED_BYTES && buffer.latest.len() > spared {
                 buffer.forget();
@@ -148,7 +150,8 @@ impl Events {
         self.put(NodeEvent::Applied(applied));
     }
 
-    /// Sets the index after which this node's history may have been rolled back. While there is one, ids carry a checksum.
+    /// Sets the index after which this node's history may have been rolled back. While there is one, ids
+    /// carry a checksum.
     pub(crate) fn set_rollback(&self, after: Option<u64>) {
         self.0.buffer.lock().rollback = after;
     }
@@ -193,7 +196,8 @@ impl Events {
         }
     }
 
-    /// Subscribes to the events after `after`. The subscriber gets a gap if that event may belong to a rolled-back history.
+    /// Subscribes to the events after `after`. The subscriber gets a gap if that event may belong to a
+    /// rolled-back history.
     pub(crate) fn resume(&self, after: EventId) -> Subscription {
         let mut listener = self.listen(Some(after.index));
         listener.unverified = after.check;
@@ -269,7 +273,8 @@ impl Subscription {
     /// The id with which a client resumes from here.
     pub(crate) fn id(&self) -> EventId {
         let buffer = self.events.0.buffer.lock();
-        // Omit the checksum if a gap is pending, so that a client that reconnects with this id still gets the gap.
+        // Omit the checksum if a gap is pending, so that a client that reconnects with this id still gets the
+        // gap.
         let is_valid = self.next != u64::MAX && self.position <= buffer.newest;
         let check = buffer
             .rollback

@@ -28,7 +28,8 @@ async fn poll(node: &Node, request: &str) -> Value {
     within(request, polling).await
 }
 
-/// Applies the actions and waits until every epoch is archived. A draft may be computed again when one of its epochs leaves memory.
+/// Applies the actions and waits until every epoch is archived. A draft may be computed again when one of its
+/// epochs leaves memory.
 async fn archive(node: &Node, actions: impl IntoIterator<Item = Action>) {
     for action in actions {
         act(node, action).await;
@@ -71,7 +72,8 @@ async fn recorded_invoices_outlast_corrections_and_restarts() {
         let layout = example::apply(&gateway.ledger().read(), &example::terms());
         archive(&one, layout.into_iter().chain(sealed_values(EPOCHS))).await;
 
-        // A draft is reused until its values change. Its root names a log entry, so a new computation would give another root.
+        // A draft is reused until its values change. Its root names a log entry, so a new computation would
+        // give another root.
         let draft = poll(&one, "run?month=2023-08").await;
         assert_eq!(draft["invoices"][0]["total"], 80);
         archive(&one, sealed_values(EPOCHS.end - 1..EPOCHS.end)).await;

@@ -64,7 +64,8 @@ async fn a_logged_removal_is_deferred_while_it_would_leave_no_live_majority() {
             .propose(vec![entry.encode().into()])
             .await
             .expect("it leads")[0];
-        // The leader writes entries (roll calls) to see which voters respond. Little else is written, so wait for the log to grow.
+        // The leader writes entries (roll calls) to see which voters respond. Little else is written, so wait
+        // for the log to grow.
         reached("some roll calls", || replica.status().applied >= Some(index + 4)).await;
         act(&leader, settle("pv", 7, 5)).await;
         assert_eq!(leader.gateway().status().configs, [[1, 2, 3].into()]);

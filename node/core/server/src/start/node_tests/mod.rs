@@ -223,7 +223,8 @@ async fn a_node_without_the_genesis_does_not_refuse_a_valid_envelope() {
         let (cluster, not_after) = (three.genesis.cluster(), now.plus(LIFETIME_MS / 2));
         let envelope = sign_envelope(&key(100), cluster, [7; 16], not_after, upsert("home", None, None));
         let submitted = within("an answer", fresh.submit_envelope(envelope));
-        // `join!` polls the submission first, so the node checks the envelope before it receives any log entry.
+        // `join!` polls the submission first, so the node checks the envelope before it receives any log
+        // entry.
         let (done, ()) = futures::join!(submitted, async { three.show(3) });
         assert_eq!(done.expect("an answer").outcome.refusal(), None);
         // An envelope with a bad signature is refused locally, without the leader.
@@ -313,7 +314,8 @@ async fn no_more_requests_wait_than_the_cluster_file_allows() {
         let gateway = one.gateway();
         let not_after = gateway.ledger().read().now().plus(LIFETIME_MS / 2);
         let cluster = three.genesis.cluster();
-        // Merged, idempotent and client-signed requests take different code paths, and each must reserve a slot.
+        // Merged, idempotent and client-signed requests take different code paths, and each must reserve a
+        // slot.
         let merged = || gateway.submit(settle("pv", 7, 5), None);
         let alone = |nonce| gateway.submit(settle("pv", 7, 5), Some([nonce; 16]));
         let signed = |nonce| {
@@ -494,7 +496,8 @@ async fn gate_epochs_are_archived_during_the_replay_at_startup() {
                 under: None,
             };
             let index = act(&nodes[0], seal).await.index;
-            // Only certified epochs can be archived, so the log must have certificates throughout, however slow the signers are.
+            // Only certified epochs can be archived, so the log must have certificates throughout, however
+            // slow the signers are.
             if at % 10 == 0 {
                 let certified = || nodes[0].gateway().ledger().read().certified() >= Some(index);
                 reached("a certificate", certified).await;
@@ -592,7 +595,8 @@ async fn one_nodes_signatures_of_wrong_headers_are_ignored_and_raise_no_alarm() 
 async fn a_restarted_node_signs_a_recorded_block_again_if_the_log_lacks_its_signature() {
     on_local_set(async {
         let three = Three::new("");
-        // Node 2 records the right header but logs a wrong signature. That has the effect of a power cut between recording and sending.
+        // Node 2 records the right header but logs a wrong signature. That has the effect of a power cut
+        // between recording and sending.
         let lies = Some(ByzantineConfig {
             from: 0,
             what: Misbehaviour::Signs,
@@ -603,7 +607,8 @@ async fn a_restarted_node_signs_a_recorded_block_again_if_the_log_lacks_its_sign
             for action in story(at) {
                 act(&one, action).await;
             }
-            // For some blocks the faulty node signs the right header too. Continue until the newest block isn't one of them.
+            // For some blocks the faulty node signs the right header too. Continue until the newest block
+            // isn't one of them.
             let header = newest().header;
             if !byzantine::signed(lies, header.clone()).contains(&header) {
                 break;

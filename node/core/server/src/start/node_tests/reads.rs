@@ -22,7 +22,8 @@ async fn stalled(three: &Three) -> Vec<Node> {
     }
     for node in &nodes {
         act(node, upsert("pv", None, None)).await;
-        // Wait until all nodes have announced the rules that they support. After that they write only ticks on their own.
+        // Wait until all nodes have announced the rules that they support. After that they write only ticks
+        // on their own.
         reached("known builds", || node.gateway().glance().unaware.is_empty()).await;
     }
     for node in &nodes {

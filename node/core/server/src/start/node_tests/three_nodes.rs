@@ -132,7 +132,8 @@ impl Three {
         }
     }
 
-    /// For tests that keep using the leader that they have found: a stall on a busy machine doesn't depose it.
+    /// For tests that keep using the leader that they have found: a stall on a busy machine doesn't depose
+    /// it.
     pub(super) fn with_steady_leader() -> Self {
         Three::new("[timing]\nelection_min_ms = 4000\nelection_max_ms = 5000\n")
     }
@@ -189,7 +190,8 @@ impl Three {
         started.await.expect("the replica starts")
     }
 
-    /// Starts nodes 1 and 2 in a cluster that an earlier release has founded, so that they know nothing of node 3's build.
+    /// Starts nodes 1 and 2 in a cluster that an earlier release has founded, so that they know nothing of
+    /// node 3's build.
     pub(super) async fn start_two_of_an_earlier_founding(&self) -> [Node; 2] {
         let founders = [self.start(1, None).await, self.start(2, None).await];
         act(&founders[0], settle("other", 6, 5)).await;
@@ -286,7 +288,8 @@ fn contract(id: &str, owner: &str, partner: &str, energy: i64, delivery: Deliver
     }
 }
 
-/// The actions of a small community in one epoch. Members become groups of their own only after they were settled.
+/// The actions of a small community in one epoch. Members become groups of their own only after they were
+/// settled.
 pub(super) fn story(at: u64) -> Vec<Action> {
     vec![
         upsert("seller", Some("grid"), Some("grid")),

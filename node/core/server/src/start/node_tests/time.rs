@@ -109,7 +109,8 @@ async fn an_idle_leader_advances_the_time() {
         let three = Three::new("");
         let nodes = [three.start(1, None).await, three.start(2, None).await];
         let mut now = act(&nodes[0], upsert("pv", None, None)).await.now;
-        // Check twice, because the entries that nodes write at startup may advance the time once without a tick.
+        // Check twice, because the entries that nodes write at startup may advance the time once without a
+        // tick.
         for _ in 0..2 {
             three.shift_clocks(&ALL, 21_000);
             reached("a tick", || nodes[0].gateway().glance().now >= now.plus(20_000)).await;

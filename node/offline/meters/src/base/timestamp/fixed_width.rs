@@ -1,4 +1,5 @@
-//! The fast path for timestamps of fixed width: `2026-10-25T02:15:00+02:00`, `25.10.2026 02:15`, and their dates or times alone.
+//! The fast path for timestamps of fixed width: `2026-10-25T02:15:00+02:00`, `25.10.2026 02:15`, and their
+//! dates or times alone.
 
 use jiff::civil::Date;
 use jiff::tz::Offset;

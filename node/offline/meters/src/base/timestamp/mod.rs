@@ -223,8 +223,9 @@ impl ParsedTime {
     }
 }
 
-/// Both ends of a span in one cell: `25.10.2026 02:15 - 25.10.2026 02:30`, `02:15-02:30`. An offset behind a time without seconds is
-/// taken for its end: whoever writes offsets with a space before the time writes seconds.
+/// Both ends of a span in one cell: `25.10.2026 02:15 - 25.10.2026 02:30`, `02:15-02:30`. An offset behind a
+/// time without seconds is taken for its end: whoever writes offsets with a space before the time writes
+/// seconds.
 fn ends(text: &str) -> Option<(&str, &str)> {
     const BETWEEN: &[&str] = &[
         " - ",

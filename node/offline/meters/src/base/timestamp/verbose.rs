@@ -2,7 +2,8 @@
 
 use crate::base::text::words;
 
-/// Full names in many languages, without accents. A word matches if it is one of them, or its first three or more letters.
+/// Full names in many languages, without accents. A word matches if it is one of them, or its first three or
+/// more letters.
 const MONTHS: [&str; 12] = [
     "january januar janner janvier januari enero gennaio janeiro",
     "february februar fevrier februari febrero febbraio fevereiro",
@@ -50,7 +51,8 @@ fn is_weekday(token: &str) -> bool {
     words.first().is_some_and(is_day) && !token.contains(|c: char| c.is_ascii_digit())
 }
 
-/// The same moment in digits: `Sun, Oct 25, 2026 2:15` becomes `2026-10-25 2:15`. `None` if there is nothing to change.
+/// The same moment in digits: `Sun, Oct 25, 2026 2:15` becomes `2026-10-25 2:15`. `None` if there is nothing
+/// to change.
 pub(super) fn plain(text: &str) -> Option<String> {
     if let Some(clock) = twelve_hour_clock(text) {
         return plain(&clock).or(Some(clock));

@@ -113,7 +113,8 @@ impl<'a> Merge<'a> {
         self.error.take().map_or(Ok(()), Err)
     }
 
-    /// Refuses two meters with the same amounts from files of different formats: they are one download, named in two ways.
+    /// Refuses two meters with the same amounts from files of different formats: they are one download, named
+    /// in two ways.
     fn check_copies(&self) -> Result<(), Error> {
         /// Fewer amounts may be equal by chance.
         const FEWEST: u64 = 8;

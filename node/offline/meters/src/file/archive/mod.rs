@@ -164,8 +164,8 @@ impl Reader<'_, '_> {
     }
 }
 
-/// The name of a file in an archive, which may become its meter's id. Portals give every customer's file the same name, so
-/// the archive and the folders are part of it.
+/// The name of a file in an archive, which may become its meter's id. Portals give every customer's file the
+/// same name, so the archive and the folders are part of it.
 fn file_name(archive: &str, path: &str) -> String {
     let name = path.replace('/', "-");
     // A name also gives the direction: `consumption.zip` must not contradict its `feed-in.csv`.
@@ -177,7 +177,8 @@ fn file_name(archive: &str, path: &str) -> String {
     }
 }
 
-/// Whether a file in which nothing was recognised is prose by its name. Any other may be meter values in an unknown layout.
+/// Whether a file in which nothing was recognised is prose by its name. Any other may be meter values in an
+/// unknown layout.
 fn is_note(name: &str) -> bool {
     let name = crate::base::text::stem(name).to_lowercase();
     [

@@ -45,7 +45,8 @@ pub(super) fn amounts(
     Ok(all)
 }
 
-/// Some senders declare amounts to be a counter's readings. `is_redundant`: another channel has amounts of the same direction.
+/// Some senders declare amounts to be a counter's readings. `is_redundant`: another channel has amounts of
+/// the same direction.
 fn of_counter(
     channel: &Channel,
     mut readings: Vec<Reading>,

@@ -64,7 +64,8 @@ pub(crate) struct Channel {
     pub(crate) label: String,
     /// Its name in messages.
     pub(crate) name: String,
-    /// The device's serial number. After an exchange, the new one neither revises the old one's values nor continues its counter.
+    /// The device's serial number. After an exchange, the new one neither revises the old one's values nor
+    /// continues its counter.
     pub(crate) device: String,
 }
 
@@ -154,8 +155,8 @@ impl<'a> Channels<'a> {
         self.options.meter.clone().unwrap_or_else(stem)
     }
 
-    /// A register whose name the layout's `registers` may list. `default` is the format's own reading of it: a channel, the
-    /// reason to skip it, or `None` if its direction is unknown.
+    /// A register whose name the layout's `registers` may list. `default` is the format's own reading of it:
+    /// a channel, the reason to skip it, or `None` if its direction is unknown.
     pub(crate) fn register(
         &mut self,
         meter: &str,

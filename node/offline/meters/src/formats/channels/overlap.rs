@@ -164,7 +164,8 @@ pub(super) fn is_replaced(older: &Reading, newer: &Reading) -> bool {
     older.issued != 0 && older.issued < newer.issued
 }
 
-/// Removes repeated and revised values of one channel, and sums over its shorter intervals. Leaves the shortest reading first.
+/// Removes repeated and revised values of one channel, and sums over its shorter intervals. Leaves the
+/// shortest reading first.
 fn remove_repeats(channel: &Channel, readings: &mut Vec<Reading>, out: &mut Channels<'_>) {
     readings.sort_by_key(|one| (one.seconds(), one.start, Reverse(one.issued), one.estimated));
     let shortest = readings.first().map_or(0, Reading::seconds);

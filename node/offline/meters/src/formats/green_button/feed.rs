@@ -199,7 +199,8 @@ impl Visitor for Feed {
     }
 }
 
-/// Finds what an entry's blocks belong to. Utilities link by `up` and `related`, or only by the paths of `self`.
+/// Finds what an entry's blocks belong to. Utilities link by `up` and `related`, or only by the paths of
+/// `self`.
 pub(super) struct Links<'a> {
     types: BTreeMap<&'a str, Vec<ReadingType>>,
     /// Meter readings and usage points, by their own link and by those of their children.

@@ -51,7 +51,8 @@ impl Reader<'_, '_> {
                     span,
                     number,
                     unit: target.unit,
-                    // True, delivered and period quantities; the others are substitutes, proposals and forecasts.
+                    // True, delivered and period quantities; the others are substitutes, proposals and
+                    // forecasts.
                     estimated: !matches!(qualifier, "220" | "46" | "136"),
                     issued: self.message.issued,
                 };
@@ -213,7 +214,8 @@ impl Reader<'_, '_> {
 
 type Span = Result<Option<(i64, i64)>, String>;
 
-/// Reactive and apparent energy and power, irradiance, wind speed, percent, volumes, temperature, voltage and current.
+/// Reactive and apparent energy and power, irradiance, wind speed, percent, volumes, temperature, voltage and
+/// current.
 const OTHER_UNITS: &[&str] = &[
     "K3", "KVARH", "KVR", "KVAR", "K5", "MAH", "MAR", "KVA", "KVAH", "C79", "D54", "MTS", "P1", "MTQ", "M3",
     "NM3", "LTR", "CEL", "VLT", "AMP",

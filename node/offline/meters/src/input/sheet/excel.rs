@@ -96,7 +96,8 @@ fn text(data: &Data, mark: Option<DecimalMark>) -> String {
     }
 }
 
-/// calamine allocates the whole used range of every `xls` sheet when it opens the file, so the ranges are measured first.
+/// calamine allocates the whole used range of every `xls` sheet when it opens the file, so the ranges are
+/// measured first.
 fn check_xls(bytes: &[u8]) -> Result<(), Error> {
     const END_OF_SHEET: u16 = 0x000a;
     const MULTIPLE_NUMBERS: u16 = 0x00bd;

@@ -1,4 +1,5 @@
-//! HTML tables, which portals offer with the extension `xls`. Only rows, cells and their text are of interest.
+//! HTML tables, which portals offer with the extension `xls`. Only rows, cells and their text are of
+//! interest.
 
 use super::Book;
 use crate::base::error::Error;

@@ -115,7 +115,8 @@ impl Sheet {
         Ok(())
     }
 
-    /// Its filled rows, all as wide as the used range. `area` is the number of cells in the workbook's rows so far.
+    /// Its filled rows, all as wide as the used range. `area` is the number of cells in the workbook's rows
+    /// so far.
     fn into_rows(mut self, area: &mut u64) -> Result<impl Iterator<Item = Row> + use<>, Error> {
         self.cells.sort_by_key(|cell| cell.row);
         let columns = || self.cells.iter().map(|cell| cell.column as usize);

@@ -1,4 +1,5 @@
-//! OpenDocument spreadsheets. calamine would expand every repeated row and cell, which takes gigabytes for a tiny file.
+//! OpenDocument spreadsheets. calamine would expand every repeated row and cell, which takes gigabytes for a
+//! tiny file.
 
 use super::{Book, cell};
 use crate::base::error::Error;

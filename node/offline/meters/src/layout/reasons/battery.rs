@@ -1,5 +1,5 @@
-//! Asks before a house's consumption or production stands in for its meter, if other columns show that the two may differ.
-//! The manual explains this under "A house with a battery".
+//! Asks before a house's consumption or production stands in for its meter, if other columns show that the
+//! two may differ. The manual explains this under "A house with a battery".
 
 use std::collections::BTreeMap;
 

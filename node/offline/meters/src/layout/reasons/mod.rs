@@ -18,7 +18,8 @@ use crate::layout::{Notes, Series, TimeColumns};
 pub(super) use outline::outlines;
 pub(super) use sums::review_columns;
 
-/// Asks if the rows have more cells than the heading, since R and pandas leave out the first heading and others the last.
+/// Asks if the rows have more cells than the heading, since R and pandas leave out the first heading and
+/// others the last.
 pub(super) fn check_width(table: &Candidate<'_>, when: &TimeColumns) -> Result<(), Error> {
     let named = table
         .names

@@ -133,7 +133,8 @@ fn negative_share<'a>(cells: impl Iterator<Item = &'a String>, max_cells: usize)
     }
 }
 
-/// The guess in words. A layout's answer to either wording holds for the other, since the next file may have a positive value.
+/// The guess in words. A layout's answer to either wording holds for the other, since the next file may have
+/// a positive value.
 fn sentence(table: &Candidate<'_>, name: &str, negative: Negative) -> String {
     let [all, nearly_all] = ["all", "nearly all"]
         .map(|share| format!("{name} is fed in, since {share} its numbers are negative"));

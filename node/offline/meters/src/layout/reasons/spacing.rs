@@ -79,7 +79,8 @@ impl Spacing {
     }
 }
 
-/// Asks about power at irregular times, whose energy depends on how long it holds, and records the other guesses about the step.
+/// Asks about power at irregular times, whose energy depends on how long it holds, and records the other
+/// guesses about the step.
 pub(in crate::layout) fn review(
     table: &Candidate<'_>,
     descriptors: &Descriptors,

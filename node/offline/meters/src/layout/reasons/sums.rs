@@ -13,7 +13,8 @@ use crate::layout::{HOUR, Notes, RowType, Series, suggest};
 
 /// Columns with fewer sampled values may agree by chance.
 const MIN_ROWS: usize = 4;
-/// A table with more columns than this is compared in only about as many rows, and without regard to rounding.
+/// A table with more columns than this is compared in only about as many rows, and without regard to
+/// rounding.
 const WIDE: usize = 64;
 
 struct Review<'a> {

@@ -1,4 +1,5 @@
-//! What tells the rows of a table apart: their keys, their types, and the cells that they take from the row above.
+//! What tells the rows of a table apart: their keys, their types, and the cells that they take from the row
+//! above.
 
 pub(super) mod fill_down;
 pub(super) mod row_keys;

@@ -41,7 +41,8 @@ pub(in crate::layout) fn has_directions(table: &Candidate<'_>, descriptors: &Des
         .any(|column| table.texts(*column).into_iter().any(is_direction))
 }
 
-/// What the rows' registers mean. Asks where one of them doesn't say which way its energy flowed, and nothing else does.
+/// What the rows' registers mean. Asks where one of them doesn't say which way its energy flowed, and nothing
+/// else does.
 pub(in crate::layout) fn registers(
     table: &Candidate<'_>,
     descriptors: &Descriptors,
@@ -297,7 +298,8 @@ fn ask_about_totals(
     ))
 }
 
-/// The meters that count gas and give each value twice: as a volume, and as about ten times as many kilowatt-hours.
+/// The meters that count gas and give each value twice: as a volume, and as about ten times as many
+/// kilowatt-hours.
 fn gas(table: &Candidate<'_>, descriptors: &Descriptors, series: &Series) -> BTreeSet<RowType> {
     #[derive(Default)]
     struct Sums {

@@ -22,7 +22,8 @@ pub(super) fn stated_sign(table: &Candidate<'_>, column: usize) -> Option<bool> 
     negative.or(table.given.inverted.contains(name).then_some(true))
 }
 
-/// A column is drawn if its counterpart is fed in: `Electricity 1` beside `Electricity 1 Returned`, `Lieferung` beside `Einspeisung`.
+/// A column is drawn if its counterpart is fed in: `Electricity 1` beside `Electricity 1 Returned`,
+/// `Lieferung` beside `Einspeisung`.
 pub(super) fn infer_drawn(table: &Candidate<'_>, all: &mut [Series], notes: &mut Notes) {
     if all
         .iter()

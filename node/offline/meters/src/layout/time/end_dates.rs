@@ -1,4 +1,5 @@
-//! Decides whether periods between dates without times include their end dates, as a supplier's billing periods do.
+//! Decides whether periods between dates without times include their end dates, as a supplier's billing
+//! periods do.
 
 use std::collections::BTreeSet;
 

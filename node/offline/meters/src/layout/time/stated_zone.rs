@@ -1,4 +1,5 @@
-//! The time zone that a table states: in the heading or cells of its times, in a column of its own, or in its title.
+//! The time zone that a table states: in the heading or cells of its times, in a column of its own, or in its
+//! title.
 
 use jiff::Timestamp;
 

@@ -134,7 +134,8 @@ fn zone_overrides_dates(table: &Candidate<'_>, date: usize) -> bool {
     states_local_zone(table) && dates.all(is_utc_midnight)
 }
 
-/// The warning for a saved layout that reads times in their dates' UTC, where a new one would take the stated zone.
+/// The warning for a saved layout that reads times in their dates' UTC, where a new one would take the stated
+/// zone.
 pub(in crate::layout) fn saved_utc_warning(table: &Candidate<'_>, when: &TimeColumns) -> Option<Assumption> {
     let (TimeColumns::Between(cell, _) | TimeColumns::One(cell, _)) = when else {
         return None;
@@ -163,7 +164,8 @@ fn states_local_zone(table: &Candidate<'_>) -> bool {
     zone.is_some_and(|zone| zone != "UTC")
 }
 
-/// Whether dates without times stand for their midnights. Otherwise the times may be in a column that wasn't recognised.
+/// Whether dates without times stand for their midnights. Otherwise the times may be in a column that wasn't
+/// recognised.
 fn reads_bare_dates(table: &Candidate<'_>) -> bool {
     let given = table.given;
     let is_left_out = given.skips_days || given.is_saved() && table.saved.is_none();
@@ -177,7 +179,8 @@ pub(crate) enum TimeColumns {
     Between(TimeCell, TimeCell),
     /// One end, or the moment of a counter's reading.
     One(TimeCell, IntervalLabel),
-    /// The day, and the number of an hour or a shorter interval in it: from 0 if it names the start, else from 1.
+    /// The day, and the number of an hour or a shorter interval in it: from 0 if it names the start, else
+    /// from 1.
     Hour {
         date: usize,
         hour: usize,
@@ -205,7 +208,8 @@ impl TimeColumns {
         }
     }
 
-    /// Whether a row has a number other than 0, in the columns of a day's intervals or else in those of the `series`.
+    /// Whether a row has a number other than 0, in the columns of a day's intervals or else in those of the
+    /// `series`.
     pub(crate) fn has_energy(&self, mut series: impl Iterator<Item = usize>, row: &[String]) -> bool {
         let has_energy = |column: usize| row.get(column).is_some_and(|cell| is_nonzero(cell));
         match self {
@@ -290,7 +294,8 @@ pub(in crate::layout) fn find(table: &Candidate<'_>) -> Found {
 
 /// Whether a column of timestamps is taken instead of those of a date and an hour.
 fn replaces_hours(table: &Candidate<'_>, timestamp: usize, date: usize, hour: usize) -> bool {
-    // A saved layout ignores the hours, unless it was made for them. So was `stamp = "end"` if they count up to 24.
+    // A saved layout ignores the hours, unless it was made for them. So was `stamp = "end"` if they count up
+    // to 24.
     let are_hours_meant = table.role(date).or(table.role(hour)).is_some()
         || table.saved.is_some()
         || table.options.stamp == Some(IntervalLabel::End) && periods::highest(table, hour) >= 24;

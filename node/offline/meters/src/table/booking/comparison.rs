@@ -122,7 +122,8 @@ impl Booking<'_, '_> {
         }
     }
 
-    /// The watt-hours of all better sources in a reading's span; `None` if one of them covers only a part of it.
+    /// The watt-hours of all better sources in a reading's span; `None` if one of them covers only a part of
+    /// it.
     pub(super) fn booked_instead(&mut self, source: usize, amount: &Amount) -> Option<f64> {
         let own = &self.entries[source];
         let mut sum = 0.0;
@@ -136,7 +137,8 @@ impl Booking<'_, '_> {
         Some(sum)
     }
 
-    /// Asks which of two sources is right. If no layout could tell them apart, the choice is listed as assumed.
+    /// Asks which of two sources is right. If no layout could tell them apart, the choice is listed as
+    /// assumed.
     #[cold]
     fn report_excess(&mut self, source: usize, better: usize, line: u64, report: &mut Report) {
         let omitted = &self.entries[source].source;

@@ -1,4 +1,5 @@
-//! Checks the [`Balance`] of houses that have their consumption, production, import and export in separate rows.
+//! Checks the [`Balance`] of houses that have their consumption, production, import and export in separate
+//! rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,8 +52,8 @@ impl Side {
     }
 }
 
-/// The watt-hours to which the file has rounded these amounts, up to 1 kWh. It is their greatest common divisor, which also fits
-/// powers, and a unit that a draft has made up.
+/// The watt-hours to which the file has rounded these amounts, up to 1 kWh. It is their greatest common
+/// divisor, which also fits powers, and a unit that a draft has made up.
 fn resolution(dropped: &[Dropped]) -> f64 {
     let mut divisor = 0_i128;
     for one in dropped {
@@ -131,7 +132,8 @@ impl Booking<'_, '_> {
         })
     }
 
-    /// Asks if a house's consumption and production were booked, although its import and export differ from them.
+    /// Asks if a house's consumption and production were booked, although its import and export differ from
+    /// them.
     pub(super) fn check_houses(&self, report: &mut Report) -> Result<(), Error> {
         for (meter, balance) in self.houses.iter().flat_map(Houses::unbalanced) {
             // The registers of the house come first, and those of the grid second.

@@ -47,10 +47,11 @@ pub(crate) struct Source {
     pub(crate) table: usize,
     /// It is a tariff, or listed by the user: it adds to others of its kind in other tables.
     pub(crate) adds: bool,
-    /// Whether it is checked against its total or parts. Counters advance at different moments, and a layout's fallbacks are the
-    /// user's choice.
+    /// Whether it is checked against its total or parts. Counters advance at different moments, and a
+    /// layout's fallbacks are the user's choice.
     pub(crate) is_compared: bool,
-    /// It needs no comparison over hours: it is checked in the rows that it shares, a layout's fallback, or peak power.
+    /// It needs no comparison over hours: it is checked in the rows that it shares, a layout's fallback, or
+    /// peak power.
     pub(crate) is_explained: bool,
     /// Its table has intervals of an hour or less, so a row of a day or longer may be their sum.
     pub(crate) may_have_sums: bool,
@@ -63,7 +64,8 @@ pub(crate) struct Amount {
     pub(crate) energy: Energy,
     pub(crate) estimated: bool,
     pub(crate) line: u64,
-    /// Whether it lasts a day or longer and the next row begins within it, so that it may be the sum of rows to come.
+    /// Whether it lasts a day or longer and the next row begins within it, so that it may be the sum of rows
+    /// to come.
     pub(crate) spans_next_row: bool,
 }
 
@@ -104,7 +106,8 @@ struct Entry {
     yielded_to: Option<usize>,
     /// `None` if its dropped values are not compared over hours, or no longer.
     excess: Option<Excess>,
-    /// Its number in [`Houses`], if it is an import or export that may yield to a house's consumption or production.
+    /// Its number in [`Houses`], if it is an import or export that may yield to a house's consumption or
+    /// production.
     house: Option<usize>,
 }
 
@@ -141,7 +144,8 @@ pub(crate) struct Booking<'a, 'b> {
     held: Vec<Held>,
     /// Whether any source yields to another.
     has_fallbacks: bool,
-    /// Whether counters have readings that they haven't booked yet. A fallback would take their time for a gap, so it has to wait.
+    /// Whether counters have readings that they haven't booked yet. A fallback would take their time for a
+    /// gap, so it has to wait.
     pub(crate) awaits_counters: bool,
     /// `None` under a saved layout, which keeps the pair that it was saved with.
     houses: Option<Houses>,
@@ -261,7 +265,8 @@ impl<'a, 'b> Booking<'a, 'b> {
         }
     }
 
-    /// The collector's series of a source, if [`Self::add`] would append quarter-hours from `epoch` on directly to it.
+    /// The collector's series of a source, if [`Self::add`] would append quarter-hours from `epoch` on
+    /// directly to it.
     pub(crate) fn direct_series(&self, source: usize, epoch: i64) -> Option<usize> {
         let Entry { source, series, .. } = &self.entries[source];
         (source.rank == Rank::default() && self.into.can_append(*series, epoch)).then_some(*series)
@@ -443,7 +448,8 @@ impl<'a, 'b> Booking<'a, 'b> {
         })
     }
 
-    /// Whether it is from an overview of days or months that names its meter differently than the file's other tables.
+    /// Whether it is from an overview of days or months that names its meter differently than the file's
+    /// other tables.
     fn is_stray_total(&self, source: usize) -> bool {
         let source = &self.entries[source].source;
         let has_intervals = |flow: Flow| {
@@ -456,7 +462,8 @@ impl<'a, 'b> Booking<'a, 'b> {
             && !has_intervals(Flow::FedIn)
     }
 
-    /// Books what is still held, lists what was dropped, and asks if two tables may have counted the same energy.
+    /// Books what is still held, lists what was dropped, and asks if two tables may have counted the same
+    /// energy.
     pub(crate) fn finish(mut self, report: &mut Report) -> Result<(), Error> {
         self.check()?;
         self.book_held(0, report);

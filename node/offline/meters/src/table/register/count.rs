@@ -1,6 +1,7 @@
 //! Books the advances of a counter, whose rows may be newest first or come from several downloads.
 //!
-//! The power limit follows from all readings, so they wait until their table ends. A very large table is booked in parts.
+//! The power limit follows from all readings, so they wait until their table ends. A very large table is
+//! booked in parts.
 
 use jiff::Span;
 
@@ -14,7 +15,8 @@ use crate::table::booking::Amount;
 use crate::table::stamp::{Stamp, calendar_span, is_calendar_step};
 use crate::table::time_span::{DAY, TimeSpan};
 
-/// Fewer readings are not booked as a part. Half of them outlast a quarter-hour, so a part never ends before a seam.
+/// Fewer readings are not booked as a part. Half of them outlast a quarter-hour, so a part never ends before
+/// a seam.
 const MIN_PART_READINGS: usize = 2_048;
 
 /// A table's step of fewer seconds may be only the time from one meter to the next, if a logger reads several
@@ -95,7 +97,8 @@ impl Register {
         self.book_advances(counts.explain(limits).advances(out.report), out);
     }
 
-    /// Books most of the waiting readings. The last eighth stays, because later rows may show that it is a glitch.
+    /// Books most of the waiting readings. The last eighth stays, because later rows may show that it is a
+    /// glitch.
     pub(crate) fn book_part(&mut self, out: &mut Output<'_, '_, '_>) {
         let run = &mut self.counter;
         let descending = out.layout.descending;

@@ -17,7 +17,8 @@ pub(super) struct HeldPower {
 }
 
 impl Register {
-    /// Books the time since the last row. A row without a `reading` begins a gap, and the last row has no duration.
+    /// Books the time since the last row. A row without a `reading` begins a gap, and the last row has no
+    /// duration.
     #[inline(never)]
     pub(crate) fn hold(
         &mut self,

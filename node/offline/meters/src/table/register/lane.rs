@@ -1,4 +1,5 @@
-//! The fast path of a register: many values at once, each the energy of a later quarter-hour than the one before.
+//! The fast path of a register: many values at once, each the energy of a later quarter-hour than the one
+//! before.
 
 use super::{Reading, Register};
 use crate::base::energy::{EPOCH_SECONDS, Unit, epoch_of};
@@ -47,7 +48,8 @@ pub(crate) struct Lane<'a> {
 }
 
 impl<'a> Lane<'a> {
-    /// `None` unless the register waits with a quarter-hour's energy in this unit. The layout must be ascending, in quarter-hours.
+    /// `None` unless the register waits with a quarter-hour's energy in this unit. The layout must be
+    /// ascending, in quarter-hours.
     pub(crate) fn new(register: &'a mut Register, unit: Unit, layout: &Layout) -> Option<Self> {
         let waiting = register.waiting?;
         let utc_offset = register.utc_offset?;
@@ -78,8 +80,8 @@ impl<'a> Lane<'a> {
         self.register.settings.source
     }
 
-    /// Does what [`Register::push`] does for each number in a column, but writes the amounts to a cleared column of the grid instead of
-    /// booking them.
+    /// Does what [`Register::push`] does for each number in a column, but writes the amounts to a cleared
+    /// column of the grid instead of booking them.
     pub(crate) fn push_column<'b>(
         &mut self,
         numbers: impl Iterator<Item = (&'b RowTime, &'b Simple)>,

@@ -177,7 +177,8 @@ impl Register {
         self.pace.held = held;
     }
 
-    /// Reports missing rows between the last value and one of less than a quarter-hour, if they leave a quarter-hour incomplete.
+    /// Reports missing rows between the last value and one of less than a quarter-hour, if they leave a
+    /// quarter-hour incomplete.
     pub(super) fn check_short_gap(&self, span: TimeSpan, reading: &Reading, out: &mut Output<'_, '_, '_>) {
         let line = reading.line;
         let Some(last) = self.last_span else {
@@ -231,8 +232,9 @@ fn required_run(change: StepChange, reading: &Reading, out: &Output<'_, '_, '_>)
     }
 }
 
-/// Lists a change of step as an assumption, since a regular loss of rows looks the same. It names the time, so a layout that accepts
-/// it accepts no other change. For power, where the total depends on it, it is a question too.
+/// Lists a change of step as an assumption, since a regular loss of rows looks the same. It names the time,
+/// so a layout that accepts it accepts no other change. For power, where the total depends on it, it is a
+/// question too.
 fn report_change(at: &Reading, change: StepChange, out: &mut Output<'_, '_, '_>) {
     let mut from = change.old_seconds / 60;
     let mut to = change.new_seconds / 60;

@@ -114,7 +114,8 @@ impl Register {
         let corrected = start_by_new_clock(from, until, layout);
         let from = corrected.map_or(from, Moment::Local);
 
-        // A corrected time counts as an occurrence too, but is the later one even if the earlier row is missing.
+        // A corrected time counts as an occurrence too, but is the later one even if the earlier row is
+        // missing.
         let mut start = self.instant(from, layout)?;
         if let Some(local) = corrected {
             start = layout.clock.seconds(local, true)?;

@@ -363,7 +363,8 @@ impl Cells {
             return Ok(Some(unit));
         }
 
-        // Gas, water and reactive energy are in the same tables. Watts in a spelling that is not known must not vanish with them.
+        // Gas, water and reactive energy are in the same tables. Watts in a spelling that is not known must
+        // not vanish with them.
         let lower = written.to_lowercase();
         if (lower.contains('w') || lower.contains(CYRILLIC_WATT)) && !Heading::read(written).is_derived() {
             return self

@@ -1,4 +1,5 @@
-//! Decides a register's direction, and asks if its daily shape contradicts that. A shape never supplies the answer.
+//! Decides a register's direction, and asks if its daily shape contradicts that. A shape never supplies the
+//! answer.
 
 use std::collections::BTreeSet;
 

@@ -116,7 +116,8 @@ impl RowReader {
         ))
     }
 
-    /// Takes the regular rows that come next, with the effect that [`Self::take`] would have. That must have taken the row before.
+    /// Takes the regular rows that come next, with the effect that [`Self::take`] would have. That must have
+    /// taken the row before.
     pub(super) fn take_run(&mut self, rows: &mut Lookahead<'_>, booking: &mut Booking<'_, '_>) {
         if let Some(runs) = &mut self.runs {
             let Cells { times, places, .. } = &mut self.cells;

@@ -37,7 +37,8 @@ struct Place {
 pub(super) struct Kind {
     /// Its entry in [`Places::keys`].
     key: String,
-    /// The type of the row that followed it last time. Files go through their types in turn, or finish one before the next.
+    /// The type of the row that followed it last time. Files go through their types in turn, or finish one
+    /// before the next.
     successor: usize,
     pub(super) row: RowType,
     pub(super) last_line: u64,
@@ -45,7 +46,8 @@ pub(super) struct Kind {
     pub(super) tallies: Vec<Tally>,
     /// What its rows measure, or their name if that is unknown.
     meaning: Result<RowMeaning, String>,
-    /// If its rows are of a battery or the grid: the types of row that a number other than 0 in them puts in doubt.
+    /// If its rows are of a battery or the grid: the types of row that a number other than 0 in them puts in
+    /// doubt.
     pub(super) doubts: Vec<String>,
     /// One for each series.
     places: Vec<SeriesPlaces>,
@@ -468,7 +470,8 @@ impl Places {
             booking,
             report,
         };
-        // A counter may still hold many readings, and a fallback must come after the values that take precedence over it.
+        // A counter may still hold many readings, and a fallback must come after the values that take
+        // precedence over it.
         self.places.sort_by_key(|place| place.rank);
         for place in &mut self.places {
             place.register.finish(&mut out);
@@ -506,7 +509,8 @@ fn report_power_beside_energy(series: &Series, name: &str, out: &mut Output<'_, 
     }
 }
 
-/// Whether a column of power names another load than its meter's columns of energy, as `Wallbox (kW)` does beside `Import (kWh)`.
+/// Whether a column of power names another load than its meter's columns of energy, as `Wallbox (kW)` does
+/// beside `Import (kWh)`.
 fn adds_to_energy(layout: &Layout, power: &Series) -> bool {
     if !power.is_power() || power.spare_for.is_some() || power.rank.form == Form::Power {
         return false;

@@ -1,4 +1,5 @@
-//! Parses regular rows into blocks. A regular row has a later quarter-hour than the row before, and only simple numbers and gaps.
+//! Parses regular rows into blocks. A regular row has a later quarter-hour than the row before, and only
+//! simple numbers and gaps.
 
 use super::tally;
 use super::time::Times;
@@ -10,8 +11,8 @@ use crate::table::lookahead::Lookahead;
 use crate::table::register::lane::{Block, RowTime};
 use crate::table::stamp::Stamp;
 
-/// Cells in a block, unless that gives fewer or more rows than these. Each block loads the state of every register into the
-/// processor's caches again, so a wide table needs many rows in it.
+/// Cells in a block, unless that gives fewer or more rows than these. Each block loads the state of every
+/// register into the processor's caches again, so a wide table needs many rows in it.
 const BLOCK_CELLS: usize = if cfg!(test) { 100 } else { 100_000 };
 const MIN_BLOCK_ROWS: usize = 8;
 const MAX_BLOCK_ROWS: usize = 256;

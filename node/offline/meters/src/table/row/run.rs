@@ -1,12 +1,16 @@
-//! The fast path for tables with a row per quarter-hour and a column per series: books runs of regular rows in blocks.
+//! The fast path for tables with a row per quarter-hour and a column per series: books runs of regular rows
+//! in blocks.
 //!
-//! Row by row, a wide table touches more state than the processor's caches hold. A block passes three stages instead:
+//! Row by row, a wide table touches more state than the processor's caches hold. A block passes three stages
+//! instead:
 //!
-//! 1. Its rows are parsed into numbers. The first row that is not regular ends the run, and is left to the general code.
+//! 1. Its rows are parsed into numbers. The first row that is not regular ends the run, and is left to the
+//!    general code.
 //! 2. Each register takes its column, and the amounts are remembered for finding repeats.
 //! 3. The amounts are rounded and passed to the sink, row by row as in the general code.
 //!
-//! Stage 2 shares no state with the others, so for large blocks it runs on a second thread, with the same result.
+//! Stage 2 shares no state with the others, so for large blocks it runs on a second thread, with the same
+//! result.
 
 use std::sync::LazyLock;
 use std::sync::mpsc::channel;
@@ -27,8 +31,8 @@ use crate::table::register::lane::{Block, Lane};
 
 /// Cells in a block that make a second thread worthwhile.
 const MIN_THREAD_CELLS: usize = if cfg!(test) { 97 } else { 10_000 };
-/// Columns that stage 2 copies and clears together, row by row. Going down a column of a block that the other core has just used
-/// would wait for one cache miss after another.
+/// Columns that stage 2 copies and clears together, row by row. Going down a column of a block that the other
+/// core has just used would wait for one cache miss after another.
 const TILE_COLUMNS: usize = if cfg!(test) { 3 } else { 32 };
 /// Blocks that are parsed ahead of the one that goes to the sink.
 const BLOCKS_AHEAD: usize = 2;
@@ -43,7 +47,8 @@ pub(super) struct Runs {
     time_columns: Vec<usize>,
     time_cells: Vec<String>,
     block: Block,
-    /// Consecutive attempts that took no row. After each, one more row passes before the next, so that irregular tables lose little.
+    /// Consecutive attempts that took no row. After each, one more row passes before the next, so that
+    /// irregular tables lose little.
     failures: u32,
     /// Rows that are left to the general code before the next attempt.
     pause_rows: u32,
@@ -140,7 +145,8 @@ struct Lanes<'a> {
 }
 
 impl<'a> Lanes<'a> {
-    /// Finds the registers that can take regular rows, and tells the parser their columns. `None` if no run can start.
+    /// Finds the registers that can take regular rows, and tells the parser their columns. `None` if no run
+    /// can start.
     fn new(parser: &mut Parser<'_>, places: &'a mut Places, booking: &Booking<'_, '_>) -> Option<Self> {
         let kind = places.last_kind()?;
         if kind.is_taken() != Ok(true) {
@@ -239,8 +245,8 @@ fn convert(block: &mut Block, lanes: &mut [Lane<'_>], series: &[usize], repeats:
     repeats.remember_grid(series, &block.booked);
 }
 
-/// Books a full block and the rest of its run, with `convert` on a second thread. Does nothing and returns `false` if the system
-/// refuses a thread.
+/// Books a full block and the rest of its run, with `convert` on a second thread. Does nothing and returns
+/// `false` if the system refuses a thread.
 fn on_two_threads(
     first: &mut Block,
     next: &mut impl FnMut(&mut Block) -> bool,

@@ -178,7 +178,8 @@ impl Times {
     }
 }
 
-/// The seconds from midnight to the end of a numbered interval, if it has a value and not every day is that long.
+/// The seconds from midnight to the end of a numbered interval, if it has a value and not every day is that
+/// long.
 pub(super) fn late_interval_end(layout: &Layout, cells: &[String]) -> Option<i64> {
     let TimeColumns::Hour { hour, names, .. } = layout.when else {
         return None;

@@ -43,7 +43,8 @@ impl Model {
         self.member[member].contact.is_unmetered
     }
 
-    /// Returns each member's meters. One that is listed more than once belongs to a member only during the membership.
+    /// Returns each member's meters. One that is listed more than once belongs to a member only during the
+    /// membership.
     pub(crate) fn meters(&self) -> Vec<Vec<Meter>> {
         let mut counts = BTreeMap::<&str, usize>::new();
         for id in self.member.iter().flat_map(meters_of) {
@@ -102,8 +103,8 @@ impl Model {
         CommunityError::about(id, message)
     }
 
-    /// Matches the members' meters with the values at hand. `extent` returns the epochs from a meter's first value to its last, and
-    /// `unknown` the error for a meter that should have values but has none.
+    /// Matches the members' meters with the values at hand. `extent` returns the epochs from a meter's first
+    /// value to its last, and `unknown` the error for a meter that should have values but has none.
     pub(crate) fn assign_meters(
         &self,
         extent: impl Fn(&str) -> Option<Range<u64>>,

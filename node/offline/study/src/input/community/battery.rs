@@ -151,7 +151,8 @@ impl BatteryBlock {
         self.members.iter().any(|pattern| matches(pattern, member))
     }
 
-    /// Whether it is neither a car nor a flexible load, which have a demand of their own and are part of the baseline.
+    /// Whether it is neither a car nor a flexible load, which have a demand of their own and are part of the
+    /// baseline.
     pub(crate) fn is_stationary(&self) -> bool {
         self.trips.is_none() && self.serves.is_none()
     }
@@ -188,7 +189,8 @@ impl BatteryBlock {
             .map_or(largest_need.min(self.capacity.0), |initial| initial.0)
     }
 
-    /// Returns the watt-hours that a stationary battery has delivered from its initial charge, if it ends with `stored`.
+    /// Returns the watt-hours that a stationary battery has delivered from its initial charge, if it ends
+    /// with `stored`.
     pub(crate) fn initial_delivery(&self, stored: i64) -> i64 {
         (self.initial_charge() - stored).max(0) * self.efficiency() / WHOLE
     }
@@ -282,8 +284,8 @@ impl Model {
         self.check_served_meters()
     }
 
-    /// Returns the baseline: no trading and no stationary batteries. Cars and flexible loads still need their energy, and
-    /// charge on arrival.
+    /// Returns the baseline: no trading and no stationary batteries. Cars and flexible loads still need their
+    /// energy, and charge on arrival.
     pub(crate) fn baseline(&self) -> Self {
         let mut baseline = self.without_trading();
         baseline.batteries.retain(|block| !block.is_stationary());

@@ -150,8 +150,8 @@ impl Model {
         Err(CommunityError::about(name, message))
     }
 
-    /// Nobody may sell more than 100 % on any day. Contracts for difference count separately, since they can hedge energy that is
-    /// delivered to somebody else.
+    /// Nobody may sell more than 100 % on any day. Contracts for difference count separately, since they can
+    /// hedge energy that is delivered to somebody else.
     fn check_shares_of_production(&self) -> Result<(), CommunityError> {
         let mut shares = BTreeMap::<_, Vec<(Period, i64)>>::new();
         for ppa in &self.ppa {

@@ -62,7 +62,8 @@ impl Model {
         loads.map(|load| (load.meter, load.member)).collect()
     }
 
-    /// Returns the community with its flexible loads running as they were metered; `None` if they do so already.
+    /// Returns the community with its flexible loads running as they were metered; `None` if they do so
+    /// already.
     pub(crate) fn without_shifting(&self) -> Option<Self> {
         let shifts = |block: &BatteryBlock| block.serves.is_some() && block.control != Control::OnArrival;
         if !self.batteries.iter().any(shifts) {

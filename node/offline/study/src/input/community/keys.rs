@@ -88,7 +88,8 @@ impl Model {
         }
     }
 
-    /// Returns the buyers of one key after another, each with the days on which the key applies and it is a member.
+    /// Returns the buyers of one key after another, each with the days on which the key applies and it is a
+    /// member.
     pub(crate) fn dated_buyers(&self) -> Vec<(Buyer, Period)> {
         let mut keys = self.keys();
         if let Some(operation) = &self.operation {

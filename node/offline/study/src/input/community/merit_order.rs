@@ -25,8 +25,8 @@ impl Model {
         false
     }
 
-    /// Whether competing sellers of equal priority are served in the order of the file. Without `[operation]` they draw lots, which
-    /// a cluster can't repeat, because they depend on the ages of its contracts.
+    /// Whether competing sellers of equal priority are served in the order of the file. Without `[operation]`
+    /// they draw lots, which a cluster can't repeat, because they depend on the ages of its contracts.
     pub(crate) fn breaks_ties_by_file(&self) -> bool {
         self.operation.is_some() && self.has_competing_sellers()
     }
@@ -36,8 +36,8 @@ impl Model {
         self.has_competing_sellers() && self.priority_ranks().iter().any(|rank| *rank > 1)
     }
 
-    /// Returns the priorities of the agreements that deliver energy, renumbered from 1 without gaps. That leaves room for sharing
-    /// behind them, whatever numbers the file uses.
+    /// Returns the priorities of the agreements that deliver energy, renumbered from 1 without gaps. That
+    /// leaves room for sharing behind them, whatever numbers the file uses.
     fn priority_ranks(&self) -> Vec<usize> {
         ranks(self.physical_agreements().map(Ppa::priority))
     }

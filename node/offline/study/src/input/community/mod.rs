@@ -220,7 +220,8 @@ impl Model {
         self.ppa.iter().filter(|ppa| ppa.delivery != Delivery::Cfd)
     }
 
-    /// Returns the ages of the agreements that deliver energy. Void ones count as the newest, so that they change no seller's turn.
+    /// Returns the ages of the agreements that deliver energy. Void ones count as the newest, so that they
+    /// change no seller's turn.
     pub(crate) fn agreement_ages(&self) -> Vec<u64> {
         let void = Vec::from_iter(self.physical_agreements().map(Ppa::is_void));
         let mut order: Vec<usize> = (0..void.len()).collect();

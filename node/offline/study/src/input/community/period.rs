@@ -98,7 +98,8 @@ pub(crate) fn overlap<T: Copy + Default + Ord>(one: &Range<T>, other: &Range<T>)
     }
 }
 
-/// Converts local times to epochs; an open end is `u64::MAX`. A time that the clock shows twice is taken as the first.
+/// Converts local times to epochs; an open end is `u64::MAX`. A time that the clock shows twice is taken as
+/// the first.
 pub(crate) fn epochs_of(time: &Range<DateTime>, clock: &Clock) -> Range<u64> {
     let epoch = |time: DateTime| match time.year() {
         ..1970 => 0,
@@ -110,7 +111,8 @@ pub(crate) fn epochs_of(time: &Range<DateTime>, clock: &Clock) -> Range<u64> {
     epoch(time.start)..epoch(time.end)
 }
 
-/// Returns the first day on which dated amounts add up to more than `limit` (`None` if they do from the start), and their sum.
+/// Returns the first day on which dated amounts add up to more than `limit` (`None` if they do from the
+/// start), and their sum.
 pub(super) fn first_excess(amounts: &[(Period, i64)], limit: i64) -> Option<(Option<Date>, i64)> {
     let mut changes = BTreeMap::<Option<Date>, i64>::new();
     for (period, amount) in amounts.iter().filter(|(period, _)| !period.time().is_empty()) {
@@ -184,7 +186,8 @@ impl<'de> Deserialize<'de> for Bound {
     }
 }
 
-/// Parses a list such as `mon-fri, sun` into a bit for each of `names`. A range may wrap around, as `nov-feb` does.
+/// Parses a list such as `mon-fri, sun` into a bit for each of `names`. A range may wrap around, as `nov-feb`
+/// does.
 fn selection(text: &str, names: &[&str], allows_numbers: bool) -> Option<u16> {
     let index = |word: &str| {
         let word = word.trim().to_lowercase();

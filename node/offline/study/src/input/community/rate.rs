@@ -1,4 +1,5 @@
-//! A price or CO2 intensity that is constant or follows a series: `"30 ct"`, or `{ series = "spot", times = "119 %", plus = "3 ct" }`.
+//! A price or CO2 intensity that is constant or follows a series: `"30 ct"`, or
+//! `{ series = "spot", times = "119 %", plus = "3 ct" }`.
 
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};

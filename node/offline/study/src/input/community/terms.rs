@@ -33,7 +33,8 @@ pub(crate) enum Measure {
 }
 
 impl SeriesBlock {
-    /// Returns what the series measures, and how many millionths of its unit make one unit of a [`Price`] or an [`crate::Intensity`].
+    /// Returns what the series measures, and how many millionths of its unit make one unit of a [`Price`] or
+    /// an [`crate::Intensity`].
     pub(crate) fn measure(&self, currency: &str) -> Option<(Measure, i64)> {
         Self::measure_of(&self.unit, currency)
     }

@@ -1,4 +1,5 @@
-//! The entries of `at` in tariffs, agreements and `[sharing]`: conditions, and the terms that apply while they hold.
+//! The entries of `at` in tariffs, agreements and `[sharing]`: conditions, and the terms that apply while
+//! they hold.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,8 @@ use super::{SharingKey, SharingPrice};
 use crate::input::price_rule::PriceRule;
 use crate::input::quantity::{MonthlyFee, Price, Share};
 
-/// Declares an entry as written. With serde's `flatten`, errors would lose their lines and unknown keys would pass.
+/// Declares an entry as written. With serde's `flatten`, errors would lose their lines and unknown keys would
+/// pass.
 macro_rules! entry {
     ($vis:vis $name:ident { $($field:ident: $type:ty,)* }) => {
         #[derive(Deserialize)]

@@ -1,4 +1,5 @@
-//! Reads a CSV or Parquet file with rows for a quarter-hour and a member: schedules, bids, forecasts and trades.
+//! Reads a CSV or Parquet file with rows for a quarter-hour and a member: schedules, bids, forecasts and
+//! trades.
 
 mod cell;
 mod parquet_file;
@@ -57,7 +58,8 @@ fn unreadable(path: &Path, reason: String) -> Error {
     Error::File(path.to_owned(), meters::Error::Unreadable(reason))
 }
 
-/// Finds members or variants by the name in a cell, which may have the apostrophe that the results' CSV files add.
+/// Finds members or variants by the name in a cell, which may have the apostrophe that the results' CSV files
+/// add.
 pub(crate) struct Names(BTreeMap<String, u32>);
 
 impl Names {
@@ -138,8 +140,8 @@ impl Layout {
 /// Takes a row, whose cells are fetched by their index in [`Layout::places`].
 type Record<'r> = dyn for<'a> FnMut(Line, &Layout, &dyn Fn(usize) -> Cell<'a>) -> Result<(), String> + 'r;
 
-/// Passes each row to `take`, which may refuse it with a reason. `columns` are those besides the time and `member`; others are
-/// ignored.
+/// Passes each row to `take`, which may refuse it with a reason. `columns` are those besides the time and
+/// `member`; others are ignored.
 pub(crate) fn read<const N: usize>(
     path: &Path,
     community: &Model,

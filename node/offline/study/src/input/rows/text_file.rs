@@ -77,7 +77,8 @@ pub(super) fn read(
     Ok(())
 }
 
-/// Returns the first row that names the time and the column `key`, or else the first row, in lower case. Rows above it go to `title`.
+/// Returns the first row that names the time and the column `key`, or else the first row, in lower case. Rows
+/// above it go to `title`.
 fn heading(
     records: &mut Records,
     key: &str,

@@ -4,7 +4,8 @@ use crate::CommunityError;
 use crate::input::community::terms::{Measure, SeriesBlock};
 use crate::input::currency;
 
-/// Currencies of power exchanges. Unlike other codes, which may be words or areas, they count anywhere in a heading.
+/// Currencies of power exchanges. Unlike other codes, which may be words or areas, they count anywhere in a
+/// heading.
 const CODES: &str = "AUD BGN BRL CAD CHF CZK DKK EUR GBP HUF INR JPY NOK NZD PLN RON RSD SEK UAH USD";
 /// Local signs in lower case, and the currencies that each may stand for.
 const SIGNS: &[(&str, &str)] = &[

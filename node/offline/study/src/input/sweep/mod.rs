@@ -83,7 +83,8 @@ impl Sweep {
         Ok(())
     }
 
-    /// Lets a path such as `market.bids.random` apply to every auction, unless some already have such a table.
+    /// Lets a path such as `market.bids.random` apply to every auction, unless some already have such a
+    /// table.
     fn add_market_tables(&self, files: &mut [(String, Table)]) {
         for axis in &self.axes {
             let inner = axis
@@ -108,8 +109,9 @@ impl Sweep {
         }
     }
 
-    /// Finds the axes that apply to each variant, and checks the size of the sweep before anything is expanded. A variant that lacks
-    /// the block of a path is not swept along it; a path that applies to no variant is an error.
+    /// Finds the axes that apply to each variant, and checks the size of the sweep before anything is
+    /// expanded. A variant that lacks the block of a path is not swept along it; a path that applies to no
+    /// variant is an error.
     pub(crate) fn plan(&self, mut files: Vec<(String, Table)>) -> Result<Vec<Base<'_>>, CommunityError> {
         self.add_market_tables(&mut files);
         let mut bases = Vec::new();
@@ -233,7 +235,8 @@ fn expand(range: &Table) -> Result<Vec<Value>, String> {
             "the range has more than {most} values; a study has at most {most} variants"
         ));
     }
-    // No value has more decimals than `from` and `step` were written with; further ones are floating-point error.
+    // No value has more decimals than `from` and `step` were written with; further ones are floating-point
+    // error.
     let decimals = |number: f64| {
         number
             .to_string()

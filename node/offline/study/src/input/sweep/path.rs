@@ -57,7 +57,8 @@ pub(super) fn check(path: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Sets the value at a path. Recursion follows only what the file has, so its depth does not depend on the path.
+/// Sets the value at a path. Recursion follows only what the file has, so its depth does not depend on the
+/// path.
 pub(super) fn set(table: &mut Table, path: &str, value: &Value) -> Result<(), Miss> {
     let Some((key, rest)) = path.split_once('.') else {
         table.insert(path.to_owned(), value.clone());
@@ -79,7 +80,8 @@ pub(super) fn set(table: &mut Table, path: &str, value: &Value) -> Result<(), Mi
     }
 }
 
-/// Sets the value in the block that `path` begins with: one by its name, all by `*`, or the only one without a name.
+/// Sets the value in the block that `path` begins with: one by its name, all by `*`, or the only one without
+/// a name.
 fn set_in_blocks(key: &str, blocks: &mut [Value], path: &str, value: &Value) -> Result<(), Miss> {
     let name_of = |block: &Table| block.get("name").and_then(Value::as_str).map(str::to_owned);
     let mut blocks: Vec<&mut Table> = blocks.iter_mut().filter_map(Value::as_table_mut).collect();

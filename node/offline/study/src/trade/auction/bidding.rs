@@ -136,7 +136,8 @@ impl Bidding {
         }
     }
 
-    /// Writes the quarter-hour's book. Unless the orders are imported, it also sets each member's error of forecast.
+    /// Writes the quarter-hour's book. Unless the orders are imported, it also sets each member's error of
+    /// forecast.
     pub(super) fn place(
         &mut self,
         quarter: &Quarter,

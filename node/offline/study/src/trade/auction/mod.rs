@@ -1,7 +1,8 @@
 //! The stage of the double auction, or of a table of trades in its place (docs/guides/markets.md).
 //!
-//! [`Auction::clear`] runs before sharing and [`Auction::deliver`] after it, so that sharing sees only what the auction leaves to it
-//! and never a fill that the meter doesn't back. Energy is signed: a need or a purchase is positive.
+//! [`Auction::clear`] runs before sharing and [`Auction::deliver`] after it, so that sharing sees only what
+//! the auction leaves to it and never a fill that the meter doesn't back. Energy is signed: a need or a
+//! purchase is positive.
 
 mod bidding;
 
@@ -246,7 +247,8 @@ impl Auction {
         }
     }
 
-    /// Delivers the fills. Deviations that reach the grid are charged the imbalance price in place of the supplier's.
+    /// Delivers the fills. Deviations that reach the grid are charged the imbalance price in place of the
+    /// supplier's.
     pub(super) fn deliver(&self, quarter: &mut Quarter, totals: &mut Totals) {
         if let Mechanism::Table(table) = &self.mechanism {
             // A member may both buy and sell.

@@ -10,7 +10,8 @@ use crate::input::community::lines::{Line, Tree};
 const MAX_MAP_MEMBERS: usize = 40;
 const MAX_MAP_PERIODS: usize = 768;
 
-/// By step and member: the unserved watt-hours, or the curtailed ones if negative. Steps without a cut take no row.
+/// By step and member: the unserved watt-hours, or the curtailed ones if negative. Steps without a cut take
+/// no row.
 #[derive(Clone)]
 pub(super) struct Cuts {
     members: usize,

@@ -179,8 +179,8 @@ impl Dispatcher {
         }
     }
 
-    /// Returns, by unit, the charge that a planned battery would have before the next `epoch` if no line had interfered. It includes
-    /// agents' decisions, so that those are not undone. Other units have 0.
+    /// Returns, by unit, the charge that a planned battery would have before the next `epoch` if no line had
+    /// interfered. It includes agents' decisions, so that those are not undone. Other units have 0.
     pub(in crate::trade) fn targets(&self, epoch: u64) -> Vec<i64> {
         if !self.targets.is_empty() {
             return self.targets.clone();
@@ -195,7 +195,8 @@ impl Dispatcher {
         unlimited.units.iter().map(target).collect()
     }
 
-    /// Continues with the [targets](Self::targets) that another dispatcher of the same batteries has before `epoch`.
+    /// Continues with the [targets](Self::targets) that another dispatcher of the same batteries has before
+    /// `epoch`.
     pub(in crate::trade) fn adopt_targets(&mut self, other: &Self, epoch: u64) {
         self.targets = other.targets(epoch);
     }
@@ -230,7 +231,8 @@ impl Dispatcher {
         let mut net = 0;
         let units = &setup.unlimited.units;
         for (index, unit) in units.iter().enumerate() {
-            // As in planning, each battery sees its owner's load with the batteries before it, and the later flexible loads as metered.
+            // As in planning, each battery sees its owner's load with the batteries before it, and the later
+            // flexible loads as metered.
             if owner != Some(unit.member) {
                 owner = Some(unit.member);
                 let own = units[index..]
@@ -313,7 +315,8 @@ impl Dispatcher {
             let stored_wh = if energy_wh == wished.step.energy_wh {
                 wished.step.stored_wh
             } else {
-                // The battery takes exactly this energy. Rounding it would lead to the same state, but overload the line.
+                // The battery takes exactly this energy. Rounding it would lead to the same state, but
+                // overload the line.
                 let battery = &setup.kind(index).battery;
                 Step::nearest(battery, step, wished.stored_before_wh, energy_wh).stored_wh
             };
@@ -395,8 +398,8 @@ impl Plan {
         })
     }
 
-    /// Replaces consecutive epochs of a plan, starting from the charges that the plan has before the `first`. `rows` has
-    /// their meter values, and `decision` is given a member and the index of one of its batteries.
+    /// Replaces consecutive epochs of a plan, starting from the charges that the plan has before the `first`.
+    /// `rows` has their meter values, and `decision` is given a member and the index of one of its batteries.
     pub(in crate::trade) fn dispatch(
         &mut self,
         dispatcher: &mut Dispatcher,

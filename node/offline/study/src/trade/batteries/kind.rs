@@ -26,10 +26,12 @@ impl Step {
 
 /// What a battery wishes for if no agent decides.
 pub(super) enum Wish {
-    /// `own-use`, as this battery would do it. A car's also aims at the charge that it should end the study with.
+    /// `own-use`, as this battery would do it. A car's also aims at the charge that it should end the study
+    /// with.
     Balance(Battery),
     FullPower,
-    /// A flexible load under `on-arrival`. It refills its store like a car, but the lines can no more shift its demand than any load.
+    /// A flexible load under `on-arrival`. It refills its store like a car, but the lines can no more shift
+    /// its demand than any load.
     AsMetered,
     /// A given schedule.
     Schedule,

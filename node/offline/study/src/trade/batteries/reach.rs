@@ -79,7 +79,8 @@ pub(super) struct Reach {
     pub(super) members: Vec<Access>,
     /// In merit order.
     pub(super) rivals: Vec<Rival>,
-    /// Those that matter to the owners who take no part in sharing or a market, and are therefore planned in turn.
+    /// Those that matter to the owners who take no part in sharing or a market, and are therefore planned in
+    /// turn.
     pub(super) contracts: Vec<Contract>,
     /// Whether any pooled surplus can meet any pooled need.
     is_open: bool,
@@ -170,7 +171,8 @@ impl Reach {
         rivals
     }
 
-    /// Whether the joint load only estimates what agreements deliver, so that no bound on its cost holds for the bills.
+    /// Whether the joint load only estimates what agreements deliver, so that no bound on its cost holds for
+    /// the bills.
     pub(super) fn is_estimate(&self) -> bool {
         !self.rivals.is_empty() || self.members.iter().any(|member| !member.links.is_empty())
     }
@@ -245,7 +247,8 @@ impl Access {
         prorate(net, self.pooled_on(net, date), WHOLE)
     }
 
-    /// Returns the part of the member's net load that counts for the joint plan. `production` gives any member's in that quarter-hour.
+    /// Returns the part of the member's net load that counts for the joint plan. `production` gives any
+    /// member's in that quarter-hour.
     pub(super) fn reachable(&self, net: i64, date: Date, production: impl Fn(usize) -> i64) -> i64 {
         if !self.is_connected(date) {
             return 0;

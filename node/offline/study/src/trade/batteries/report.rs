@@ -58,7 +58,8 @@ impl Unit {
         }
     }
 
-    /// Returns the watt-hours that a flexible load put off and drew later. What it never makes up for is not shifted.
+    /// Returns the watt-hours that a flexible load put off and drew later. What it never makes up for is not
+    /// shifted.
     fn shifted(&self) -> Option<i64> {
         let steps = self.demand.as_ref()?.iter().zip(&self.schedule);
         let made_up = steps.map(|(demand, drawn)| i64::from(drawn - demand).max(0));

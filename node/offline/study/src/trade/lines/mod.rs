@@ -1,10 +1,12 @@
-//! Keeps one step within the limits of a tree of lines (docs/guides/lines.md). [`Solver::step`] is a pure function.
+//! Keeps one step within the limits of a tree of lines (docs/guides/lines.md). [`Solver::step`] is a pure
+//! function.
 //!
-//! The six stages in which members give way lie on one axis, from curtailing everything to serving nothing, and what the members
-//! wish for is in the middle. A point on it is a [`Level`]. A line's flow falls as the level rises, and is linear between the levels
-//! at which a stage ends or a lower line becomes full. So each line has a range of levels that it can carry, and takes the one that
-//! is nearest to its parent's. Levels are exact fractions. Only the last pass rounds, and it moves no member and no line by a whole
-//! watt-hour, so the limits, which are whole numbers, still hold.
+//! The six stages in which members give way lie on one axis, from curtailing everything to serving nothing,
+//! and what the members wish for is in the middle. A point on it is a [`Level`]. A line's flow falls as the
+//! level rises, and is linear between the levels at which a stage ends or a lower line becomes full. So each
+//! line has a range of levels that it can carry, and takes the one that is nearest to its parent's. Levels
+//! are exact fractions. Only the last pass rounds, and it moves no member and no line by a whole watt-hour,
+//! so the limits, which are whole numbers, still hold.
 
 mod level;
 #[cfg(test)]
@@ -26,7 +28,8 @@ pub(super) struct Battery {
     pub(super) member: usize,
     /// Whether it also gives way beyond the point at which its owner's meter shows zero.
     pub(super) is_shared: bool,
-    /// The watt-hours that it charges, or discharges if negative: its wish before the step, and its assignment afterwards.
+    /// The watt-hours that it charges, or discharges if negative: its wish before the step, and its
+    /// assignment afterwards.
     pub(super) energy: i64,
 }
 
@@ -40,7 +43,8 @@ pub(super) struct ChargeRange {
 /// What the solver knows about a line.
 #[derive(Clone, Copy)]
 struct LineState {
-    /// At the start of each stage and at the end of the last: the flow of its own members, and that with the lower lines.
+    /// At the start of each stage and at the end of the last: the flow of its own members, and that with the
+    /// lower lines.
     own: [i64; STAGES + 1],
     all: [i64; STAGES + 1],
     /// The lowest and the highest level that it can carry.
@@ -90,7 +94,8 @@ enum Taker {
 pub(super) struct Solver {
     /// By line: the watt-hours towards the members, or away from them if negative.
     pub(super) flows: Vec<i64>,
-    /// By member: its unserved watt-hours, or its curtailed ones if negative. Empty if the lines carry all wishes.
+    /// By member: its unserved watt-hours, or its curtailed ones if negative. Empty if the lines carry all
+    /// wishes.
     pub(super) cuts: Vec<i64>,
     /// By member: what its meter shows.
     meters: Vec<i64>,
@@ -108,8 +113,9 @@ pub(super) struct Solver {
 impl Solver {
     /// Assigns the batteries their energy, and sets [`Self::flows`] and [`Self::cuts`].
     ///
-    /// `loads` has each member's use minus production. `batteries` are sorted by member, and give way in that order. `range`
-    /// returns the least and the most that the battery with an index can charge, and is called only if a limit binds.
+    /// `loads` has each member's use minus production. `batteries` are sorted by member, and give way in that
+    /// order. `range` returns the least and the most that the battery with an index can charge, and is called
+    /// only if a limit binds.
     pub(super) fn step(
         &mut self,
         tree: &Tree,
@@ -263,7 +269,8 @@ impl Solver {
         }
     }
 
-    /// Returns the lowest level at which a line's flow is `target`. There is one if the target is between the flows at both ends.
+    /// Returns the lowest level at which a line's flow is `target`. There is one if the target is between the
+    /// flows at both ends.
     fn search(&mut self, tree: &Tree, line: usize, target: i64) -> Level {
         let Some(stage) = self.lines[line].all.iter().rposition(|flow| *flow > target) else {
             return Level::start_of(CURTAIL);
@@ -327,7 +334,8 @@ impl Solver {
         self.pieces[line]
     }
 
-    /// Gives each line the level in its range that is nearest to its parent's, and adds up the room at those levels.
+    /// Gives each line the level in its range that is nearest to its parent's, and adds up the room at those
+    /// levels.
     fn choose_levels(&mut self, tree: &Tree) {
         // With `batteries_first`, batteries give way until the root imports nothing, but no load is cut for
         // it.

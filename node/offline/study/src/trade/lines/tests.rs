@@ -141,7 +141,8 @@ impl Case {
             .filter(move |(index, line)| (*index..line.end).contains(&own))
     }
 
-    /// Restates the model in floating point, with bisection. A level goes from -3, where all is curtailed, to 3.
+    /// Restates the model in floating point, with bisection. A level goes from -3, where all is curtailed,
+    /// to 3.
     fn meter_at(&self, member: usize, level: f64) -> f64 {
         let sign = if level < 0.0 { -1.0 } else { 1.0 };
         let mut excess = sign * self.meters(&self.batteries)[member] as f64;

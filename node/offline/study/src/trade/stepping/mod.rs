@@ -1,7 +1,7 @@
 //! A market that agents drive one quarter-hour at a time, with their batteries and their orders.
 //!
-//! It calls [`Market::step`] as a study does, and treats the agents' actions like schedules and bids from files. A study of the
-//! saved files therefore gives the same bills.
+//! It calls [`Market::step`] as a study does, and treats the agents' actions like schedules and bids from
+//! files. A study of the saved files therefore gives the same bills.
 
 mod ranges;
 mod save;
@@ -69,7 +69,8 @@ pub struct Action {
     pub price: i64,
 }
 
-/// What an agent knows before a quarter-hour. Energy in watt-hours, prices in millionths of the currency per kWh.
+/// What an agent knows before a quarter-hour. Energy in watt-hours, prices in millionths of the currency per
+/// kWh.
 #[derive(Clone, Debug)]
 pub struct Observation {
     /// On the local clock, from 0 to 95.
@@ -276,7 +277,8 @@ impl SteppedMarket {
         self.run = self.start.clone();
     }
 
-    /// Starts a run over a part of the period. Batteries begin with the charge that their `control` gives them by then.
+    /// Starts a run over a part of the period. Batteries begin with the charge that their `control` gives
+    /// them by then.
     pub fn reset_to(&mut self, window: Range<u64>) -> Result<(), Error> {
         if window.is_empty() || window.start < self.values.first || window.end > self.values.end {
             let clock = meters::Clock::of(self.community.time_zone.as_deref());
@@ -295,8 +297,8 @@ impl SteppedMarket {
         Ok(())
     }
 
-    /// Returns the watt-hours that each agent would buy and sell under agreements in the coming quarter-hour, if all agents' batteries
-    /// were idle. After the period, both are 0.
+    /// Returns the watt-hours that each agent would buy and sell under agreements in the coming quarter-hour,
+    /// if all agents' batteries were idle. After the period, both are 0.
     pub fn preview_agreements(&mut self) -> Vec<[i64; 2]> {
         if self.run.epoch == self.values.end {
             return vec![[0; 2]; self.agents.len()];
@@ -316,7 +318,8 @@ impl SteppedMarket {
             .collect()
     }
 
-    /// Returns each agent's unserved and curtailed watt-hours in the quarter-hour that was traded last, or zeros before the first.
+    /// Returns each agent's unserved and curtailed watt-hours in the quarter-hour that was traded last, or
+    /// zeros before the first.
     #[doc(hidden)]
     pub fn last_cuts(&self) -> Vec<[i64; 2]> {
         let cut = |agent: &Agent| {
@@ -345,7 +348,8 @@ impl SteppedMarket {
         row
     }
 
-    /// Returns what each agent knows. After the last quarter-hour, time, loads and tariffs stay those of the last.
+    /// Returns what each agent knows. After the last quarter-hour, time, loads and tariffs stay those of the
+    /// last.
     pub fn observe(&self) -> Vec<Observation> {
         let epoch = self.run.epoch.min(self.values.end - 1);
         let table = self.run.market.prices();

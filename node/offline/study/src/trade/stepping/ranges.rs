@@ -5,8 +5,8 @@ use crate::input::community::Delivery;
 use crate::input::community::battery::BatteryBlock;
 use crate::input::community::market::Bids;
 
-/// The largest amounts that an agent observes, in watt-hours, while all agents order at most their largest load and at the
-/// suppliers' prices.
+/// The largest amounts that an agent observes, in watt-hours, while all agents order at most their largest
+/// load and at the suppliers' prices.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ObservationRanges {
@@ -14,7 +14,8 @@ pub struct ObservationRanges {
     pub used: i64,
     /// Produced in a quarter-hour.
     pub made: i64,
-    /// The lowest and the highest price of a supplier or an auction, in millionths of the currency per kWh. The range includes 0.
+    /// The lowest and the highest price of a supplier or an auction, in millionths of the currency per kWh.
+    /// The range includes 0.
     pub prices: (i64, i64),
     /// The volume of an auction.
     pub auction_volume: i64,

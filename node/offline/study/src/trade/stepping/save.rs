@@ -12,8 +12,9 @@ use crate::{CommunityError, Error};
 const PART_ROWS: usize = 65_536;
 
 impl SteppedMarket {
-    /// Writes a finished run's schedules and orders, those of all members, into a folder: `schedule-N.parquet` for the Nth
-    /// `[[battery]]` block if it has owners, and `bids.parquet` if there is an auction.
+    /// Writes a finished run's schedules and orders, those of all members, into a folder:
+    /// `schedule-N.parquet` for the Nth `[[battery]]` block if it has owners, and `bids.parquet` if there is
+    /// an auction.
     pub fn save(&self, folder: &Path) -> Result<(), Error> {
         if self.run.window != self.values.epochs() {
             let message = "only an episode over the whole period can be saved; to save a part, give the study only its meter values";

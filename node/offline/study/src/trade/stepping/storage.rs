@@ -1,4 +1,5 @@
-//! Steps a community's batteries and agreements without its auction, which a cluster's market clears before the batteries act.
+//! Steps a community's batteries and agreements without its auction, which a cluster's market clears before
+//! the batteries act.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -29,7 +30,8 @@ pub struct BatteryStep {
     pub clipped: bool,
 }
 
-/// A battery before a quarter-hour: the watt-hours stored, the least and the most that it can charge, and whether it is plugged in.
+/// A battery before a quarter-hour: the watt-hours stored, the least and the most that it can charge, and
+/// whether it is plugged in.
 pub type BatteryState = (i64, i64, i64, bool);
 
 /// How one set of charges compares with another.
@@ -94,7 +96,8 @@ impl Storage {
         self.batteries[member].iter().map(state).collect()
     }
 
-    /// Takes the next step, and returns it by member. `decision` is given a member and the index of one of its batteries.
+    /// Takes the next step, and returns it by member. `decision` is given a member and the index of one of
+    /// its batteries.
     pub(crate) fn step(
         &mut self,
         values: &MeterValues,
@@ -144,8 +147,9 @@ impl Storage {
 
     /// Compares these charges with those of `other`, which is before the same epoch.
     ///
-    /// Both go on without agents, under the plan and the terms of `other`, until their charges meet, because their bills are the same
-    /// from then on. If the meter values end first, the rest counts at the last feed-in price.
+    /// Both go on without agents, under the plan and the terms of `other`, until their charges meet, because
+    /// their bills are the same from then on. If the meter values end first, the rest counts at the last
+    /// feed-in price.
     pub(crate) fn value_over(&self, mut other: Self, values: &MeterValues) -> StoredValue {
         if self.has_met(&other) {
             return StoredValue::default();

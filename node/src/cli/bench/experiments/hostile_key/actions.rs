@@ -1,4 +1,5 @@
-//! The ways in which a key with the roles `operator` and `metering` on [`SCOPE`] can try to grow a node's memory and disk.
+//! The ways in which a key with the roles `operator` and `metering` on [`SCOPE`] can try to grow a node's
+//! memory and disk.
 
 use ledger::market::{MarketKind, MarketTerms, Order, OrderList, PriceRule, Side};
 use ledger::model::allowance::Allowance;

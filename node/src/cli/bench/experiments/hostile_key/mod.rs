@@ -1,7 +1,9 @@
-//! Measures what one key with roles can cost a cluster that keeps its log and seals automatically, and how another key fares meanwhile.
+//! Measures what one key with roles can cost a cluster that keeps its log and seals automatically, and how
+//! another key fares meanwhile.
 //!
-//! The hostile key sends all [`actions::KINDS`] at once to all nodes, and ignores `Retry-After`. The other key books at fixed times,
-//! and its latency counts from those, so a stall counts for every write that it delays.
+//! The hostile key sends all [`actions::KINDS`] at once to all nodes, and ignores `Retry-After`. The other
+//! key books at fixed times, and its latency counts from those, so a stall counts for every write that it
+//! delays.
 
 mod actions;
 
@@ -31,7 +33,8 @@ const TARGET_RSS_BYTES: u64 = 1_000_000_000;
 const TARGET_P99_US: u64 = 1_000_000;
 /// The interval between the other key's writes.
 const INTERVAL: Duration = Duration::from_millis(100);
-/// A hostile client's pause after a refusal. It shares the nodes' cores, and signing without a pause would take them all.
+/// A hostile client's pause after a refusal. It shares the nodes' cores, and signing without a pause would
+/// take them all.
 const PAUSE: Duration = Duration::from_millis(500);
 /// The lifetime of hostile envelopes, for which the nodes store their outcomes.
 const LIFETIME_MS: u64 = 14 * 60 * 1000;

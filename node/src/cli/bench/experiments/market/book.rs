@@ -121,7 +121,8 @@ impl Books {
     }
 }
 
-/// Matches the best bid with the best offer while they cross. Returns the volume, and the middle of the last pair's prices.
+/// Matches the best bid with the best offer while they cross. Returns the volume, and the middle of the last
+/// pair's prices.
 fn match_orders(mut bids: Vec<(i64, i64)>, mut offers: Vec<(i64, i64)>) -> (i64, Option<i64>) {
     bids.sort_unstable();
     offers.sort_unstable_by_key(|offer| Reverse(*offer));

@@ -1,6 +1,8 @@
-//! Measures the time from a market's gate to its clearing's certificate, and the memory that auctions leave behind.
+//! Measures the time from a market's gate to its clearing's certificate, and the memory that auctions leave
+//! behind.
 //!
-//! Every clearing is compared with its orders, and the certificates of the timed ones are verified against the genesis.
+//! Every clearing is compared with its orders, and the certificates of the timed ones are verified against
+//! the genesis.
 
 mod book;
 
@@ -40,12 +42,15 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 const MEMBERS: u64 = 10;
 /// The epochs that get their orders and values together. They are one group in the archive.
 const BATCH: u64 = 96;
-/// Bounded memory must reach its bound during the warm-up, so the log is short. A batch is sealed before it is old enough to archive.
+/// Bounded memory must reach its bound during the warm-up, so the log is short. A batch is sealed before it
+/// is old enough to archive.
 const MEMORY_OPTIONS: &str =
     "[archive]\nafter_epochs = 384\n[log]\nsnapshot_after_entries = 2000\nkeep_entries = 200\n";
-/// How long the nodes keep a seal request's outcome. The usual 15 minutes would cover all epochs here, instead of one.
+/// How long the nodes keep a seal request's outcome. The usual 15 minutes would cover all epochs here,
+/// instead of one.
 const LIFETIME_MS: u64 = 20_000;
-/// The auctions after which the log, the resident epochs and the retained events and outcomes have stopped growing.
+/// The auctions after which the log, the resident epochs and the retained events and outcomes have stopped
+/// growing.
 const WARM_UP: u64 = 3_000;
 /// Memory rises and falls with each snapshot, so the lowest of this many batches counts.
 const WINDOW: usize = 10;
@@ -53,17 +58,19 @@ const WINDOW: usize = 10;
 /// The options of this experiment.
 #[derive(Debug, Clone, Args)]
 pub(super) struct MarketOptions {
-    /// Time auctions from gate to certificate, for this many members (by default 1 000) with one order each and with 100; measure
-    /// the memory per auction. It takes about ten minutes.
+    /// Time auctions from gate to certificate, for this many members (by default 1 000) with one order each
+    /// and with 100; measure the memory per auction. It takes about ten minutes.
     #[arg(long, value_name = "MEMBERS", num_args = 0..=1, default_missing_value = "1000", value_parser = clap::value_parser!(u64).range(2..=10_000))]
     pub(super) market: Option<u64>,
     /// The auctions that are timed with one order per member; a third as many have 100.
     #[arg(long, value_name = "N", default_value_t = 9, requires = "market", value_parser = clap::value_parser!(u64).range(1..=1_000))]
     market_rounds: u64,
-    /// The auctions over which memory is measured, rounded up to a multiple of 96. Fewer than 9 000 shorten the warm-up.
+    /// The auctions over which memory is measured, rounded up to a multiple of 96. Fewer than 9 000 shorten
+    /// the warm-up.
     #[arg(long, value_name = "N", default_value_t = 10_000, requires = "market", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     market_auctions: u64,
-    /// The epoch length while memory is measured. Raise it if the nodes don't keep up, so that clearings share blocks.
+    /// The epoch length while memory is measured. Raise it if the nodes don't keep up, so that clearings
+    /// share blocks.
     #[arg(long, value_name = "MS", default_value_t = 20, requires = "market", value_parser = clap::value_parser!(u64).range(10..=1_000))]
     market_epoch_ms: u64,
 }
@@ -142,7 +149,8 @@ async fn time_gates(setup: &Setup, members: u64, orders_each: u64, rounds: u64) 
     })
 }
 
-/// Runs one market in short epochs, so that each auction has an epoch and a block of its own, as it has in production.
+/// Runs one market in short epochs, so that each auction has an epoch and a block of its own, as it has in
+/// production.
 async fn measure_memory(setup: &Setup, options: &MarketOptions, seals: bool) -> Result<Finding, Failure> {
     let books = &Books {
         members: MEMBERS,
@@ -258,8 +266,8 @@ async fn check_batch(client: &Client, books: &Books, first: u64, seals: bool) ->
     Ok(blocks)
 }
 
-/// Orders for `count` epochs, from the one that `first` picks for the time `lead_ms` from now, and returns that epoch. If its gate
-/// comes first, it doubles `lead_ms` and starts over.
+/// Orders for `count` epochs, from the one that `first` picks for the time `lead_ms` from now, and returns
+/// that epoch. If its gate comes first, it doubles `lead_ms` and starts over.
 async fn order(
     client: &Client,
     books: &Books,

@@ -175,13 +175,15 @@ impl Town {
         Ok(bytes)
     }
 
-    /// A community whose only member has all meters. Its study reads and stores every value, and has next to nothing to trade.
+    /// A community whose only member has all meters. Its study reads and stores every value, and has next to
+    /// nothing to trade.
     pub(super) fn single_member(self) -> String {
         let meters: Vec<String> = (0..self.homes).map(name).collect();
         format!("{}[[member]]\nname = 'all'\nmeters = {meters:?}\n", head())
     }
 
-    /// Lines of twenty homes each, of which the first is the root. The evenings, a fifth of the day, overload all of them.
+    /// Lines of twenty homes each, of which the first is the root. The evenings, a fifth of the day, overload
+    /// all of them.
     pub(super) fn lines(self) -> String {
         let root = format!("[[line]]\nname = 'root'\nimport = '{} W'\n", 290 * self.homes);
         let others = Vec::from_iter((0..self.homes).skip(LINE_HOMES).map(name));
@@ -192,8 +194,8 @@ impl Town {
         std::iter::once(root).chain(lanes).collect()
     }
 
-    /// Like [`Self::community`], with a store in each home that has a heat pump. `kind` has the keys for a battery or a tank.
-    /// Both read the pumps' file, so that they differ only in their stores.
+    /// Like [`Self::community`], with a store in each home that has a heat pump. `kind` has the keys for a
+    /// battery or a tank. Both read the pumps' file, so that they differ only in their stores.
     pub(super) fn with_stores(self, kind: &str, control: &str) -> String {
         let owners = Vec::from_iter(self.homes_with_pumps().map(name));
         let block = format!(

@@ -1,4 +1,5 @@
-//! Times `gridseal study` as a child process on generated files, at two sizes, and checks the energy in its results.
+//! Times `gridseal study` as a child process on generated files, at two sizes, and checks the energy in its
+//! results.
 
 mod files;
 
@@ -16,7 +17,8 @@ use super::super::cluster::TempDir;
 use super::Finding;
 use files::{Shape, Town};
 
-/// The ratio of the two sizes, and of the homes in a wide file to those in the other shapes, which take ten times the bytes.
+/// The ratio of the two sizes, and of the homes in a wide file to those in the other shapes, which take ten
+/// times the bytes.
 const RATIO: u32 = 10;
 /// Between two samples of the child's memory.
 const PAUSE: Duration = Duration::from_millis(10);
@@ -32,7 +34,8 @@ const AUCTION: &str = "[market]\nkind = 'uniform'\nbids = { random = 7 }\n";
 /// The options of this experiment.
 #[derive(Debug, Clone, Args)]
 pub(super) struct StudyOptions {
-    /// Time studies of this many homes (by default 1 000) and of a tenth: reading three shapes of files, sharing, batteries, lines, an auction, flexible loads.
+    /// Time studies of this many homes (by default 1 000) and of a tenth: reading three shapes of files,
+    /// sharing, batteries, lines, an auction, flexible loads.
     #[arg(long = "study", value_name = "HOMES", num_args = 0..=1, default_missing_value = "1000", value_parser = clap::value_parser!(u32).range(10..=10_000))]
     pub(super) homes: Option<u32>,
     /// The days that those studies cover.
@@ -120,10 +123,12 @@ pub(super) async fn run(
     })
 }
 
-/// The studies of one shape of files. A job that measures reading has a single member, so that it computes no trades.
+/// The studies of one shape of files. A job that measures reading has a single member, so that it computes no
+/// trades.
 ///
-/// `sharing` shares energy in proportion to demand, and the others add to that. The lines are overloaded in about a fifth of the
-/// quarter-hours, so that their job includes the cutting of load. The last four jobs have stores in the same homes.
+/// `sharing` shares energy in proportion to demand, and the others add to that. The lines are overloaded in
+/// about a fifth of the quarter-hours, so that their job includes the cutting of load. The last four jobs
+/// have stores in the same homes.
 fn jobs(town: Town, shape: Shape) -> Vec<Job> {
     let job = |name, community, is_optional| Job {
         name,
@@ -209,7 +214,8 @@ async fn time(command: &mut Command, program: &Path) -> Result<Cost, Failure> {
     }
 }
 
-/// Returns the share of the steps in which load was cut, over all variants. The generated names need no quotes.
+/// Returns the share of the steps in which load was cut, over all variants. The generated names need no
+/// quotes.
 fn cut_share(results: &Path) -> Result<f64, Failure> {
     let path = results.join("quarters.csv");
     let table = std::fs::read_to_string(&path).map_err(|error| broken(&path, &error))?;

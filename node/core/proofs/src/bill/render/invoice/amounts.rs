@@ -1,4 +1,5 @@
-//! Who owes whom how much, and the lines that explain it. Amounts are what the billed asset pays, in millionths.
+//! Who owes whom how much, and the lines that explain it. Amounts are what the billed asset pays, in
+//! millionths.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! A bill as a page to send, in the style of a community's invoices. It shows nothing that the proof doesn't contain.
+//! A bill as a page to send, in the style of a community's invoices. It shows nothing that the proof doesn't
+//! contain.
 
 mod amounts;
 mod chart;

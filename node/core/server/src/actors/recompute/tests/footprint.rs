@@ -126,7 +126,8 @@ fn apply_and_archive(both: &mut Both, at: Timestamp, action: Action) {
 
 /// The bytes that each epoch leaves behind with an auction, with seals, or with both.
 fn bytes_per_epoch(trades: bool, seals: bool) -> usize {
-    // Measure a whole number of archive groups and compaction cycles, so that partial ones don't distort the average.
+    // Measure a whole number of archive groups and compaction cycles, so that partial ones don't distort the
+    // average.
     const MEASURED: u64 = 1536;
     const WARM_UP: u64 = 288;
     let (mut both, market, mut before) = (founded(4).0, asset(9), 0);

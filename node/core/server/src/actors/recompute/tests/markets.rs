@@ -1,4 +1,5 @@
-//! The shadow ledger makes the ledger's clearings and backed fills, and contradicts wrong, missing and early clearings.
+//! The shadow ledger makes the ledger's clearings and backed fills, and contradicts wrong, missing and early
+//! clearings.
 
 use ledger::Event;
 use ledger::market::OrderList;

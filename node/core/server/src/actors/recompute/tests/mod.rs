@@ -1,5 +1,6 @@
-//! On random histories, which may adopt rules 2 midway, the shadow ledger makes the same seals as the ledger and reports no
-//! mismatch. The histories include restores from an export, of the whole ledger or of one epoch.
+//! On random histories, which may adopt rules 2 midway, the shadow ledger makes the same seals as the ledger
+//! and reports no mismatch. The histories include restores from an export, of the whole ledger or of one
+//! epoch.
 
 mod footprint;
 mod markets;

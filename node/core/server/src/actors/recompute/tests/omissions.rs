@@ -16,7 +16,8 @@ fn entry(body: Body) -> Entry {
     }
 }
 
-/// The shadow ledger's alarm if the log has `logged`, and the ledger applies `done` and then changes its result.
+/// The shadow ledger's alarm if the log has `logged`, and the ledger applies `done` and then changes its
+/// result.
 fn alarm(both: &mut Both, logged: Body, done: Body, change: impl FnOnce(&mut Applied)) -> String {
     let mut applied = both.ledger.apply(both.index + 1, &entry(done));
     change(&mut applied);
@@ -45,7 +46,8 @@ fn link(below: u8, above: u8) -> Action {
 #[test]
 fn omitting_the_seal_of_an_open_asset_raises_an_alarm() {
     for rules in [1, 2, 3] {
-        // The ledger omits, in turn: a second meter, an upstream that becomes due when its meter is sealed, and the whole block.
+        // The ledger omits, in turn: a second meter, an upstream that becomes due when its meter is sealed,
+        // and the whole block.
         for (meters, done, missing) in [
             (vec![1, 2], seal_under(1), "a2/0"),
             (vec![3], seal_under(3), "a4/0"),

@@ -1,4 +1,5 @@
-//! The shadow ledger follows generated logs of several parties, whose actions may be pending, cosigned, or dated by the ledger.
+//! The shadow ledger follows generated logs of several parties, whose actions may be pending, cosigned, or
+//! dated by the ledger.
 
 use loggen::Log;
 

@@ -1,8 +1,9 @@
 //! Balances: `balancing.balance`, `.unsealedBalance`, `.sealedBalance`, `.isSealed`, `.latestBalances`.
 //!
-//! [`crate::api::wire::sealed`] describes a sealed balance. An open one has the same figures over the current journal; its `clearing`
-//! is what sealing would book, with the sign of `out − in + upstreamenergy`. In `unsealedBalance` its `energy` is `out − in`, as in
-//! EAF. Elsewhere it is the value after sealing, ignoring contracts: energy from the upstream minus energy to it.
+//! [`crate::api::wire::sealed`] describes a sealed balance. An open one has the same figures over the current
+//! journal; its `clearing` is what sealing would book, with the sign of `out − in + upstreamenergy`. In
+//! `unsealedBalance` its `energy` is `out − in`, as in EAF. Elsewhere it is the value after sealing, ignoring
+//! contracts: energy from the upstream minus energy to it.
 
 use ledger::model::seal::SealRef;
 use ledger::{AssetId, Epoch, Ledger, Refusal};

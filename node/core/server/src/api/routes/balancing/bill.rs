@@ -28,7 +28,8 @@ const FORMATS: &[&str] = &[
     "invoice_with_proof",
 ];
 
-/// The estimated memory for one epoch of a proof, in bytes. The estimate for a whole proof is capped at `MAX_BYTES`.
+/// The estimated memory for one epoch of a proof, in bytes. The estimate for a whole proof is capped at
+/// `MAX_BYTES`.
 const EPOCH_BYTES: u64 = 16 << 10;
 const MAX_BYTES: u64 = 128 << 20;
 
@@ -55,7 +56,8 @@ fn edge(json: &Json) -> Result<String, ParseError> {
 async fn check_withheld(request: &ApiRequest, proof: &Proof) -> Result<(), ApiError> {
     let asset = &proof.asset;
     let reader = request.reader;
-    // Whether a group's closing entry is withheld depends on the group's journal. That may be archived, so check those epochs below.
+    // Whether a group's closing entry is withheld depends on the group's journal. That may be archived, so
+    // check those epochs below.
     let mut with_groups = BTreeSet::new();
     {
         let ledger = request.ledger();

@@ -24,8 +24,8 @@ pub(super) async fn partners(request: &ApiRequest, proof: &Proof) -> Result<Vec<
     Ok(partners.collect())
 }
 
-/// The partners whose meters decide what the bill's contracts deliver, each with the sealed epochs in which they do. Those in which
-/// nothing was delivered count too, since the reason may be an estimate of 0.
+/// The partners whose meters decide what the bill's contracts deliver, each with the sealed epochs in which
+/// they do. Those in which nothing was delivered count too, since the reason may be an estimate of 0.
 fn deciding_partners(ledger: &Ledger, proof: &Proof) -> AssetEpochs {
     let sealed: BTreeSet<Epoch> = proof.statements().map(|statement| statement.epoch).collect();
     let ids: BTreeSet<_> = proof

@@ -332,7 +332,8 @@ fn newest_epochs(ledger: &Ledger, search: Option<Search>) -> Vec<(AssetId, Epoch
     };
 
     let newest = assets.into_iter().flat_map(|Asset { id: asset, .. }| {
-        // The root is never sealed, so all its epochs count as open. Its journals are long; read only the newest.
+        // The root is never sealed, so all its epochs count as open. Its journals are long; read only the
+        // newest.
         let epochs: Vec<Epoch> = if *asset == *ROOT {
             ledger.epochs_of(asset, None, 1)
         } else {

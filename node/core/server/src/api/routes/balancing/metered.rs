@@ -1,6 +1,7 @@
 //! `balancing.metered`: the values of many meters and epochs at once.
 //!
-//! It shows only statements of the named meters themselves, so no epoch has to be withheld after a backdated move.
+//! It shows only statements of the named meters themselves, so no epoch has to be withheld after a backdated
+//! move.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,8 @@ use crate::api::reader::Part;
 
 const MAX_METERS: usize = 1000;
 const METERS: &str = "a list of 1 to 1000 asset ids";
-/// The maximum number of statements in a response, and in the journals that are read under one lock of the ledger.
+/// The maximum number of statements in a response, and in the journals that are read under one lock of the
+/// ledger.
 const MAX_STATEMENTS: usize = 20_000;
 /// A response ends once its epochs take this many bytes in the archive.
 const MAX_ARCHIVED_BYTES: u64 = 16 << 20;
@@ -72,7 +74,8 @@ fn readable_meters(request: &ApiRequest) -> Result<BTreeSet<AssetId>, ApiError> 
     Ok(meters.into_iter().collect())
 }
 
-/// The meters' own statements in an epoch that is in memory, in booking order; `None` if their journals are too long.
+/// The meters' own statements in an epoch that is in memory, in booking order; `None` if their journals are
+/// too long.
 fn from_journals(ledger: &Ledger, epoch: Epoch, meters: &BTreeSet<AssetId>) -> Option<Vec<Statement>> {
     let length: usize = meters.iter().map(|meter| ledger.journal_len(meter, epoch)).sum();
     if length > MAX_STATEMENTS {

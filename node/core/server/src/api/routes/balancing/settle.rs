@@ -1,4 +1,5 @@
-//! Settlements: `balancing.addSettlement`, `.addSettlements`, `.setSettlement`, `.setSettlements`, `.addRoster`.
+//! Settlements: `balancing.addSettlement`, `.addSettlements`, `.setSettlement`, `.setSettlements`,
+//! `.addRoster`.
 
 use protocol::actions::settle::{ADD, Mode, SET, batch, roster, single};
 use protocol::request;

@@ -99,7 +99,8 @@ async fn voters(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         },
     };
 
-    // During a membership change, either voter set verifies the block. Return the new one, which also verifies later blocks.
+    // During a membership change, either voter set verifies the block. Return the new one, which also
+    // verifies later blocks.
     let newest = voters.0.last().into_iter().flatten();
     let keys = newest.filter_map(|voter| {
         Some(VoterKey {

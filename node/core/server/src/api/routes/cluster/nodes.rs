@@ -63,7 +63,8 @@ async fn own_dial_outs(request: &ApiRequest) -> Vec<DialOut<Value>> {
     members
 }
 
-/// Fills in the missing statuses of the nodes that only dial out, from this node's peer links or else from those of the others.
+/// Fills in the missing statuses of the nodes that only dial out, from this node's peer links or else from
+/// those of the others.
 async fn add_dial_outs(request: &ApiRequest, nodes: &[ClusterNode], statuses: &mut [Result<Value, String>]) {
     if statuses.iter().all(Result::is_ok) {
         return;
@@ -114,7 +115,8 @@ async fn statuses(nodes: &[ClusterNode], own: &Status) -> Vec<Result<Value, Stri
     join_all(requests).await
 }
 
-/// The digest of each responding node's block at an index, if it has one. It covers all earlier blocks, and therefore all their seals.
+/// The digest of each responding node's block at an index, if it has one. It covers all earlier blocks, and
+/// therefore all their seals.
 async fn digests(
     index: u64,
     newest: &[(&ClusterNode, Block)],
@@ -180,8 +182,8 @@ async fn survey(request: &ApiRequest, nodes: &[ClusterNode], token: Option<&str>
     })
 }
 
-/// Splits the nodes into those with the most common digest of `block`, and the others. A node with an alarm never counts as agreeing:
-/// its ledger may have the common block although its actors computed another.
+/// Splits the nodes into those with the most common digest of `block`, and the others. A node with an alarm
+/// never counts as agreeing: its ledger may have the common block although its actors computed another.
 fn compare(block: u64, digests: Vec<(NodeId, Option<Hex>)>, alarmed: &[NodeId]) -> Agreed {
     let votes = |digest: &Option<Hex>| {
         let holders = digests

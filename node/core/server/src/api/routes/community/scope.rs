@@ -1,4 +1,5 @@
-//! Who may read what of a community: everything with a role on its whole prefix, and a member's part with a role on that member.
+//! Who may read what of a community: everything with a role on its whole prefix, and a member's part with a
+//! role on that member.
 
 use std::ops::Range;
 
@@ -72,8 +73,8 @@ impl Viewer {
     }
 }
 
-/// Whether a member still has every meter in every epoch for which it was billed in a month. After a backdated move it hasn't,
-/// and its invoice shows somebody else's consumption.
+/// Whether a member still has every meter in every epoch for which it was billed in a month. After a
+/// backdated move it hasn't, and its invoice shows somebody else's consumption.
 pub(super) fn still_has_its_meters(billed: &Terms, current: &Terms, member: &str, month: Month) -> bool {
     let meters = |terms: &Terms| -> Vec<(String, Range<u64>)> {
         let members = terms.members.iter().filter(|found| found.id == member);

@@ -1,16 +1,19 @@
 //! `GET /api/events`: server-sent events (WHATWG HTML, "Server-sent events").
 //!
-//! The events of one log entry are sent together, and the last has the entry's index as its id. A client that reconnects to any node
-//! with that id (`Last-Event-ID`) misses nothing, but may receive part of an entry again. Events are written as the client reads
-//! them; a client that is slower than the ledger gets a `gap` event ([`crate::runtime::events`]).
+//! The events of one log entry are sent together, and the last has the entry's index as its id. A client that
+//! reconnects to any node with that id (`Last-Event-ID`) misses nothing, but may receive part of an entry
+//! again. Events are written as the client reads them; a client that is slower than the ledger gets a `gap`
+//! event ([`crate::runtime::events`]).
 //!
-//! The id is a field of that last event, because some `EventSource` libraries ignore a block without data. Where there is no event to
-//! carry it, such clients (they send `Accept: text/event-stream`) get a `position` event; line readers get the id alone.
+//! The id is a field of that last event, because some `EventSource` libraries ignore a block without data.
+//! Where there is no event to carry it, such clients (they send `Accept: text/event-stream`) get a `position`
+//! event; line readers get the id alone.
 //!
-//! Where reads are private, each statement and seal is checked against the reader's grants as it is written. The stream ends with a
-//! `denied` event once the token has expired or its key is no longer known.
+//! Where reads are private, each statement and seal is checked against the reader's grants as it is written.
+//! The stream ends with a `denied` event once the token has expired or its key is no longer known.
 //!
-//! A node that is cut off ends the stream with an `unavailable` event, so that the client moves to another node.
+//! A node that is cut off ends the stream with an `unavailable` event, so that the client moves to another
+//! node.
 
 mod filter;
 mod writer;

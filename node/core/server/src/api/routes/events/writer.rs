@@ -155,7 +155,8 @@ impl EventWriter {
         }
     }
 
-    /// Checks the position from which a client resumes. If it is beyond the cluster's commit index, the history was rolled back.
+    /// Checks the position from which a client resumes. If it is beyond the cluster's commit index, the
+    /// history was rolled back.
     async fn check_position(&mut self, listener: &mut Subscription) -> Result<(), Disconnected> {
         let position = listener.position();
         while position > self.backend.glance().applied {
@@ -225,7 +226,8 @@ impl EventWriter {
         }
 
         let name = kind.name();
-        // Serializing can't fail, because all map keys are strings. Compact JSON has no line breaks, so it fits one `data` line.
+        // Serializing can't fail, because all map keys are strings. Compact JSON has no line breaks, so it
+        // fits one `data` line.
         let data = serde_json::to_string(data).unwrap_or_default();
         self.last_event_start = self.buffer.len();
         self.buffer.push_str(&format!("event: {name}\ndata: {data}\n\n"));

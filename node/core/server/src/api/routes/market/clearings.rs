@@ -143,8 +143,8 @@ async fn clearing(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     }))
 }
 
-/// Whether a member has all its values, but sealing books nothing to it, because they cancel out below it. It then never gets a seal.
-/// Like a bill, this spends limited time on dry runs.
+/// Whether a member has all its values, but sealing books nothing to it, because they cancel out below it. It
+/// then never gets a seal. Like a bill, this spends limited time on dry runs.
 async fn needs_no_seal(
     request: &ApiRequest,
     member: &AssetId,

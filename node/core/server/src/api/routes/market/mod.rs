@@ -19,7 +19,8 @@ fn require_market<'a>(ledger: &'a Ledger, id: &AssetId) -> Result<&'a Market, Ap
     })
 }
 
-/// Like [`require_market`], but refuses an asset that isn't a member: a mistyped id must not look like one without orders.
+/// Like [`require_market`], but refuses an asset that isn't a member: a mistyped id must not look like one
+/// without orders.
 fn require_member<'a>(ledger: &'a Ledger, id: &AssetId, asset: &AssetId) -> Result<&'a Market, ApiError> {
     let market = require_market(ledger, id)?;
     if market.is_member(asset) {

@@ -38,7 +38,8 @@ pub(crate) const ROUTES: &[Route] =
 fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {
     let access = ledger.access();
     if pending.signers().any(|signer| signer == key) {
-        // If a change of roles or contracts has left no signature missing, an earlier signer completes the action by signing again.
+        // If a change of roles or contracts has left no signature missing, an earlier signer completes the
+        // action by signing again.
         return *missing == Missing::default()
             && (!access.is_joint()
                 || pending_values::withheld(ledger, Reader::Key(*key), pending.action()).is_none());
@@ -50,7 +51,8 @@ fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing
         || missing.parties.iter().any(operates)
 }
 
-/// Whether the reader may see a pending action, which may hold values or terms: its signers may, and those who must decide on it.
+/// Whether the reader may see a pending action, which may hold values or terms: its signers may, and those
+/// who must decide on it.
 pub(crate) fn may_see(ledger: &Ledger, reader: Reader, pending: &Pending, missing: &Missing) -> bool {
     let access = ledger.access();
     reader.passes(ledger, |key| {

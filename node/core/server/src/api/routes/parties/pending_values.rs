@@ -1,4 +1,5 @@
-//! The meter values of a pending action as its approver sees them: dates and sums, and only of the meters that it may read.
+//! The meter values of a pending action as its approver sees them: dates and sums, and only of the meters
+//! that it may read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -64,8 +65,8 @@ fn values<'a>(ledger: &Ledger, action: &'a Action) -> Vec<Value<'a>> {
     }
 }
 
-/// A summary without values, if the action has some that the reader may not read. Under rules 2 nothing is withheld,
-/// because a signer needs the whole action.
+/// A summary without values, if the action has some that the reader may not read. Under rules 2 nothing is
+/// withheld, because a signer needs the whole action.
 pub(super) fn withheld(ledger: &Ledger, reader: Reader, action: &Action) -> Option<Summary> {
     if !ledger.has_safeguards() {
         return None;

@@ -1,4 +1,5 @@
-//! Every action, signed by every kind of key. The expected results follow "Who may do what" in `docs/reference/rules.md`.
+//! Every action, signed by every kind of key. The expected results follow "Who may do what" in
+//! `docs/reference/rules.md`.
 
 use std::collections::BTreeSet;
 

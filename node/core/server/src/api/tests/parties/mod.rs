@@ -1,7 +1,7 @@
 //! A jointly founded cluster with a key of every kind: who may do what, and who sees what.
 //!
-//! `coop/roof` is a meter in the group `coop/house`, as is the foreign `ann/flat`. It sells to `city/shop` under the contract `deal`.
-//! `city/plant` has nothing to do with `coop/`.
+//! `coop/roof` is a meter in the group `coop/house`, as is the foreign `ann/flat`. It sells to `city/shop`
+//! under the contract `deal`. `city/plant` has nothing to do with `coop/`.
 
 mod actions;
 mod community;

@@ -1,4 +1,5 @@
-//! A tenant reads nothing of a meter from before it moved in or after it left, even if the move is entered late.
+//! A tenant reads nothing of a meter from before it moved in or after it left, even if the move is entered
+//! late.
 
 use serde_json::json;
 

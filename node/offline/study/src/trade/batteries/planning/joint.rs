@@ -34,8 +34,9 @@ struct GroupPlan {
 }
 
 impl Planner<'_> {
-    /// Improves the schedules of the batteries that the community controls. Those whose owners can trade on the same days are planned
-    /// together, and those whose owners trade only through agreements then in turn. Those whose owners never can trade keep their schedules.
+    /// Improves the schedules of the batteries that the community controls. Those whose owners can trade on
+    /// the same days are planned together, and those whose owners trade only through agreements then in turn.
+    /// Those whose owners never can trade keep their schedules.
     pub(super) fn for_community(&self, reach: &Reach, plan: &mut Plan) -> Result<(), CommunityError> {
         let groups = self.groups(reach, &plan.units);
         plan.is_joint = true;
@@ -111,8 +112,9 @@ impl Planner<'_> {
         net
     }
 
-    /// Returns what the rival agreements leave of their parties' net loads. A rival's need counts even if it has a lower priority
-    /// than a battery's owner, because the members gain nothing if a battery takes what another of them would have used.
+    /// Returns what the rival agreements leave of their parties' net loads. A rival's need counts even if it
+    /// has a lower priority than a battery's owner, because the members gain nothing if a battery takes what
+    /// another of them would have used.
     fn left_by_rivals(&self, reach: &Reach, units: &[Unit]) -> BTreeMap<usize, Vec<i64>> {
         let timeline = &self.table.timeline;
         let mut loads = BTreeMap::new();
@@ -138,7 +140,8 @@ impl Planner<'_> {
         loads
     }
 
-    /// Adds up members' loads without the batteries that the community controls. With `reach`, only what those can serve counts.
+    /// Adds up members' loads without the batteries that the community controls. With `reach`, only what
+    /// those can serve counts.
     fn customer(
         &self,
         members: impl Iterator<Item = usize>,
@@ -206,7 +209,8 @@ impl Planner<'_> {
                 .for_group(group, &connected, &all, room.as_deref(), &mut plan.units)
                 .map_err(invalid)?;
 
-            // The bound holds only if all batteries were planned at once, for a load that they can trade with freely.
+            // The bound holds only if all batteries were planned at once, for a load that they can trade with
+            // freely.
             if !plan.is_restricted && !reach.is_estimate() {
                 // It is rounded up to millionths, so that it stays a bound.
                 plan.gap = gap.map(|gap| i64::try_from((gap + 999) / 1_000).unwrap_or(i64::MAX));
@@ -257,8 +261,8 @@ impl Planner<'_> {
         Ok(stores)
     }
 
-    /// Returns, by step, the least and the most that a `group` of units can charge within the root's limits. The root carries all
-    /// loads and batteries, whether or not their owners can trade.
+    /// Returns, by step, the least and the most that a `group` of units can charge within the root's limits.
+    /// The root carries all loads and batteries, whether or not their owners can trade.
     fn room(&self, [import, export]: [i64; 2], group: &[usize], units: &[Unit]) -> Vec<ChargeRange> {
         let mut flows = vec![0; self.values.epochs().count()];
         for member in 0..self.community.member.len() {
@@ -277,8 +281,8 @@ impl Planner<'_> {
         flows.into_iter().map(room).collect()
     }
 
-    /// Plans some units for `all` in the steps in which they are `connected`, and for their owners in the others. It takes their
-    /// schedules as the start, and returns the new ones.
+    /// Plans some units for `all` in the steps in which they are `connected`, and for their owners in the
+    /// others. It takes their schedules as the start, and returns the new ones.
     fn for_group(
         &self,
         group: &[usize],

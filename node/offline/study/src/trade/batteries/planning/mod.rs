@@ -1,4 +1,5 @@
-//! Plans the schedules of a variant: each member's batteries in turn, and then those that the community controls.
+//! Plans the schedules of a variant: each member's batteries in turn, and then those that the community
+//! controls.
 //!
 //! The rules are in docs/reference/community-file.md, "Planning".
 
@@ -60,7 +61,8 @@ impl LastTariff {
     }
 }
 
-/// Returns `None` unless batteries are planned for the community. Without trading, they are planned for their owners.
+/// Returns `None` unless batteries are planned for the community. Without trading, they are planned for their
+/// owners.
 pub(super) fn reach(community: &Model) -> Option<Reach> {
     let mut blocks = community.batteries.iter();
     let is_joint = community.has_trades() && blocks.any(|block| block.control == Control::Community);
@@ -174,7 +176,8 @@ impl<'a> Planner<'a> {
         (0..self.blocks.len()).filter(move |block| self.blocks[*block].belongs_to(name))
     }
 
-    /// Plans a member's batteries. Each sees the load with those before it, so the fixed schedules come first.
+    /// Plans a member's batteries. Each sees the load with those before it, so the fixed schedules come
+    /// first.
     fn for_member(
         &self,
         member: usize,
@@ -188,7 +191,8 @@ impl<'a> Planner<'a> {
             Control::Community => 2,
         });
 
-        // A flexible load counts as metered until its turn, so that each plan can only improve on the baseline.
+        // A flexible load counts as metered until its turn, so that each plan can only improve on the
+        // baseline.
         let mut net = self.net(member);
         for demand in blocks.iter().filter_map(|block| self.demand(*block, member)) {
             add(&mut net, demand);

@@ -1,7 +1,7 @@
 //! Keeps account of what buyers ask of each seller, so that an owner's turn need not repeat the trading.
 //!
-//! A rival's need counts even if it has a lower priority, because the members gain nothing if a battery takes what another of them
-//! would have used.
+//! A rival's need counts even if it has a lower priority, because the members gain nothing if a battery takes
+//! what another of them would have used.
 
 use super::contracts::{Contract, Kind};
 use crate::input::timeline::Timeline;
@@ -166,8 +166,8 @@ impl<'a> Claims<'a> {
         }
     }
 
-    /// Makes the need in sharing or a market a rival at the sellers who take part in it, in proportion to their surplus. `pooled`
-    /// returns the part of a member's net load that takes part.
+    /// Makes the need in sharing or a market a rival at the sellers who take part in it, in proportion to
+    /// their surplus. `pooled` returns the part of a member's net load that takes part.
     pub(in crate::trade::batteries) fn add_pool(
         &mut self,
         members: &[usize],

@@ -41,7 +41,8 @@ pub(in crate::trade::batteries) struct Contract {
     terms: Ppa,
 }
 
-/// Contracts are equal if they lead to the same plans. The price stays among the members, so it matters only through its VAT.
+/// Contracts are equal if they lead to the same plans. The price stays among the members, so it matters only
+/// through its VAT.
 impl PartialEq for Contract {
     fn eq(&self, other: &Self) -> bool {
         let deliveries = |this: &Self| (this.seller, this.buyer, this.kind, this.limit, this.period);
@@ -54,7 +55,8 @@ impl PartialEq for Contract {
 }
 
 impl Contract {
-    /// Returns, in the order of delivery, the agreements of all who buy from an owner or from an owner's seller.
+    /// Returns, in the order of delivery, the agreements of all who buy from an owner or from an owner's
+    /// seller.
     pub(in crate::trade::batteries) fn around_owners(community: &Model, is_owner: &[bool]) -> Vec<Self> {
         let mut contracts = Self::all(community, is_owner);
 

@@ -1,7 +1,9 @@
-//! Plans the batteries of owners who can trade only through agreements: in turn, each for what it can buy and sell.
+//! Plans the batteries of owners who can trade only through agreements: in turn, each for what it can buy and
+//! sell.
 //!
-//! One round is enough if no turn can change another's prices. Otherwise turns at exact prices would stall, because nobody gains by
-//! giving way alone. As in [`battery::community()`], the first rounds then spread the jumps in price over a narrowing band.
+//! One round is enough if no turn can change another's prices. Otherwise turns at exact prices would stall,
+//! because nobody gains by giving way alone. As in [`battery::community()`], the first rounds then spread the
+//! jumps in price over a narrowing band.
 
 mod claims;
 mod contracts;
@@ -23,7 +25,8 @@ use crate::trade::lines::ChargeRange;
 
 /// How often the band has been halved, in the rounds that spread the prices.
 const BANDS: RangeInclusive<u32> = 1..=8;
-/// The rounds in each band if batteries share a line or a meter. They then affect each other at all times, and settle more slowly.
+/// The rounds in each band if batteries share a line or a meter. They then affect each other at all times,
+/// and settle more slowly.
 const THOROUGH_ROUNDS: usize = 3;
 /// The rounds at exact prices, if turns affect each other.
 const EXACT_ROUNDS: usize = 2;
@@ -47,7 +50,8 @@ impl Store<'_> {
     }
 }
 
-/// Improves the schedules. `room` has, by step, the least and the most by which the root line lets the members' load change.
+/// Improves the schedules. `room` has, by step, the least and the most by which the root line lets the
+/// members' load change.
 pub(super) fn plan(
     stores: &mut [Store],
     contracts: &[Contract],
@@ -103,7 +107,8 @@ fn rounds(is_coupled: bool, is_thorough: bool, battery_steps: usize) -> Vec<Opti
     }
 
     let mut rounds = Vec::new();
-    // Only identical batteries can exceed this limit. Each has its own turn here, so all bands would take minutes.
+    // Only identical batteries can exceed this limit. Each has its own turn here, so all bands would take
+    // minutes.
     if battery_steps as u64 <= JOINT_BATTERY_STEPS {
         let repeats = if is_thorough { THOROUGH_ROUNDS } else { 1 };
         rounds.extend(BANDS.flat_map(|band| vec![Some(band); repeats]));
@@ -126,7 +131,8 @@ fn share_anything(reaches: &[Vec<i64>], claims: &Claims, steps: usize) -> bool {
     })
 }
 
-/// Returns `None` if the batteries can't reach a limit. Such limits must not change a plan, not even through a band around them.
+/// Returns `None` if the batteries can't reach a limit. Such limits must not change a plan, not even through
+/// a band around them.
 fn root(room: Vec<ChargeRange>, stores: &[Store], tariffs: &Tariffs) -> Option<Root> {
     let efficiency = stores.iter().map(|store| store.block.efficiency()).min()?;
     let root = Root {

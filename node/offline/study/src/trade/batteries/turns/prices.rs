@@ -84,7 +84,8 @@ pub(super) struct TurnPrices<'a> {
     pub(super) owner: usize,
     /// What the owner's batteries can move in a step, if it has several; otherwise 0.
     pub(super) shared_reach_wh: i64,
-    /// How often the band is halved over which jumps that depend on other batteries are spread. Without it, prices are exact.
+    /// How often the band is halved over which jumps that depend on other batteries are spread. Without it,
+    /// prices are exact.
     pub(super) band: Option<u32>,
 }
 
@@ -101,7 +102,8 @@ impl TurnPrices<'_> {
             };
             let parts = if band.is_some() { PARTS } else { 1 };
 
-            // The spread prices are the mean of exact ones, with whatever is contested a little larger or smaller in each.
+            // The spread prices are the mean of exact ones, with whatever is contested a little larger or
+            // smaller in each.
             jumps.clear();
             for part in 0..parts {
                 let vary =
@@ -219,7 +221,8 @@ impl TurnPrices<'_> {
         }
     }
 
-    /// Confines the jumps from the `first` on to the net loads that the root carries, and adds those at its limits.
+    /// Confines the jumps from the `first` on to the net loads that the root carries, and adds those at its
+    /// limits.
     fn add_limits(&self, step: usize, root: &Root, shift_wh: i64, first: usize, jumps: &mut Vec<Jump>) {
         let own = self.tariffs.of(self.owner, step);
         let load = self.claims.parties[self.owner].load[step];

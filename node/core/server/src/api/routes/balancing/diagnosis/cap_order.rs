@@ -1,8 +1,8 @@
 //! Checks whether the lifetime caps that are used up went to the earliest epochs with energy.
 //!
-//! An epoch can have lost energy only if it was last sealed while the cap was used up, and a later one has a delivery. A dry run then
-//! tells whether it did. That reveals whether both sides had energy, so a reader who may not know this gets an answer that rests only
-//! on the deliveries and on the seals of its own side.
+//! An epoch can have lost energy only if it was last sealed while the cap was used up, and a later one has a
+//! delivery. A dry run then tells whether it did. That reveals whether both sides had energy, so a reader who
+//! may not know this gets an answer that rests only on the deliveries and on the seals of its own side.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

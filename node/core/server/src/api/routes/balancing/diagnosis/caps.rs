@@ -1,4 +1,5 @@
-//! Finds the epochs in which a lifetime cap may have kept a PPA from delivering what it should. Only a dry run can tell for sure.
+//! Finds the epochs in which a lifetime cap may have kept a PPA from delivering what it should. Only a dry
+//! run can tell for sure.
 
 use ledger::Epoch;
 
@@ -29,7 +30,8 @@ pub(super) fn limited(case: &Case<'_>, deal: &Deal<'_>, observations: &Observati
     epochs.into_iter().flat_map(Epoch::new).collect()
 }
 
-/// The epochs in which a loss of energy to later ones would affect the period. The observations must begin with the period.
+/// The epochs in which a loss of energy to later ones would affect the period. The observations must begin
+/// with the period.
 pub(super) fn at_risk(case: &Case<'_>, deal: &Deal<'_>, observations: &Observations) -> EpochSet {
     let versions = of_versions(deal, observations);
     let delivered = EpochSet::union(versions.iter().map(|found| &found.delivered));

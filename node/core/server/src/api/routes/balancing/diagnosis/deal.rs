@@ -24,7 +24,8 @@ pub(super) struct Deal<'a> {
 }
 
 impl<'a> Deal<'a> {
-    /// The PPAs with one of these assets on either side, oldest first. Void ones and proposals are never active, and are left out.
+    /// The PPAs with one of these assets on either side, oldest first. Void ones and proposals are never
+    /// active, and are left out.
     pub(super) fn involving(all: &'a Listing<Record>, assets: &BTreeSet<&AssetId>) -> Vec<Deal<'a>> {
         let mut deals = Vec::new();
         for place in 0..all.len() {

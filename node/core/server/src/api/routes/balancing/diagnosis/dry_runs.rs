@@ -18,8 +18,8 @@ pub(super) enum Search {
     Unfinished,
 }
 
-/// Finds an epoch in which a PPA would deliver more. A seal's reason `fulfilled` stays even where there was nothing to deliver, so only
-/// a dry run can tell.
+/// Finds an epoch in which a PPA would deliver more. A seal's reason `fulfilled` stays even where there was
+/// nothing to deliver, so only a dry run can tell.
 pub(super) async fn find_epoch(
     request: &ApiRequest,
     deal: &Deal<'_>,

@@ -1,4 +1,5 @@
-//! Finds what else has limited a PPA: its dates, its cap, a side without energy, or a firm delivery that nothing sealed.
+//! Finds what else has limited a PPA: its dates, its cap, a side without energy, or a firm delivery that
+//! nothing sealed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,7 +49,8 @@ pub(super) fn of(case: &Case<'_>, sides: &Sides<'_>, observations: &Observations
     all
 }
 
-/// A firm PPA that began long before the founding causes no seals, and a bill is final without them, unless they are `awaited`.
+/// A firm PPA that began long before the founding causes no seals, and a bill is final without them, unless
+/// they are `awaited`.
 fn unsealed(
     case: &Case<'_>,
     deal: &Deal<'_>,

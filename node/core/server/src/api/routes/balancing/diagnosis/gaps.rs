@@ -1,8 +1,8 @@
 //! Decides in which epochs one meter lacks a value.
 //!
-//! A label with energy needs a value in every epoch, from itself or from a stand-in. Any other label of its direction stands in, unless
-//! the two are separate registers. So new headings, merged phases and tariffs without rows of 0 are complete. What a label means is
-//! never interpreted.
+//! A label with energy needs a value in every epoch, from itself or from a stand-in. Any other label of its
+//! direction stands in, unless the two are separate registers. So new headings, merged phases and tariffs
+//! without rows of 0 are complete. What a label means is never interpreted.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -15,7 +15,8 @@ use crate::base::epoch_set::EpochSet;
 
 /// A gap of this length is never a night.
 const MAX_NIGHT_MS: u64 = 20 * 3_600_000;
-/// Two tariffs both have energy in the row in which one follows the other, and a file's row lasts up to this long.
+/// Two tariffs both have energy in the row in which one follows the other, and a file's row lasts up to this
+/// long.
 const MAX_HANDOVER_MS: u64 = 3_600_000;
 /// The number of a direction's labels that are compared in pairs.
 const MAX_COMPARED: usize = 64;
@@ -69,7 +70,8 @@ pub(super) fn missing<'a>(
         add(register, absent);
     }
     for register in fed_in {
-        // An earlier file may have had rows for the nights, so only the period shows when the plant never reports.
+        // An earlier file may have had rows for the nights, so only the period shows when the plant never
+        // reports.
         let present = register.present.within(period.clone());
         let usual = usual_rows(&present, &register.days_with_energy, period, time);
         let absent = without_nights(needed.without(&present), &usual, time.epoch_ms);
@@ -78,7 +80,8 @@ pub(super) fn missing<'a>(
     Ok(gaps)
 }
 
-/// The registers of one direction. All labels that aren't separate from any other have the same stand-ins, and so form one.
+/// The registers of one direction. All labels that aren't separate from any other have the same stand-ins,
+/// and so form one.
 fn registers<'a>(
     history: &'a MeterHistory,
     belongs: fn(&Series) -> bool,
@@ -134,8 +137,9 @@ fn registers<'a>(
     Ok(registers)
 }
 
-/// Whether two labels count different energy. Either it adds up for longer than a change of tariff takes, or on some day both have
-/// energy, and values in exactly the same epochs. A correction under another heading does neither, since it sets the old value to 0.
+/// Whether two labels count different energy. Either it adds up for longer than a change of tariff takes, or
+/// on some day both have energy, and values in exactly the same epochs. A correction under another heading
+/// does neither, since it sets the old value to 0.
 fn are_separate(one: &Series, other: &Series, period: &Range<u64>, time: Time) -> bool {
     let handover_epochs = (MAX_HANDOVER_MS / time.epoch_ms).max(1);
     let adding = one.adding.intersection(&other.adding);
@@ -154,7 +158,8 @@ fn are_separate(one: &Series, other: &Series, period: &Range<u64>, time: Time) -
         .any(|day| one.epochs.within(days.epochs(day)) == other.epochs.within(days.epochs(day)))
 }
 
-/// The values that show when a plant reports. A day without energy may have been filled with zeros by hand, nights included.
+/// The values that show when a plant reports. A day without energy may have been filled with zeros by hand,
+/// nights included.
 fn usual_rows(present: &EpochSet, days_with_energy: &EpochSet, period: &Range<u64>, time: Time) -> EpochSet {
     let days = time.days_of(period);
     let producing = EpochSet::from_iter(days_with_energy.epochs().map(|day| days.epochs(day)));
@@ -184,8 +189,8 @@ fn has_several_days(present: &EpochSet, epoch_ms: u64) -> bool {
     false
 }
 
-/// A solar plant's export may leave out the nights. A night includes a time of day at which a meter with several days of values never
-/// reports.
+/// A solar plant's export may leave out the nights. A night includes a time of day at which a meter with
+/// several days of values never reports.
 fn without_nights(absent: EpochSet, present: &EpochSet, epoch_ms: u64) -> EpochSet {
     if absent.is_empty() || !has_several_days(present, epoch_ms) {
         return absent;
@@ -246,7 +251,8 @@ mod tests {
         history
     }
 
-    /// In the first label, `?` doesn't count, and `!` must be reported. The period begins with this epoch. Returns the named labels.
+    /// In the first label, `?` doesn't count, and `!` must be reported. The period begins with this epoch.
+    /// Returns the named labels.
     #[track_caller]
     fn check_from(start: u64, labels: &[&str]) -> Vec<String> {
         let history = history(labels);

@@ -1,9 +1,11 @@
 //! `balancing.diagnosis`: why an asset's PPAs may have delivered another amount than expected.
 //!
-//! A node has to find that out, because a buyer may not read its seller's values. The response says when a partner's values are
-//! missing or estimated, and never what they are. Nothing here affects a bill or its finality.
+//! A node has to find that out, because a buyer may not read its seller's values. The response says when a
+//! partner's values are missing or estimated, and never what they are. Nothing here affects a bill or its
+//! finality.
 //!
-//! The rule for values is that every meter that the bill depends on needs a measured value in every ended epoch in which it counts.
+//! The rule for values is that every meter that the bill depends on needs a measured value in every ended
+//! epoch in which it counts.
 //!
 //! ```text
 //! Case ─ Sides ─ Survey ─ one pass over the epochs ─ Flaws, Findings ─ dry runs ─ causes in words

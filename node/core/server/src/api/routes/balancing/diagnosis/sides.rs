@@ -1,7 +1,8 @@
 //! Follows the PPAs from the billed asset to all sides whose values can change its bill.
 //!
-//! The merit order is ignored, because pools and resales let a later PPA affect an earlier one. A PPA is followed only if the reader
-//! may read one of its sides, so the search reveals nothing that this side's own bill wouldn't.
+//! The merit order is ignored, because pools and resales let a later PPA affect an earlier one. A PPA is
+//! followed only if the reader may read one of its sides, so the search reveals nothing that this side's own
+//! bill wouldn't.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -48,7 +49,8 @@ pub(super) struct Sides<'a> {
     pub(super) resellers: BTreeSet<&'a AssetId>,
     /// The rivals whose lifetime caps are used up.
     pub(super) used_up_rivals: BTreeMap<&'a ContractId, Rival<'a>>,
-    /// For each unreadable side and the partner that leads to it, the unreadable assets that compete with that partner.
+    /// For each unreadable side and the partner that leads to it, the unreadable assets that compete with
+    /// that partner.
     hidden_rivals: BTreeMap<[&'a AssetId; 2], BTreeSet<&'a AssetId>>,
     pub(super) is_partial: bool,
 }
@@ -161,7 +163,8 @@ impl<'a> Sides<'a> {
         })
     }
 
-    /// `deals` are those of the dependency's side. The bill of a readable side would show its own partners, so none of them is hidden.
+    /// `deals` are those of the dependency's side. The bill of a readable side would show its own partners,
+    /// so none of them is hidden.
     fn note_hidden_rivals(&mut self, case: &Case<'a>, dependency: &Dependency<'a>, deals: &[&Deal<'a>]) {
         let Dependency { side, via, .. } = *dependency;
         if case.may_read(Part::Whole, side) || self.hidden_rivals.contains_key(&[side, via]) {

@@ -71,8 +71,8 @@ impl<'a> Survey<'a> {
         })
     }
 
-    /// Plans to observe the days before the period too, because a register that is absent from it would otherwise be unknown. `None`
-    /// if that is too much.
+    /// Plans to observe the days before the period too, because a register that is absent from it would
+    /// otherwise be unknown. `None` if that is too much.
     pub(super) fn plan_with_look_back(
         case: &Case<'a>,
         sides: &Sides<'a>,
@@ -104,7 +104,8 @@ impl<'a> Survey<'a> {
         let (checks, outcome) = find_checks(case, sides, period);
         let window = EpochSet::from(observations.window());
         for Check { meter, .. } in &checks {
-            // Its other epochs help to recognise its registers and nights, but must not show through if they are private.
+            // Its other epochs help to recognise its registers and nights, but must not show through if they
+            // are private.
             let epochs = if meter.is_readable { &window } else { &meter.epochs };
             observations.watch_meter(meter.number, epochs);
         }
@@ -126,7 +127,8 @@ impl<'a> Survey<'a> {
         Ok(survey)
     }
 
-    /// Adds those earlier epochs of unreadable meters that the reader's diagnosis of the earlier period would examine.
+    /// Adds those earlier epochs of unreadable meters that the reader's diagnosis of the earlier period would
+    /// examine.
     fn watch_private_meters(&mut self, earlier: &Case<'a>) {
         let private = self.checks.iter().filter(|check| !check.meter.is_readable);
         let private = BTreeSet::from_iter(private.map(|check| check.meter.number));
@@ -210,7 +212,8 @@ pub(super) fn meters_of(case: &Case<'_>, top: &AssetId) -> (Vec<Meter>, Result<(
     descend(case, top, billed, &mut budget, |_, epochs| epochs)
 }
 
-/// Lists an asset and those below it, as far as the budget allows. `restrict` chooses among the epochs in which one is linked.
+/// Lists an asset and those below it, as far as the budget allows. `restrict` chooses among the epochs in
+/// which one is linked.
 fn descend(
     case: &Case<'_>,
     top: &AssetId,

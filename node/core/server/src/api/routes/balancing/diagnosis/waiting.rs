@@ -1,4 +1,5 @@
-//! Finds the proposals and requests that the reader may see, and that can still change the period once they are approved.
+//! Finds the proposals and requests that the reader may see, and that can still change the period once they
+//! are approved.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -1,4 +1,5 @@
-//! Finds the sides that had no energy at all. That explains a PPA without a delivery, which otherwise suggests a wrong sign.
+//! Finds the sides that had no energy at all. That explains a PPA without a delivery, which otherwise
+//! suggests a wrong sign.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,8 @@ use super::survey::meters_of;
 use crate::api::reader::Part;
 use crate::archive::observations::Observations;
 
-/// The deciding sides of the case's PPAs that the reader may read, and whose values in the period are all measured zeros.
+/// The deciding sides of the case's PPAs that the reader may read, and whose values in the period are all
+/// measured zeros.
 pub(super) fn idle_sides<'a>(
     case: &Case<'a>,
     sides: &Sides<'_>,

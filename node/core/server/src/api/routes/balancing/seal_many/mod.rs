@@ -1,7 +1,8 @@
 //! `balancing.sealEpochs`: seals several epochs, with the actions that the [`plan`](mod@plan) chooses.
 //!
-//! The actions are in flight together, so that they share syncs and round trips. They go one at a time where that can change the
-//! result: lifetime caps make their order matter, and an audit rule can hold an epoch, after which no other is sealed.
+//! The actions are in flight together, so that they share syncs and round trips. They go one at a time where
+//! that can change the result: lifetime caps make their order matter, and an audit rule can hold an epoch,
+//! after which no other is sealed.
 
 mod plan;
 
@@ -18,7 +19,8 @@ use crate::archive::ARCHIVED_STATEMENT_BYTES;
 use crate::backend::RequestError;
 use crate::runtime::status;
 
-/// The maximum number of statements sealed per request, unless the first epoch has more. Other requests wait meanwhile.
+/// The maximum number of statements sealed per request, unless the first epoch has more. Other requests wait
+/// meanwhile.
 const MAX_STATEMENTS: u64 = 20_000;
 
 pub(crate) const ROUTES: &[Route] = &[Route::new::<request::balancing::SealEpochs>(|request| {
@@ -37,7 +39,8 @@ async fn seal_epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
     let parts = plan(&request, &epochs, is_ordered).await;
     match submit(&request, &parts, is_ordered).await {
-        // An earlier attempt was still on its way, and had grouped the epochs in another way. The ledger knows it by now.
+        // An earlier attempt was still on its way, and had grouped the epochs in another way. The ledger
+        // knows it by now.
         Err(ApiError::KeyReused { .. }) => {
             let parts = plan(&request, &epochs, is_ordered).await;
             submit(&request, &parts, is_ordered).await
@@ -75,9 +78,11 @@ async fn submit(request: &ApiRequest, parts: &[Part], is_ordered: bool) -> Resul
                         break 'waves;
                     }
                 }
-                // Return the results so far. If the error persists, the client gets it when it sends the remaining epochs.
+                // Return the results so far. If the error persists, the client gets it when it sends the
+                // remaining epochs.
                 Err(_) if !results.is_empty() => break 'waves,
-                // These errors tell the client that nothing was done, but the other epochs in flight may have been sealed.
+                // These errors tell the client that nothing was done, but the other epochs in flight may have
+                // been sealed.
                 Err(ApiError::Request(
                     RequestError::NoLeader
                     | RequestError::Stopping

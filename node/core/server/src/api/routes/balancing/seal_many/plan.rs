@@ -1,10 +1,12 @@
-//! Divides a request's epochs among actions. Small epochs that may share a block also share an action, and so its signature.
+//! Divides a request's epochs among actions. Small epochs that may share a block also share an action, and so
+//! its signature.
 //!
-//! An action's nonce comes from the idempotency key and its first epoch. A retry may name other epochs than the first attempt, so the
-//! plan keeps every action that the ledger remembers under the key, and groups only the remaining epochs.
+//! An action's nonce comes from the idempotency key and its first epoch. A retry may name other epochs than
+//! the first attempt, so the plan keeps every action that the ledger remembers under the key, and groups only
+//! the remaining epochs.
 //!
-//! Attempts that are in flight together collide only if their actions begin with the same epoch. Otherwise both seal the epochs that they
-//! have in common, and the later one normally finds nothing to do.
+//! Attempts that are in flight together collide only if their actions begin with the same epoch. Otherwise
+//! both seal the epochs that they have in common, and the later one normally finds nothing to do.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +20,8 @@ pub(super) struct Part {
     pub(super) range: EpochRange,
     /// The requested epochs that it answers. A remembered action may have others too.
     pub(super) epochs: Vec<Epoch>,
-    /// Set for a remembered action that has other epochs too. It isn't repeated, because its nonce may expire on the way.
+    /// Set for a remembered action that has other epochs too. It isn't repeated, because its nonce may expire
+    /// on the way.
     pub(super) known_outcome: Option<Outcome>,
 }
 
