@@ -18,6 +18,7 @@
 //!
 //! A file is read in one pass and in bounded memory. Amounts stay exact until a quarter-hour is complete. An
 //! ambiguous file gives [`Error::Ask`]. The [`Report`] records the [`Reason`] for each decision.
+//! `layout/interval/step.rs` explains how long a value lasts.
 
 mod base;
 mod community;

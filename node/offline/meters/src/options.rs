@@ -20,7 +20,8 @@ pub struct Options {
     pub usual_zone: Option<String>,
     /// What a stamp names: where its time starts, or where it ends.
     pub stamp: Option<IntervalLabel>,
-    /// Minutes that one value covers.
+    /// Minutes that one value covers, unless the headings, a format of months or the row itself give its
+    /// length.
     pub step_minutes: Option<u16>,
     /// Which part of `03/04/2026` is the day.
     pub dates: Option<DateOrder>,

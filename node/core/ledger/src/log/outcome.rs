@@ -249,8 +249,8 @@ impl From<Refusal> for Outcome {
 pub struct Missing {
     /// Assets whose operators have yet to sign, in id order; an outcome lists at most [`Missing::LISTED`].
     pub parties: Vec<AssetId>,
-    /// The number of further admin signatures that would suffice instead; 0 if admins can't complete the
-    /// action.
+    /// The number of further admin signatures that would complete the action, in place of `parties` if there
+    /// are any; 0 if admins can't complete it.
     pub admins: u32,
 }
 

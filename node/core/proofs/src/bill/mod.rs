@@ -16,9 +16,9 @@
 //!
 //! 1. **The signers are the cluster's voters.** Their keys are in the genesis, or the proof's endorsements
 //!    and recoveries lead to them from there ([`ledger::query::trust`]).
-//! 2. **The energy is what the cluster sealed.** A seal has the Merkle root of the asset's statements in one
-//!    epoch, and a clearing that of a market's fills. Each of them is in a block that a quorum certified
-//!    ([`check`]).
+//! 2. **The energy is what the cluster sealed.** A seal holds the Merkle root of the asset's statements in
+//!    one epoch, and a clearing holds the root of a market's fills. Every seal and clearing is in a block
+//!    that a quorum certified ([`check`]).
 //! 3. **The amounts follow from it.** Each is the contract's price times the energy ([`figures`]), or follows
 //!    from a clearing ([`market`]). Where a proof has the parties' signatures, they are of the same terms.
 //!    A proof has no totals, so all sums are computed here.
@@ -30,8 +30,9 @@
 //! 4. **Nothing is missing or outdated** as of the block that the bill names, and the terms are the ledger's.
 //!
 //! [`Bill::verify`] also returns a bill that is unconfirmed, or not [final](Bill::is_final) because an epoch
-//! still awaits a seal or a certificate ([`coverage`]). The command refuses the first unless it is given
-//! `--allow-unconfirmed`, and the second only with `--strict`. It also adds a last step:
+//! still awaits a seal, a check or a certificate. Empty and estimated epochs don't keep a bill from being
+//! final ([`coverage`]). The command refuses the first unless it is given `--allow-unconfirmed`, and the
+//! second only with `--strict`. It also adds a last step:
 //!
 //! 5. **Each document is this bill.** The bill is rendered again, and compared apart from line endings.
 //!

@@ -46,7 +46,8 @@ pub struct Proof {
     pub asset: AssetId,
     /// The billing period.
     pub period: Period,
-    /// The index of the newest certified block; 0 if there is none.
+    /// The index of the certified block as of which the bill was made, which need not be the newest; 0 if
+    /// there is none.
     pub as_of: u64,
     /// The epochs in which the asset has statements or fills, ascending.
     pub(super) epochs: Vec<EpochProof>,

@@ -165,8 +165,8 @@ impl Bill {
         self.confirmed
     }
 
-    /// Whether no epoch awaits a seal or a certificate. Values and changes that arrive later can still
-    /// correct a final bill.
+    /// Whether no epoch awaits a seal, a check or a certificate. A final bill may have empty or estimated
+    /// epochs. Values and changes that arrive later can still correct a final bill.
     pub fn is_final(&self) -> bool {
         self.unfinished().is_empty()
     }

@@ -11,7 +11,8 @@ pub(crate) fn stated_step(cell: &str) -> Option<i64> {
     step_in(cell, false)
 }
 
-/// The same in a column whose bare numbers are all seconds if `is_seconds`, and otherwise minutes up to 60.
+/// The same in a column whose bare numbers are all seconds if `is_seconds`. Otherwise those from 5 to 60 are
+/// minutes, and the others seconds.
 pub(crate) fn step_in(cell: &str, is_seconds: bool) -> Option<i64> {
     let text = cell.trim().trim_start_matches("PT");
     let (number, unit) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());

@@ -63,6 +63,7 @@ use containment::{Checks, Containment, Relation};
 use counter::Counters;
 pub(crate) use descriptors::Descriptors;
 pub(crate) use interval::number_of_hour;
+pub(crate) use interval::step::Variation;
 pub(crate) use quality::Flags;
 use registers::Registers;
 pub(crate) use registers::{RowMeaning, RowType};
@@ -212,10 +213,7 @@ pub(crate) struct Layout {
     pub(crate) step: i64,
     /// Its values cover days or more.
     pub(crate) is_daily: bool,
-    /// Each power lasts since the row before, so the step may differ from row to row.
-    pub(crate) step_changes: bool,
-    /// Nothing states the step, so a run of rows at another distance changes it.
-    pub(crate) infers_steps: bool,
+    pub(crate) variation: Variation,
     pub(crate) has_local_times: bool,
     /// Whether each power holds until the next row; `None` if nothing says how long it lasts.
     pub(crate) holds: Option<bool>,

@@ -5,24 +5,8 @@
 //! Then [`row`] parses each row into readings, a [`register`] turns them into amounts of energy with a span
 //! of time, and [`booking`] takes each energy once. Numeric data that is not taken is listed in the report.
 //!
-//! # The time step
-//!
-//! The *step* is the time that one value covers ("What a file states wins" in
-//! `docs/reference/meter-files.md`).
-//!
-//! 1. Each table has one step, [`Layout::step`], which `layout::interval` chooses before any row is booked.
-//!    In the common case it is the user's `step_minutes`, or else the most frequent distance between the
-//!    times of the table's first rows, which [`survey`] supplies.
-//! 2. A row that states its own length overrides it, with both ends of its interval ([`stamp::length`]) or in
-//!    a column of steps ([`row`]).
-//! 3. If rows have one time each and nothing states the step, a run of rows at the same new distance changes
-//!    it from there on (`register::pace`). The report lists that as an assumption, and for power it is a
-//!    question ([`acceptance`]). Any other wider distance is a gap.
-//! 4. `register::timing` fits a single value to its neighbour where a logger is a little early or late, and
-//!    to the calendar where the step is days or months.
-//!
-//! A counter's advance and a power under `hold` last from one row to the next, whatever the step is. The
-//! report names the shortest step among the file's tables of intervals.
+//! The time that one value covers is its *step*. `layout/interval/step.rs` says how a table's step is chosen,
+//! and which rows get another. The report names the shortest step among the file's tables of intervals.
 
 mod acceptance;
 pub(crate) mod booking;

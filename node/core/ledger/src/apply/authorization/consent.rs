@@ -292,7 +292,8 @@ fn changed_by_contract(terms: &Terms) -> Vec<Changed<'_>> {
     ]
 }
 
-/// The same action with this `valid_from` wherever it has none.
+/// The same action with this `valid_from` wherever it has none. An action that has no dated form, such as
+/// `Revoke`, is returned as it is.
 pub(super) fn with_valid_from(action: &Action, valid_from: Epoch) -> Action {
     let date_asset = |item: AssetUpsert| AssetUpsert {
         valid_from: item.valid_from.or(Some(valid_from)),

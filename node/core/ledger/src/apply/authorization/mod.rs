@@ -1,10 +1,11 @@
-//! Authorization: the only place that decides whether a signed action takes effect, waits for more
-//! signatures, or is refused (docs/reference/rules.md, "Who may do what").
+//! Authorization: decides whose signatures an action needs (docs/reference/rules.md, "Who may do what"). An
+//! action that has them can still be refused when it is executed, and `KnowRules`, `Withdraw`, `Endorse` and
+//! `Cosign` check their signer only then.
 //!
 //! In a cluster that one party founded, admins and gateways may do everything alone, except that a gateway
 //! may take admin actions only in a development cluster. Every other key needs a role for the action
-//! ([`roles`]), which makes it the action's *author*. From rules 3 on, its contracts must also stay within
-//! bounds ([`limits`]).
+//! ([`roles`]), which makes it the action's *author*. From version 3 of the rules on, its contracts must also
+//! stay within bounds ([`limits`]).
 //!
 //! # When a change needs another party's consent
 //!
@@ -18,12 +19,15 @@
 //!    a last epoch, or to postpone a cancellation.
 //! 2. **The past** ([`consent`]). Terms that apply from an epoch that has begun, and meter values older than
 //!    the correction window, can alter what was delivered. They need the [`counterparties`]: the sides of all
-//!    contracts that the change can reach. Terms that name no first epoch avoid this: if another party is a
-//!    counterparty, they apply from the next epoch.
-//! 3. **A contract's notice period** ([`notice`], from rules 3 on). Changing a rule, a merit order or another
-//!    contract could starve a non-firm contract sooner than a side could cancel it. A change that touches
-//!    such a contract ([`impact`]) within that period needs both its sides.
-//! 4. **A market member's orders** ([`orders`], from rules 5 on). A change that puts a member below a
+//!    contracts that the change can reach, and each reached asset that has traded in a market since then,
+//!    with that market. They can consent to old values in advance, with `AllowValues`. Terms that name no
+//!    first epoch avoid this: if another party is a counterparty, they apply from the next epoch.
+//! 3. **A contract's notice period** ([`notice`], from rules 3 on). A *firm* contract delivers its quantity
+//!    whatever the meters show; any other depends on the energy that is left for it. Changing an asset's
+//!    upstream, a group's members, a merit order or another contract could take that energy sooner than a
+//!    side could cancel. Within the notice period, such a change needs both sides. [`impact`] exempts
+//!    ordinary business, such as a new non-firm contract with a worse priority or in the same pool.
+//! 4. **A market member's orders** ([`orders`], from rules 5 on). A change that puts a member downstream of a
 //!    non-firm contract, which would take its energy first, needs that member if it has orders or fills in
 //!    the affected epochs of the next two days.
 //!
@@ -31,10 +35,11 @@
 //!
 //! The action is *pending*: it changes nothing, and each further signature has it decided anew. In cases 3
 //! and 4, a change that names no first epoch is *deferred* instead: it is executed with effect from the end
-//! of the protection, and the missing signatures can still bring it forward.
+//! of the protection, and the missing signatures can still bring it forward. A replacement or a revival of a
+//! contract is never deferred, and neither is a change that also lacks a signature of case 1 or 2.
 //!
 //! The admins can sign in place of the counterparties of case 2, but of nobody else. They are also needed
-//! for a document that applies to a billed period. In case 3, a new rule needs no consent once a metering
+//! for a document that applies to a billed period. In case 3, a new upstream needs no consent once a metering
 //! party attests that the meter has moved. [`Ledger::decide`] puts all this together.
 
 mod consent;

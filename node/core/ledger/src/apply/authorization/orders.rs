@@ -149,8 +149,8 @@ impl Ledger {
         sides
     }
 
-    /// Whether `contract_above` would refuse the member. The overlay may have a cycle, because it isn't
-    /// validated yet.
+    /// Whether the market would refuse the member with the code `contract_above`. The overlay may have a
+    /// cycle, because it isn't validated yet.
     fn is_below_contract(
         &self,
         member: &AssetId,

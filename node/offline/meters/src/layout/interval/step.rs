@@ -1,26 +1,28 @@
-//! Chooses a table's *step*: the seconds that one value covers (manual, "What a file states wins").
+//! Chooses a table's *step*: the seconds that one value covers (manual, "What a file states wins"). The
+//! standard formats state their own step, and a profile without times needs `step_minutes`.
 //!
 //! # The table's step
 //!
 //! [`choose`] takes the first case that applies:
 //!
 //! 1. **A row for each day:** the headings give it, by their times or by how many they are.
-//! 2. **A date and an interval's number:** an hour if the heading says so and no number exceeds 25. Otherwise
-//!    `step_minutes`, or else the step with which the highest number fills a day. If that is none of the
-//!    usual [`STEPS`], the reader asks ([`periods`]).
+//! 2. **A date and an interval's number:** an hour if the heading says so and the numbers run to at most 25,
+//!    apart from stray ones. Otherwise `step_minutes`, or else the step with which the highest number fills a
+//!    day. If that is none of the usual [`STEPS`], the reader asks ([`periods`]).
 //! 3. **One time per row, in a `time_format` of months:** a month.
 //! 4. **The option `step_minutes`,** from the user or from a known portal's layout.
 //! 5. **A start and an end in each row:** the rows' most frequent length. If that is less than a day, and
 //!    their starts are usually closer together, it is that distance.
-//! 6. **One time per row:** the most frequent distance between neighbouring times in the table's first rows.
+//! 6. **One time per row:** the most frequent distance between the sorted, distinct times of the table's
+//!    first rows, over all meters.
 //! 7. **Nothing to measure,** as with a single time: a quarter-hour, or a day for dates without times.
 //!
 //! Of equally frequent lengths or distances, the shortest wins.
 //!
 //! # Checks, for one time per row
 //!
-//! - A step in the title (`Interval: 15 min`) never sets the table's step. If the measured one is another of
-//!   the usual [`STEPS`], the reader asks ([`compare_with_title`]).
+//! - A step in the title (`Interval: 15 min`) is compared with the measured one, and never overrules it
+//!   unasked. If the rows are another of the usual [`STEPS`] apart, the reader asks ([`compare_with_title`]).
 //! - If the rows don't keep to the step, `reasons::spacing` records a guess. For power it may ask instead,
 //!   because a power's energy depends on how long it lasts.
 //!
@@ -30,9 +32,12 @@
 //!
 //! - A row has its own length if it has both ends, or a cell in a column of steps ([`find_column`]).
 //! - With `hold = true`, each power lasts until the next row ([`holds`]).
-//! - If nothing states the step ([`is_stated`]), it may change within the table ([`Variation`]). If something
-//!   does, a wider distance between two rows is a gap.
-//! - Days and months follow the calendar, and a logger's times may be off by a tenth of the step.
+//! - If rows have one time each and nothing states the step ([`is_stated`]), a run of rows at another usual
+//!   distance changes it ([`Variation`]). The report lists that as an assumption, and for power the reader
+//!   asks. Any other wider distance between two rows is a gap.
+//! - A counter's advance lasts from one row to the next, whatever the step is.
+//! - Days and months follow the calendar. With a step under an hour, a value may last a tenth more or less,
+//!   to meet its neighbour (`table::register::timing`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -68,7 +73,8 @@ const STEP_WORDS: &[&str] = &[
 ];
 const SECOND_WORDS: &[&str] = &["s", "sec", "seconds", "sekunden"];
 
-/// The table's step in seconds. `rows` are the sampled rows' times, and `distances` those between neighbours.
+/// The table's step in seconds. `rows` are the sampled rows' times, and `distances` those between the sorted,
+/// distinct times of its first rows.
 pub(super) fn choose(
     table: &Candidate<'_>,
     when: &TimeColumns,
@@ -191,7 +197,7 @@ pub(in crate::layout) fn compare_with_title(
 
 /// How the step may change within a table that has one time per row.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::layout) enum Variation {
+pub(crate) enum Variation {
     Fixed,
     /// Each power lasts since the row before, for up to an hour. This is for short tables of power whose
     /// times are ends and unevenly spaced.

@@ -1,6 +1,6 @@
 //! Tells a change of step from missing rows: only a run of rows at the same new distance changes the step.
 //!
-//! This applies only where rows have one time each and nothing states the step (`Layout::infers_steps`), and
+//! This applies only where rows have one time each and nothing states the step (`Variation::ByRun`), and
 //! never to counters. Each register starts with its table's step. Readings whose distance is another of the
 //! [`STEPS`] are held back. If enough follow at the same distance ([`required_run`]), that becomes the step,
 //! also for them. Otherwise they keep the old step, and what it doesn't cover is a gap.
@@ -13,7 +13,7 @@ use crate::base::decision::{Assumption, Key, Point, Strict};
 use crate::base::energy::EPOCH_SECONDS;
 use crate::base::error::Problem;
 use crate::base::timestamp::IntervalLabel;
-use crate::layout::STEPS;
+use crate::layout::{STEPS, Variation};
 use crate::table::stamp::Stamp;
 use crate::table::time_span::{HOUR, TimeSpan};
 
@@ -75,7 +75,10 @@ impl Register {
         };
         if out.layout.holds == Some(true) && next.unit.is_power() {
             self.hold(next.line, next.stamp, Some(*next), out);
-        } else if !out.layout.infers_steps || self.settings.is_counter || self.pace.is_usual() && adjoins() {
+        } else if out.layout.variation != Variation::ByRun
+            || self.settings.is_counter
+            || self.pace.is_usual() && adjoins()
+        {
             self.book_waiting(Some(next), out);
             self.waiting = Some(*next);
         } else {
@@ -222,8 +225,8 @@ fn required_run(change: StepChange, reading: &Reading, out: &Output<'_, '_, '_>)
     let table_step = out.layout.step;
     let is_metered_power = reading.unit.is_power() && out.report.series_period.is_none();
     match change.new_seconds {
-        // On the way back to the table's step, one distance suffices: values of the longer step would
-        // overlap.
+        // A shorter step that isn't below the table's needs only one distance: values of the longer step
+        // would overlap.
         new if (table_step..change.old_seconds).contains(&new) => 1,
         new if new < change.old_seconds => SHORTER_RUN,
         // A run has one distance less than it has values.

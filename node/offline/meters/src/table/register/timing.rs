@@ -4,7 +4,7 @@
 //!
 //! - A step of days, weeks or months follows the calendar.
 //! - If a logger is a little early or late, the value may last until the neighbouring row instead.
-//! - In a short table of power with uneven steps ([`Layout::step_changes`]), it lasts since the row before.
+//! - In a short table of power with uneven steps ([`Variation::ByRow`]), it lasts since the row before.
 //!
 //! The comments' examples are of Central Europe, where the clocks skip or repeat the hour from 02:00 to
 //! 03:00.
@@ -13,7 +13,7 @@ use jiff::civil::DateTime;
 
 use super::{Reading, Register};
 use crate::base::timestamp::{IntervalLabel, Moment, at};
-use crate::layout::Layout;
+use crate::layout::{Layout, Variation};
 use crate::table::stamp::{
     Stamp, aligned, calendar_length, calendar_span, first_instant, length, second_before, seconds_of,
     start_by_new_clock,
@@ -205,7 +205,7 @@ impl Register {
         next: Option<&Reading>,
         layout: &Layout,
     ) -> TimeSpan {
-        let length = if layout.step_changes && reading.unit.is_power() {
+        let length = if layout.variation == Variation::ByRow && reading.unit.is_power() {
             self.uneven_step(end, reading, next, layout)
         } else {
             self.jittered_length(reading, next, layout)

@@ -6,7 +6,7 @@ use super::time::Times;
 use crate::base::energy::Unit;
 use crate::base::number::{DecimalMark, Simple, is_number, is_present};
 use crate::input::csv::RawRow;
-use crate::layout::{Fill, Layout, Tally, Term};
+use crate::layout::{Fill, Layout, Tally, Term, Variation};
 use crate::table::lookahead::Lookahead;
 use crate::table::register::lane::{Block, RowTime};
 use crate::table::stamp::Stamp;
@@ -98,7 +98,8 @@ impl Parser<'_> {
                 .is_some_and(|text| text.is_empty() || !is_number(text))
         };
         // Half an hour and an hour are steps too, so the general code must see whether a run of them follows.
-        let may_change_step = self.layout.infers_steps && matches!(time.epoch.abs_diff(self.epoch), 2 | 4);
+        let may_change_step =
+            self.layout.variation == Variation::ByRun && matches!(time.epoch.abs_diff(self.epoch), 2 | 4);
         let is_regular = time.epoch > self.epoch
             && !may_change_step
             && self.idle.iter().all(|column| is_gap(row, *column))
