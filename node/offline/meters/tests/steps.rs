@@ -87,6 +87,24 @@ fn a_regular_loss_of_rows_is_not_filled_in() {
 }
 
 #[test]
+fn rows_at_any_other_distance_than_the_title_states_are_a_question() {
+    for quarters in [2, 3, 4, 6, 8, 12] {
+        let rows: Vec<String> = (0..6)
+            .map(|row| format!("{};400\n", clock(row * quarters)))
+            .collect();
+        let file = format!("Intervall: 15 min\nBeginn;Bezug (W)\n{}", rows.concat()).into_bytes();
+
+        let asked = question("a.csv", &file, VIENNA).0;
+        assert!(
+            asked.contains(&format!("the rows are {} apart", 15 * quarters)),
+            "{asked}"
+        );
+        let read = read("a.csv", &file, &format!("{VIENNA}step_minutes = 15"));
+        assert_eq!(read.totals(), (600, 0));
+    }
+}
+
+#[test]
 fn a_saved_layout_accepts_only_the_change_that_it_has_seen() {
     for unit in ["W", "Wh"] {
         for (seen, later) in [(0..0, 66..96), (66..96, 60..96), (0..30, 0..36), (0..30, 66..96)] {

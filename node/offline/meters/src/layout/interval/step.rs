@@ -22,7 +22,8 @@
 //! # Checks, for one time per row
 //!
 //! - A step in the title (`Interval: 15 min`) is compared with the measured one, and never overrules it
-//!   unasked. If the rows are another of the usual [`STEPS`] apart, the reader asks ([`compare_with_title`]).
+//!   unasked. If the rows are clearly another number of minutes apart, the reader asks
+//!   ([`compare_with_title`]).
 //! - If the rows don't keep to the step, `reasons::spacing` records a guess. For power it may ask instead,
 //!   because a power's energy depends on how long it lasts.
 //!
@@ -166,7 +167,7 @@ pub(in crate::layout) fn holds(
         .or(is_stated(table, descriptors, title).then_some(false))
 }
 
-/// Asks if the title states one step, and the rows are another of the usual [`STEPS`] apart.
+/// Asks if the title states one step, and the rows are clearly another number of minutes apart.
 pub(in crate::layout) fn compare_with_title(
     table: &Candidate<'_>,
     when: &TimeColumns,
@@ -179,7 +180,9 @@ pub(in crate::layout) fn compare_with_title(
     };
     let is_overruled =
         !when.is_single() || table.options.step_minutes.is_some() || descriptors.step.is_some();
-    if is_overruled || stated == step || !STEPS.contains(&step) {
+    // A logger may be a tenth off, and a table of days may name the meter's own step in its title.
+    let is_other_step = step % MINUTE == 0 && step < SHORTEST_DAY && (step - stated).abs() > stated / 10;
+    if is_overruled || !is_other_step {
         return Ok(());
     }
 
