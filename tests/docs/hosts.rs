@@ -28,7 +28,7 @@ healthy() {
 const END_THE_WAIT: &str =
     "until grep -qs 'from a copy' node.log; do sleep 0.1; done; rm -r data/node-2/disk/copy";
 
-/// The page with each line of its examples run on the hosts that the preceding `# on HOST, HOST` names. After an example that has
+/// The page with each line of its examples run on the hosts that the preceding `: on HOST, HOST` names. After an example that has
 /// started a node or added a card as node 1, all hosts must be healthy.
 pub(super) fn on_one_machine(page: &Page) -> Page {
     // A port that is reserved for this process makes the addresses unique, so that the guide's own ports are free there.
@@ -63,7 +63,7 @@ pub(super) fn translate(page: &Page, setup: &str, address: impl Fn(&str, usize) 
             script += "lose coop2; lose barn; lose villa\n";
         }
         for line in commands(block.body) {
-            if let Some(named) = line.strip_prefix("# on ") {
+            if let Some(named) = line.strip_prefix(": on ") {
                 hosts = named.split(", ").map(str::to_owned).collect();
                 all.extend(hosts.iter().cloned());
                 continue;

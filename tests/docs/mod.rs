@@ -13,6 +13,7 @@
 //! | `sh not-run` | takes too long, or changes the machine: its commands are only run with their options and `--help` |
 //!
 //! Inline commands such as `gridseal status` are run with `--help` too. Words in capitals are placeholders.
+//! Every `sh` block must also be safe to paste into zsh.
 
 mod cluster_file;
 mod command;
@@ -23,6 +24,7 @@ mod page;
 mod routers;
 mod shell;
 mod toml_examples;
+mod zsh;
 
 use std::collections::BTreeSet;
 use std::path::Path;
