@@ -10,6 +10,7 @@ use protocol::request::{asset, balancing};
 
 use super::super::Failure;
 use super::super::progress::Progress;
+use super::super::support::ppas;
 use super::super::support::sealing::seal_epochs;
 use super::street::{self, GRID, GROUP, Street};
 use super::week::Week;
@@ -41,9 +42,16 @@ pub(super) async fn prepare(client: &Client, week: &Week, street: &Street) -> Re
         .iter()
         .map(|upsert| ApiRequest::of(upsert).with_key(key(&upsert.asset_id)))
         .collect();
+    // An earlier release may have added some with other terms, under the same idempotency keys.
+    let existing = ppas::of(client, None).await?;
     let contracts: Vec<ApiRequest> = street
         .contracts
         .iter()
+        .filter(|add| {
+            !existing
+                .iter()
+                .any(|ppa| add.contract_id.as_deref() == Some(ppa.id()))
+        })
         .map(|add| ApiRequest::of(add).with_key(key(add.contract_id.as_deref().unwrap_or_default())))
         .collect();
     // Contracts are added sequentially, because their order breaks ties in the allocation.

@@ -176,8 +176,9 @@ fn contract(
     if delivery != "firm" && seeded.between(0, 3) == 0 {
         contract.load_min = Some(seeded.between(3, energy / 4).cast_signed());
     }
-    // The default would be later once automatic sealing has reached another of the seller's contracts.
-    contract.valid_from = Some(0);
+    // The default would be later once automatic sealing has reached another of the seller's contracts. A
+    // firm contract delivers without values, so it must stay out of the epochs before the week.
+    contract.valid_from = Some(if delivery == "firm" { span.0 } else { 0 });
     if seeded.between(0, 7) == 0 {
         // Some begin in the middle of the week.
         contract.valid_from = Some(span.0 + (span.1 - span.0) / 2);
@@ -224,6 +225,17 @@ mod tests {
                 .filter(|contract| contract.delivery.as_deref() == Some(delivery))
                 .count();
             assert!(many >= 10, "{delivery}: {many}");
+        }
+    }
+
+    #[test]
+    fn firm_contracts_deliver_only_in_the_week() {
+        let week = Week::shipped();
+        let is_in_week = |epoch| week.epochs.iter().any(|row| Some(row.0) == epoch);
+        for contract in Street::generate(&week).contracts {
+            if contract.delivery.as_deref() == Some("firm") {
+                assert!(is_in_week(contract.valid_from) && is_in_week(contract.valid_until));
+            }
         }
     }
 
