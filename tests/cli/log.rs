@@ -150,8 +150,10 @@ fn actions_are_worded_marked_and_found_by_their_effects() {
     );
     assert_eq!(log(cluster, &["-n", "2", "--json"]).lines().count(), 2);
 
+    run(cluster, "book quarry --fed-in 0kWh --at 2020-01-01T00:00");
     let table = log(cluster, &["--zone", "Asia/Tokyo"]);
     for part in [
+        "Book 0 kWh as feed-in for quarry at 2020-01-01 09:00.\n",
         " JST  signer   action\n",
         "gateway  Book 1.5 kWh fed in by roof at 2020-01-01 09:00.\n",
         "REFUSED (unknown_contract): Cancel the contract `moon`.\n",

@@ -188,6 +188,8 @@ impl Wording<'_> {
         let values = match batch.values {
             0 if batch.marks > 0 => return format!("{} for {}", marks(), self.origin(batch)),
             1 if batch.negative > 0 => format!("{} fed in by {}", kwh(batch.negative), self.origin(batch)),
+            // A 0 has no sign, so only its label tells which value it replaces.
+            1 if batch.positive == 0 => format!("0 kWh as {} for {}", name(batch.label), self.origin(batch)),
             1 => format!("{} drawn by {}", kwh(batch.positive), self.origin(batch)),
             count => format!(
                 "{count} values of {}: {} drawn and {} fed in",
@@ -203,7 +205,9 @@ impl Wording<'_> {
     }
 
     fn additions(&self, batch: &Batch<'_>, effects: &Effects<'_>) -> String {
-        if let Some(statement) = effects.added_value() {
+        if let Some(statement) = effects.added_value()
+            && statement.energy.get() != 0
+        {
             let flow = if statement.meter() == Some(&statement.to) {
                 "drawn"
             } else {
@@ -294,6 +298,8 @@ struct Batch<'a> {
     /// The magnitudes of the values with each sign, in watt-hours.
     positive: i128,
     negative: i128,
+    /// The label of the last value.
+    label: &'a str,
     /// The first distinct meters, up to one more than are named.
     meters: Vec<&'a AssetId>,
     /// The first and the last.
@@ -314,7 +320,7 @@ impl<'a> Batch<'a> {
         batch
     }
 
-    fn of_roster(packed: &RosterBatch, ledger: &'a Ledger) -> Batch<'a> {
+    fn of_roster(packed: &'a RosterBatch, ledger: &'a Ledger) -> Batch<'a> {
         let meters = ledger.roster(&packed.roster).map_or(&[][..], |meters| meters);
         let mut batch = Batch::default();
         for row in packed.rows.iter() {
@@ -328,11 +334,12 @@ impl<'a> Batch<'a> {
         batch
     }
 
-    fn add(&mut self, meter: Option<&'a AssetId>, epoch: Epoch, label: &str, energy: i64) {
+    fn add(&mut self, meter: Option<&'a AssetId>, epoch: Epoch, label: &'a str, energy: i64) {
         if is_mark(label, energy) {
             self.marks += 1;
         } else {
             self.values += 1;
+            self.label = label;
         }
         if energy < 0 {
             self.negative -= i128::from(energy);
