@@ -242,6 +242,8 @@ fn results_are_verified_as_a_whole() {
     expect(&["study", &file], 0, "has the tables");
     expect(&["verify", &results], 0, "NOT CERTIFIED");
     verify(1, "NOT CERTIFIED");
+    let (code, _, warning) = gridseal(&["verify", &results, "--since", &file]);
+    assert!(code == 0 && warning.contains("--since is ignored"), "{warning}");
 
     let certify = || {
         expect(

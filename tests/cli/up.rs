@@ -203,6 +203,21 @@ fn proof_holds(place: &Path) {
     let path = |name: &str| place.join("data").join(name).display().to_string();
     let (code, words, error) = gridseal(&["verify", &path("proof.json"), "--genesis", &path("genesis.json")]);
     assert!(code == 0 && words.starts_with("VALID"), "{words}{error}");
+
+    let proof = path("proof.json");
+    let (code, same, warning) = gridseal(&[
+        "verify",
+        &proof,
+        "--genesis",
+        &path("genesis.json"),
+        "--since",
+        &proof,
+    ]);
+    assert_eq!((code, same), (0, words));
+    assert!(
+        warning.contains("--since is ignored") && !error.contains("--since"),
+        "{warning}"
+    );
 }
 
 #[test]
@@ -301,6 +316,14 @@ fn gate_an_interrupted_set_up_of_the_street_is_completed() {
     // The group is among the first assets that the demonstration creates.
     let group = json!({"assetId": "LV3.101", "balancerule": {"from": "grid", "to": "grid"}});
     Request::post(&place.api(1), "asset.upsert", &group)
+        .outcome()
+        .ok();
+    // Earlier releases gave this contract no start, under the same idempotency key.
+    let old = json!({"contractId": "ppa-1-2", "assetId": "LV3.101_House_30", "partnerId": "LV3.101_House_110",
+        "direction": "to", "delivery": "firm", "energy": 4, "price": 80_000, "priority": 2, "valid_from": 0,
+        "valid_until": 1_627_961});
+    Request::post(&place.api(1), "contract.add", &old)
+        .key("demo-ppa-1-2")
         .outcome()
         .ok();
     running.signal(Signal::INT);

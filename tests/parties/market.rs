@@ -156,6 +156,9 @@ fn clearings_last_and_a_recovery_voids_open_books() {
         code == 0 && out.contains("s sold 1000 Wh for 0.150000"),
         "{out}{error}"
     );
+    let with_since = "verify proof.json --genesis data/genesis.json --since proof.json";
+    let (code, _, warning) = coop.run(&Vec::from_iter(with_since.split(' ')));
+    assert!(code == 0 && warning.contains("--since is ignored"), "{warning}");
     for path in ["/price", "/proof/clearing/terms/k", "/proof/member/fill/payment"] {
         let mut forged = proof.clone();
         *forged.pointer_mut(path).expect("a field") = json!(1);

@@ -149,6 +149,7 @@ impl Verify {
             });
         }
 
+        self.warn_of_unused_since("a study's results");
         self.limit
             .check_results(folder)
             .map_err(text::printable_failure)?;
@@ -182,6 +183,7 @@ impl Verify {
                     "a clearing is verified by itself; name nothing else".to_owned(),
                 ));
             };
+            self.warn_of_unused_since("a clearing");
             return self.print(
                 clearing::check(text, trusted).map_err(text::printable_failure),
                 &[],
@@ -209,7 +211,17 @@ impl Verify {
             )));
         }
 
+        self.warn_of_unused_since("proofs of seals");
         self.print(seals::check_files(&self.file, &texts, trusted), &[])
+    }
+
+    /// Released command lines must keep working, so the option isn't refused.
+    fn warn_of_unused_since(&self, subject: &str) {
+        if self.since.is_some() {
+            text::note(&format!(
+                "warning: --since is ignored, because it applies to a bill, and not to {subject}"
+            ));
+        }
     }
 
     fn check_invoices(
