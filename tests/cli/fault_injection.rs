@@ -100,6 +100,8 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     for node in 3..=usize::try_from(nodes).expect("a few nodes") {
         assert!(status(&place, node).is_null());
     }
+    let faults = Request::get(&place.api(1), "/api/break").outcome().ok();
+    assert_eq!(faults.get("stopping"), None, "all stopped nodes have exited");
     let (code, _, error) = breaks(&place, &["stop", "1"]);
     assert!(code == 1 && error.contains("the last one running"), "{error}");
     assert!(broken(&["mend"]).starts_with("No faults are injected"));

@@ -156,6 +156,7 @@ async fn keep_running(
                 }
             }
         };
+        faults.exited(spec.id);
         ever_ran |= started.elapsed() >= STARTUP;
         exits = if ended.is_some() { exits + 1 } else { 0 };
         if let Some(ended) = ended {

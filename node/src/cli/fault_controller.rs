@@ -1,6 +1,7 @@
 //! Injected-fault state for `gridseal up`; each child's supervisor reads it, and nodes forward fault requests
 //! to it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -62,6 +63,8 @@ pub(in crate::cli) struct FaultController {
     broken: watch::Sender<FaultState>,
     /// Changed before `broken` notifies its receivers.
     delays: Arc<Mutex<Delays>>,
+    /// The nodes that have a process.
+    alive: Arc<Mutex<BTreeSet<NodeId>>>,
     observer: Arc<Mutex<Option<mpsc::Sender<Imminent>>>>,
     /// Requests about live trading arrive on the same channel.
     pub(in crate::cli) live: LiveSwitch,
@@ -73,6 +76,7 @@ impl FaultController {
             nodes: nodes.collect(),
             broken: watch::Sender::default(),
             delays: Arc::default(),
+            alive: Arc::default(),
             observer: Arc::default(),
             live: LiveSwitch::default(),
         }
@@ -82,6 +86,18 @@ impl FaultController {
         let state = self.broken.borrow().clone();
         let delays = self.delays.lock().clone();
         Faults { state, delays }
+    }
+
+    /// Records that a node's process has exited. [`FaultController::attend`] records its start.
+    pub(in crate::cli) fn exited(&self, node: NodeId) {
+        self.alive.lock().remove(&node);
+    }
+
+    /// The nodes that should be down, but still have a process.
+    fn stopping(&self) -> Vec<NodeId> {
+        let mut nodes = Vec::from_iter(self.alive.lock().iter().copied());
+        nodes.retain(|node| Process::of(*node, &self.broken.borrow()).is_down());
+        nodes
     }
 
     /// Lets the caller look at the cluster before each fault command.
@@ -187,6 +203,8 @@ impl FaultController {
         process: Process,
         line: Option<UnixStream>,
     ) -> JoinSet<()> {
+        self.alive.lock().insert(node);
+
         let mut attending = JoinSet::new();
         if let Some(line) = line {
             attending.spawn(self.clone().converse(node, process, line));
@@ -233,8 +251,9 @@ impl FaultController {
                 }
             };
             let delays = ParentMessage::Delays(self.delays.lock().clone());
+            let stopping = ParentMessage::Stopping(self.stopping());
             if out
-                .write_all(&[json_line(&delays), json_line(&reply)].concat())
+                .write_all(&[json_line(&delays), json_line(&stopping), json_line(&reply)].concat())
                 .await
                 .is_err()
             {
@@ -312,6 +331,19 @@ mod tests {
         );
         assert_eq!(harm(1, FaultKind::Mend), Ok(FaultState::default()));
         harm(2, FaultKind::Stop).expect("node 1 runs again");
+    }
+
+    #[test]
+    fn a_node_is_stopping_until_its_process_has_exited() {
+        let faults = FaultController::new([1, 2].into_iter());
+        for node in [1, 2] {
+            faults.attend(node, Process::Runs, None);
+        }
+
+        answer(&faults, 1, FaultKind::Stop, None).expect("node 2 runs");
+        assert_eq!(faults.stopping(), [1]);
+        faults.exited(1);
+        assert!(faults.stopping().is_empty());
     }
 
     #[test]

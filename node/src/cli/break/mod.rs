@@ -35,7 +35,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Without arguments it lists the injected faults, and shows whether all reachable nodes have the same sealed
 /// results, which are behind, and whose signatures a certificate lacks. Only development clusters accept
 /// faults. Mending or healing a node waits up to ten seconds for it to catch up, except with --json. `wrong`
-/// returns once the node has restarted with that fault, and `stop` and `kill` once it refuses connections.
+/// returns once the node has restarted with that fault, and `stop` and `kill` once its process has exited.
 #[derive(Debug, Args)]
 pub(super) struct Break {
     /// The fault to inject, or mend or heal to clear faults.
@@ -128,7 +128,7 @@ impl Break {
                 continue;
             };
             if faults.is_down(node) {
-                await_stop(all.address(position), node).await?;
+                await_stop(&all, position, node).await?;
             } else if was_wrong != faults.state.has(node, FaultKind::Wrong) {
                 await_restart(&all, position, node).await?;
             }
@@ -303,10 +303,12 @@ async fn await_restart(client: &Client, position: usize, node: u64) -> Result<()
     Ok(())
 }
 
-async fn await_stop(address: &str, node: u64) -> Result<(), Failure> {
-    let addresses = [address.to_owned()];
+/// A node closes its API first, and goes on voting and signing while it hands over. Only `up` knows when it
+/// has exited, and tells through the other nodes. The API still counts, because an older `up` doesn't tell.
+async fn await_stop(client: &Client, position: usize, node: u64) -> Result<(), Failure> {
+    let addresses = [client.address(position).to_owned()];
     let poll = Poll::new(POLL_INTERVAL, RESTART);
-    while client::check_listening(&addresses).await.is_ok() {
+    while client::check_listening(&addresses).await.is_ok() || is_stopping(client, node).await {
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
                 "node {node} hasn't stopped within {} s; see the terminal of `gridseal up`",
@@ -315,6 +317,19 @@ async fn await_stop(address: &str, node: u64) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+async fn is_stopping(client: &Client, node: u64) -> bool {
+    for position in 0..client.len() {
+        if let Ok(Ok(response)) = client.request(position, &ApiRequest::get(PATH)).await
+            && response.is_ok()
+        {
+            let stopping = response.body["stopping"].as_array();
+            return stopping.is_some_and(|nodes| nodes.contains(&json!(node)));
+        }
+    }
+    // If no node can tell, the last one that runs is restarting, and the command's next request says so.
+    false
 }
 
 /// The nodes that have a fault or a blocked link.

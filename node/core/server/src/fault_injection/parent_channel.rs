@@ -40,6 +40,9 @@ pub enum ParentMessage {
     Live(Result<LiveStatus, String>),
     /// Sets the link delays.
     Delays(Delays),
+    /// Names the nodes that were stopped or killed, and whose processes haven't exited yet.
+    #[doc(hidden)]
+    Stopping(Vec<NodeId>),
 }
 
 const GONE: &str = "`gridseal up` has ended";
@@ -51,6 +54,7 @@ pub struct ParentChannel {
     faults: ActiveFaults,
     /// When a fault last began or ended, on any node.
     last_change: watch::Receiver<Option<Instant>>,
+    stopping: watch::Receiver<Vec<NodeId>>,
 }
 
 #[derive(Debug)]
@@ -81,15 +85,17 @@ impl ParentChannel {
             delays: Arc::default(),
         };
         let (changed, last_change) = watch::channel(None);
+        let (set_stopping, stopping) = watch::channel(Vec::new());
         let parent = ParentChannel {
             line: Arc::new(Mutex::new(Line { out, answers })),
             faults: faults.clone(),
             last_change,
+            stopping,
         };
         Ok((
             parent,
             faults.clone(),
-            listen(read, suffer, faults, answer, changed),
+            listen(read, suffer, faults, answer, changed, set_stopping),
         ))
     }
 
@@ -99,6 +105,11 @@ impl ParentChannel {
 
     pub(crate) fn delays(&self) -> Delays {
         self.faults.delays.lock().clone()
+    }
+
+    /// The nodes that were still exiting when the parent last answered.
+    pub(crate) fn stopping(&self) -> Vec<NodeId> {
+        self.stopping.borrow().clone()
     }
 
     pub(crate) fn has_recent_faults(&self) -> bool {
@@ -149,6 +160,7 @@ async fn listen(
     faults: ActiveFaults,
     answer: mpsc::Sender<ParentMessage>,
     changed: watch::Sender<Option<Instant>>,
+    stopping: watch::Sender<Vec<NodeId>>,
 ) {
     let mut lines = BufReader::new(read).lines();
     while let Ok(Some(line)) = lines.next_line().await {
@@ -165,6 +177,7 @@ async fn listen(
                 }
                 *faults.delays.lock() = delays;
             }
+            Ok(ParentMessage::Stopping(nodes)) => drop(stopping.send_replace(nodes)),
             Ok(given) => drop(answer.send(given).await),
             Err(error) => tracing::warn!(%error, "undecodable message from the parent process"),
         }

@@ -73,14 +73,21 @@ async fn forward(
 ) -> Result<Response, ApiError> {
     let parent = parent(state, request)?;
     let faults = parent.ask(command?).await.map_err(ApiError::Unbreakable)?;
-    let body = FaultReport {
+    let report = FaultReport {
         nodes: faults.nodes,
         links: faults.links,
         delays: parent.delays(),
         recent_faults: parent.has_recent_faults(),
         here: state.backend.status().node,
     };
-    Ok(response::json(StatusCode::OK, json!(body), state.now()))
+
+    // A new field of the public `FaultReport` would break struct literals.
+    let mut body = json!(report);
+    let stopping = parent.stopping();
+    if !stopping.is_empty() {
+        body["stopping"] = json!(stopping);
+    }
+    Ok(response::json(StatusCode::OK, body, state.now()))
 }
 
 #[derive(Deserialize)]
