@@ -228,7 +228,10 @@ fn execute(command: Command) -> std::io::Result<bool> {
 /// Runs the command line. The program should use mimalloc as its allocator.
 pub fn main() -> ExitCode {
     keep_memory();
-    let matches = help::grouped(Cli::command()).get_matches();
+    let matches = match help::grouped(Cli::command()).try_get_matches() {
+        Ok(matches) => matches,
+        Err(message) => return server::base::help::print(&message, str::to_owned),
+    };
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let result = match cli.command {
         Some(command) => execute(command),

@@ -86,8 +86,8 @@ const GROUPS: [(&str, &[(&str, &str)]); 3] = [
 
 /// The end of `--help`.
 const AFTER: &str = "\
-Exit codes: 0 success · 1 refused, or verification failed · 2 invalid usage, or a missing or
-invalid file · 3 no node responded, or the outcome is unknown · 4 internal error
+Exit codes: 0 success · 1 refused, or verification failed · 2 invalid usage,
+or a missing or invalid file · 3 no node responded, or the outcome is unknown · 4 internal error
 The simulator runs the same node under partitions and failing disks: see `gridseal-sim --help`.";
 
 /// How many names of options fit on a line.

@@ -173,7 +173,7 @@ impl From<server::keys::identity::IdentityError> for Failure {
 pub fn main() -> ExitCode {
     let cli = match parse().or_else(|error| action_help(&error).ok_or(error)) {
         Ok(cli) => cli,
-        Err(help) => return print(&help),
+        Err(help) => return server::base::help::print(&help, printed_commands::as_called),
     };
     let outcome = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(workers())
@@ -216,24 +216,6 @@ fn action_help(error: &clap::Error) -> Option<Cli> {
         _ => return None,
     }
     Some(cli)
-}
-
-/// Prints a help text, or what is wrong with the command line.
-fn print(help: &clap::Error) -> ExitCode {
-    let plain = help.render().to_string();
-    let text = printed_commands::as_called(&plain);
-    if text == plain {
-        // The text is unchanged, so let clap print it, with colours if the terminal has them.
-        help.exit()
-    }
-    if help.use_stderr() {
-        server::errln!("{}", text.trim_end());
-        return ExitCode::from(2);
-    }
-    match server::base::output::print_text(text) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(_) => ExitCode::from(4),
-    }
 }
 
 /// The number of async worker threads: one for every two cores. The log writer and the actors have their own
@@ -341,6 +323,16 @@ mod tests {
             Cli::try_parse_from(["gridseal", "--once", "status"]).is_err(),
             "options of up belong to up"
         );
+    }
+
+    #[test]
+    fn a_missing_period_is_asked_for_in_all_its_forms() {
+        for arguments in [&["gridseal", "seal"][..], &["gridseal", "bill", "ann"]] {
+            let error = Cli::try_parse_from(arguments).expect_err("no period").to_string();
+            for option in ["--month", "--from", "--at"] {
+                assert!(error.contains(option), "{error}");
+            }
+        }
     }
 
     /// Keys are base64url, so one in 64 begins with a hyphen.

@@ -27,6 +27,7 @@ use super::support::epoch_clock::EpochClock;
 use super::support::wait_notice::with_notices;
 use super::{Failure, text};
 use server::api;
+use server::base::help::fitted;
 use server::base::output;
 use server::client::{ApiRequest, ApiResponse, Client};
 
@@ -52,9 +53,12 @@ Examples: gridseal call asset.upsert assetId=pv1 balancerule.to=house1
           gridseal call balancing.addSettlements @readings.json
           gridseal call balancing.balance assetId=house1 epoch=1337 --consistency local
 
-A call carries an Idempotency-Key, so it can be retried on the next node after a timeout without being applied twice;
---idempotency-key reuses an earlier call's, which nodes remember for 15 minutes. A --key that is no key file and doesn't end in .key
-does the same. Exit codes: 0 success, or signed and waiting for others (`pending`); 1 refused (the error is printed); 3 no response.")]
+A call carries an Idempotency-Key, so it can be retried on the next node after a timeout without being applied \
+twice; --idempotency-key reuses an earlier call's, which nodes remember for 15 minutes. A --key that is \
+no key file and doesn't end in .key does the same.
+
+Exit codes: 0 success, or signed and waiting for others (`pending`); 1 refused (the error is printed); \
+3 no response.")]
 pub(super) struct Call {
     /// SERVICE.ACTION, such as balancing.seal; without it, all actions are listed.
     pub(super) action: Option<String>,
@@ -96,11 +100,11 @@ impl Call {
             && let Some(action) = &self.action
         {
             let help = help::of(action).map_err(Failure::Usage)?;
-            return output::print_text(as_called(&help))
+            return output::print_text(fitted(&as_called(&help), output::Stream::Out))
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")));
         }
         if self.action.is_none() && !self.pipe {
-            output::print_text(help::list())
+            output::print_text(fitted(&help::list(), output::Stream::Out))
                 .map_err(|error| Failure::Broken(format!("standard output: {error}")))?;
             text::note("`gridseal call ACTION --help` describes an action and its parameters.");
             return Ok(());

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use clap::Args;
+use clap::{ArgGroup, Args};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use protocol::request::balancing::Bill;
@@ -20,9 +20,10 @@ const YEAR_2000_MS: u64 = 946_684_800_000;
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("period").args(["month", "from", "at"]).required(true))]
 pub(in crate::cli) struct PeriodOptions {
     /// A calendar month, such as 2026-11.
-    #[arg(long, value_name = "YYYY-MM", conflicts_with_all = ["from", "to"], required_unless_present_any = ["from", "at"])]
+    #[arg(long, value_name = "YYYY-MM", conflicts_with_all = ["from", "to"])]
     month: Option<String>,
     /// The first day (2026-11-01) or epoch, or the time at which the period begins (2026-11-01T06:00). `last`
     /// is the newest epoch that has ended.
