@@ -26,6 +26,9 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
                 "price": 180_000});
             cluster.ok(1, "contract.add", &terms);
         }
+        let purchase = json!({"assetId": "forge", "partnerId": "farm", "direction": "from",
+            "delivery": "as_available", "energy": 200, "price": 180_000});
+        cluster.ok(1, "contract.add", &purchase);
         let mut values = Vec::new();
         for epoch in FIRST..FIRST + 4 {
             let value = |meter, drawn, label| json!({"meterId": meter, "epoch": epoch, "drawn": drawn, "label": label});
@@ -35,6 +38,7 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
                 ("bakery", 500),
                 ("mill", 500),
                 ("cafe", 500),
+                ("forge", 500),
             ];
             values.extend(meters.map(|(meter, drawn)| value(meter, drawn, "grid")));
             values.extend((epoch % 2 == 1).then(|| value("roof", 0, "estimated#1 grid")));
@@ -71,6 +75,12 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
         assert_eq!(
             response["estimatedPartners"],
             json!([{"assetId": "farm", "epochs": 2, "first": FIRST + 1, "last": FIRST + 3}])
+        );
+        let request = json!({"assetId": "forge", "from": FIRST, "to": FIRST + 3});
+        assert_eq!(
+            cluster.ok(1, "balancing.bill", &request)["estimatedPartners"],
+            response["estimatedPartners"],
+            "the owner of a purchase depends on its seller too"
         );
         std::fs::write(path(&cluster, "response.json"), response.to_string()).expect("a file");
         assert_says(verify(&cluster, &["response.json"]), 0, &["VALID"]);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ledger::model::contract::Delivery;
+use ledger::model::contract::{Delivery, Direction};
 use ledger::{Epoch, Ledger};
 use protocol::response::books::bill::EstimatedPartner;
 
@@ -41,10 +41,12 @@ fn deciding_partners(ledger: &Ledger, proof: &Proof) -> AssetEpochs {
             continue;
         }
 
-        // An owner's meters limit all non-firm contracts (docs/reference/rules.md, "Serving a contract").
+        // An owner's meters limit all non-firm contracts, and a partner's all but a sale of whatever is
+        // available (docs/reference/rules.md, "Serving a contract").
+        let ignores_partner = (terms.delivery, terms.direction) == (Delivery::AsAvailable, Direction::To);
         let partner = if terms.partner == proof.asset {
             &terms.asset
-        } else if terms.asset == proof.asset && terms.delivery != Delivery::AsAvailable {
+        } else if terms.asset == proof.asset && !ignores_partner {
             &terms.partner
         } else {
             continue;
