@@ -62,7 +62,7 @@ impl Laptop {
 fn the_advice_of_a_zero_bill_mends_it() {
     let cluster = Plan::nodes(1).start();
     let laptop = Laptop::of(&cluster);
-    let cases: [(&[&str], &str, &str); 5] = [
+    let cases: [(&[&str], &str, &str); 4] = [
         (&["--drawn 2kWh"], "--drawn 0.8kWh", "had no surplus"),
         (
             &["--drawn 2kWh", "--fed-in 2kWh"],
@@ -71,7 +71,6 @@ fn the_advice_of_a_zero_bill_mends_it() {
         ),
         (&["--drawn 2kWh --label=-day"], "--drawn 0.8kWh", "had no surplus"),
         (&["--fed-in 2kWh"], "--fed-in 0.8kWh", "had no need"),
-        (&["--drawn 20kWh"], "--fed-in 0.8kWh", "had no need"),
     ];
 
     for (case, (seller_values, buyer_value, finding)) in cases.into_iter().enumerate() {
@@ -100,6 +99,109 @@ fn the_advice_of_a_zero_bill_mends_it() {
             "{zero}{mended}"
         );
     }
+}
+
+/// Pastes the advice of a bill whose PPAs have swapped parties, and returns the next bill.
+#[track_caller]
+fn bill_after_replacing(laptop: &Laptop, bill: &str) -> String {
+    let zero = laptop.run("bill", bill);
+    assert!(zero.contains("probably swapped"), "{zero}");
+    for command in in_backticks(&zero) {
+        assert!(
+            !command.contains(" book ") && !command.contains(" import "),
+            "{zero}"
+        );
+        laptop.paste(command);
+    }
+
+    let mended = laptop.run("bill", bill);
+    assert!(!mended.contains("warning"), "{zero}{mended}");
+    mended
+}
+
+#[test]
+fn swapped_parties_are_told_to_replace_their_ppas_with_the_same_terms() {
+    // 2025-06-01T12:00, and the five epochs after it.
+    const EPOCHS: std::ops::Range<u64> = 1_943_088..1_943_094;
+    let cluster = Plan::nodes(1).start();
+    let laptop = Laptop::of(&cluster);
+
+    let terms = "--energy 4kWh --price 25ct --from 2025-06-01 --to 2025-06-30 --total 90kWh";
+    laptop.run(
+        "ppa add",
+        &format!("--seller cafe --buyer=-barn {terms} -- \"-Jo's\""),
+    );
+    laptop.run("ppa change", "--price 50ct --from 2025-06-01T12:30 -- \"-Jo's\"");
+    for (id, asset, partner, terms) in [
+        (
+            "limited",
+            "mill",
+            "-barn",
+            json!({"delivery": "matched", "load_max": 500, "valid_until": EPOCHS.end}),
+        ),
+        (
+            "pool",
+            "flat",
+            "roof",
+            json!({"delivery": "shared", "share": 0.125}),
+        ),
+    ] {
+        let mut contract = json!({"contractId": id, "assetId": asset, "partnerId": partner, "direction": "to",
+            "energy": 4000, "price": 100_000, "valid_from": EPOCHS.start});
+        let terms = terms.as_object().expect("an object").clone();
+        contract.as_object_mut().expect("an object").extend(terms);
+        cluster.ok(1, "contract.add", &contract);
+    }
+    for (change, epoch) in [("suspend", EPOCHS.start + 1), ("activate", EPOCHS.start + 2)] {
+        cluster.ok(
+            1,
+            &format!("contract.{change}"),
+            &json!({"contractId": "limited", "valid_from": epoch}),
+        );
+    }
+
+    let mut values = Vec::new();
+    for epoch in EPOCHS {
+        // The plants draw a little in the last epoch, as they do at night.
+        let plant = if epoch + 1 == EPOCHS.end { 5 } else { -4000 };
+        for (meter, drawn) in [
+            ("-barn", plant),
+            ("roof", plant),
+            ("cafe", 1000),
+            ("mill", 1000),
+            ("flat", 1000),
+        ] {
+            values.push(json!({"meterId": meter, "epoch": epoch, "drawn": drawn, "label": "meter"}));
+        }
+    }
+    cluster.ok(1, "balancing.setSettlements", &json!(values));
+    let period = "--from 2025-06-01T14:00 --to 2025-06-01T15:30 --zone Europe/Berlin";
+    laptop.run("seal", period);
+
+    // The cafe pays 2 × 0.25 + 3 × 0.50, the mill 4 × 0.05, and the flat 5 × 0.05.
+    for (asset, due) in [("-barn", "2.20"), ("flat", "due: 0.25")] {
+        let mended = bill_after_replacing(&laptop, &format!("{period} --wait -- {asset}"));
+        assert!(mended.contains(due), "{mended}");
+    }
+    let new = cluster.ok(1, "contract.get", &json!({"contractId": "-Jo's-2"}));
+    let old = cluster.ok(1, "contract.get", &json!({"contractId": "-Jo's"}));
+    for term in ["energy_total", "valid_until", "delivery"] {
+        assert_eq!(new[term], old[term], "{term}");
+    }
+}
+
+#[test]
+fn a_bill_that_waits_for_a_seal_first_says_that_automatic_sealing_is_off() {
+    let cluster = Plan::nodes(1).start();
+    let laptop = Laptop::of(&cluster);
+    laptop.run("book", &format!("ann --drawn 1kWh {NOON}"));
+
+    let said = laptop.run("bill", &format!("ann {NOON} --wait --timeout 3; test $? = 1"));
+    assert!(said.starts_with("Automatic sealing is off"), "{said}");
+    assert!(
+        said.contains("seal --from 2025-06-01T12:00Z --to 2025-06-01T12:15Z"),
+        "{said}"
+    );
 }
 
 #[test]

@@ -221,9 +221,12 @@ fn advice_reaches_the_past_but_only_the_epochs_that_are_affected() {
         cluster,
         &add("sun", "roof", "ann").replace("100", "50"),
         0,
-        "seal --from 90000 --to 90000",
+        "seal --from 1972-07-26T12:00Z --to 1972-07-26T12:15Z",
     );
-    assert_eq!(printed(&advice, "seal"), "seal --from 100 --to 107");
+    assert_eq!(
+        printed(&advice, "seal"),
+        "seal --from 1970-01-02T01:00Z --to 1970-01-02T03:00Z"
+    );
     assert!(!advice.contains("warning"), "{advice}");
     assert!(!says(cluster, &add("idle", "shed", "barn"), 0, "From ").contains(" seal "));
 

@@ -245,3 +245,34 @@ fn check_privacy(factory: &Party, grid: &Party) {
     let misdirected = "verify sent/january.proof.json ../factory/january.html --genesis data/genesis.json";
     says(grid, misdirected, 1, "the proof is a bill of grid/depot");
 }
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_swapped_parties_replace_their_ppa_with_each_others_approval() {
+    let parties = Parties::start("");
+    let [coop, factory, grid] = &parties.all;
+    for (party, scope) in [(coop, "coop/"), (factory, "factory/")] {
+        parties.grant(&party.key("own.key"), Role::Operator, scope);
+    }
+    parties.grant(&grid.key("own.key"), Role::Metering, "*");
+    signed(coop, "asset add coop/roof");
+    signed(
+        factory,
+        "ppa add sun --seller factory/plant --buyer coop/roof --energy 4kWh --price 25ct --from 2021-01-01 --notice 96",
+    );
+    signed(coop, "approve sun");
+    book(&parties, "coop/roof", 1, "--fed-in 2kWh");
+    book(&parties, "factory/plant", 1, "--drawn 0.8kWh");
+
+    let bill = "bill factory/plant --at 2021-01-01T00:00 --wait --timeout 60 --key own.key";
+    let zero = says(factory, bill, 0, "--notice 96");
+    for quotation in zero.split('`') {
+        if let Some((_, command)) = quotation.split_once("gridseal ppa ") {
+            says(factory, &format!("ppa {command}"), 0, "approve");
+            approve_all(&[coop]);
+        }
+    }
+    signed(coop, "approve sun-2");
+
+    says(factory, bill, 0, "due: 0.20");
+}

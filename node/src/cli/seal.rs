@@ -41,7 +41,8 @@ impl Command {
     async fn seal(mut self) -> Result<(), Failure> {
         self.period.resolve_last(&self.connection, PATIENCE).await?;
         let client = self.connection.connect(PATIENCE).await?;
-        let epochs = self.ended_epochs(&client).await?;
+        let epoch_ms = client.fetch(0, &cluster::Genesis::new()).await?.epoch_ms;
+        let epochs = self.ended_epochs(&client, epoch_ms).await?;
         let key = client::random_key()?;
         let due = without_up_to_date(&client, &epochs).await?;
         if let Some(under) = self.under.as_deref().filter(|_| due.is_empty()) {
@@ -69,7 +70,7 @@ impl Command {
                         format!(
                             "epoch {}: {}",
                             result.epoch,
-                            held::describe(&result.held, result.epoch)
+                            held::describe(&result.held, result.epoch, epoch_ms)
                         )
                     });
                 }
@@ -88,10 +89,9 @@ impl Command {
     }
 
     /// The period's epochs that have ended. Sealing a later one would bill its firm contracts ahead of time.
-    async fn ended_epochs(&self, client: &Client) -> Result<Vec<u64>, Failure> {
-        let genesis = client.fetch(0, &cluster::Genesis::new()).await?;
+    async fn ended_epochs(&self, client: &Client, epoch_ms: u64) -> Result<Vec<u64>, Failure> {
         let response = client.call(0, &ApiRequest::of(&cluster::Status::new())).await?;
-        let (epoch_ms @ 1.., Some(now)) = (genesis.epoch_ms, response.now) else {
+        let (1.., Some(now)) = (epoch_ms, response.now) else {
             return Err(Failure::Broken(
                 "the node reported no epoch length or no time".to_owned(),
             ));

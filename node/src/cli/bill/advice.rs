@@ -7,6 +7,7 @@ use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 
 use crate::cli::support::{certificate, held, seal_right};
+use server::base::epoch_text;
 use server::bill::{Bill, Proof, Unconfirmed};
 use server::client::Client;
 
@@ -25,9 +26,24 @@ pub(super) async fn obstacles(client: &Client, proof: &Proof, bill: &Bill) -> Ve
     obstacles.into_iter().flatten().collect()
 }
 
+/// Says that waiting alone won't bring the seals that the bill lacks, if that is so.
+pub(super) async fn manual_sealing(client: &Client, bill: &Bill) -> Option<&'static str> {
+    if !bill.awaits_seals() {
+        return None;
+    }
+
+    // Without a policy, each node has its own setting, and one that seals is enough.
+    let responses = client.fetch_local_all(&cluster::Status::new()).await.ok()?;
+    let statuses = Vec::from_iter(responses.into_iter().flatten());
+    let is_off = |status: &Status| status.seal.as_ref().is_some_and(|seal| !seal.auto);
+    (!statuses.is_empty() && statuses.iter().all(is_off))
+        .then_some("Automatic sealing is off, so this bill waits until somebody seals its period.")
+}
+
 /// Why the bill isn't final, with the remedies; `None` if it is.
 async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String> {
     let mut sentences = vec![format!("the bill is not final: {}", bill.why_not_final()?)];
+    let epoch_ms = proof.genesis.epoch_ms;
     if bill.awaits_signatures() {
         let statuses = certificate::statuses_after_signing(client)
             .await
@@ -40,11 +56,16 @@ async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String
         sentences.extend([awaited, GET_SIGNATURES.to_owned()]);
     }
     if let Some((epoch, asset)) = bill.first_hold() {
-        sentences.push(lift_hold(client, asset, epoch).await);
+        sentences.push(lift_hold(client, asset, epoch, epoch_ms).await);
     }
     if bill.awaits_seals() {
         let may_seal = seal_right::may_seal(client).await;
-        let remedy = seal_right::how_to_seal(may_seal, proof.period.first.get(), proof.period.last.get());
+        let remedy = seal_right::how_to_seal(
+            may_seal,
+            proof.period.first.get(),
+            proof.period.last.get(),
+            epoch_ms,
+        );
         sentences.push(format!(
             "{SEND_VALUES}. If the nodes don't seal automatically, {remedy}"
         ));
@@ -54,12 +75,16 @@ async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String
 
 /// A proof lacks the cause of a hold, which may lie below the asset, or with a partner that this key can't
 /// read.
-async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64) -> String {
+async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64, epoch_ms: u64) -> String {
     let seal = if seal_right::may_seal(client).await {
-        format!("`gridseal seal --from {epoch} --to {epoch}`")
+        format!(
+            "`gridseal seal {}`",
+            epoch_text::period_options(epoch, epoch, epoch_ms)
+        )
     } else {
         format!(
-            "Sealing epoch {epoch}, which {} can do,",
+            "Sealing the epoch at {}, which {} can do,",
+            epoch_text::start(epoch, epoch_ms),
             seal_right::SEALING_PARTY
         )
     };
@@ -71,7 +96,7 @@ async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64) -> String {
         && !approval.success
     {
         let name = quoted_id(asset);
-        let remedy = held::approve(asset, epoch);
+        let remedy = held::approve(asset, epoch, epoch_ms);
         return format!(
             "Each seal of {name} needs approval: {remedy}. {seal} then seals it, or names what else holds it"
         );

@@ -5,6 +5,7 @@ use protocol::response::books::diagnosis::{Cause, Diagnosis};
 
 use crate::cli::printed_commands::quoted;
 use crate::cli::text;
+use server::base::epoch_text;
 use server::bill::Proof;
 use server::client::{ApiRequest, Client, Error};
 
@@ -125,8 +126,8 @@ pub(super) fn lines(diagnoses: &[Diagnosis], proof: &Proof) -> Vec<String> {
         lines.push(format!(
             "note: `gridseal call balancing.diagnosis {} from={} to={}` lists {} more",
             quoted(&format!("assetId={}", proof.asset)),
-            proof.period.first,
-            proof.period.last,
+            epoch_text::start(proof.period.first.get(), proof.genesis.epoch_ms),
+            epoch_text::end(proof.period.last.get(), proof.genesis.epoch_ms),
             causes.len() - MAX_LINES
         ));
     }

@@ -9,6 +9,7 @@ mod idle;
 mod owner;
 mod reconcile;
 mod sent;
+mod swapped_parties;
 mod wrong_direction;
 
 use std::path::PathBuf;
@@ -231,6 +232,9 @@ impl Command {
                 unchecked = fewer;
             } else if self.wait && has_time && bill.why_unconfirmed() != Some(Unconfirmed::Earlier) {
                 if !std::mem::replace(&mut has_waited, true) {
+                    if let Some(notice) = advice::manual_sealing(client, &bill).await {
+                        text::note(notice);
+                    }
                     for obstacle in advice::obstacles(client, &proof, &bill).await {
                         text::note(&format!("Waiting up to {} s, because {obstacle}.", self.timeout));
                     }

@@ -14,6 +14,7 @@ use super::sent::{self, Sent};
 use crate::cli::printed_commands::{command_line, quoted, shell_option};
 use crate::cli::support::seal_right;
 use crate::cli::{Failure, text};
+use server::base::epoch_text;
 use server::bill::{Bill, Invalid, Period, Proof};
 
 /// The number of counterparties that a warning names.
@@ -106,7 +107,12 @@ impl Reconciliation<'_> {
                 warn(&format!(
                     "{} is not final, so its amount may still change: {why}. If the nodes don't seal automatically, {}. Then bill again",
                     self.describe(period),
-                    seal_right::how_to_seal(self.may_seal, period.first.get(), period.last.get())
+                    seal_right::how_to_seal(
+                        self.may_seal,
+                        period.first.get(),
+                        period.last.get(),
+                        self.proof.genesis.epoch_ms
+                    )
                 ));
             }
             return proof.amounts().map(Amounts::from).map_err(invalid);
@@ -197,7 +203,11 @@ impl Reconciliation<'_> {
         let zone = quoted(&period.zone);
         match self.month(period) {
             Some(month) => format!("--month {month} --zone {zone}"),
-            None => format!("--from {} --to {} --zone {zone}", period.first, period.last),
+            None => {
+                let epoch_ms = self.proof.genesis.epoch_ms;
+                let edges = epoch_text::period_options(period.first.get(), period.last.get(), epoch_ms);
+                format!("{edges} --zone {zone}")
+            }
         }
     }
 

@@ -1,7 +1,8 @@
 //! Says which side of an idle contract had no surplus or no need, and how to correct values that were booked
-//! in the wrong direction.
+//! in the wrong direction. If both sides look reversed, the contract is the likelier mistake.
 
-use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use formatting::short_decimal;
@@ -9,8 +10,10 @@ use protocol::id_text::quoted_id;
 use protocol::request::balancing::Metered;
 use protocol::response::books::contract::ContractFields;
 
+use super::swapped_parties::{self, Suspect};
 use crate::cli::printed_commands::{command_line, shell_option};
 use crate::cli::support::seal_right;
+use server::base::epoch_text;
 use server::bill::Proof;
 use server::client::Client;
 
@@ -22,7 +25,8 @@ const MAX_BOOKED_BY_HAND: usize = 3;
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The advice if no side is known to be the cause.
-const CHECK_BOTH: &str = "If you expected a delivery, check that the seller fed in and the buyer drew energy in the same epoch. \
+const CHECK_BOTH: &str = "If you expected a delivery, check that the seller fed in and the buyer drew energy in the same epoch, \
+                          and that the PPA doesn't swap the two. \
                           If you book a value in the other direction, also set the wrong one to 0, as with --drawn 0kWh";
 
 /// What a contract needs of a meter.
@@ -61,6 +65,18 @@ const BUYER: Side = Side {
 /// A meter's watt-hours in one epoch, by label. They are positive in the direction that the contract needs.
 type Totals = BTreeMap<String, i64>;
 
+/// A meter's values in the bill's sealed epochs, as one side of a contract needs them.
+#[derive(Default)]
+struct Survey {
+    has_values: bool,
+    /// Whether it had what the contract needs in any epoch.
+    was_ever_right: bool,
+    /// The sum of all values, which is negative if most energy went in the wrong direction.
+    net_wh: i128,
+    /// The epochs with energy in the wrong direction.
+    wrong: BTreeMap<u64, Totals>,
+}
+
 /// The sentences that follow the list of these idle contracts.
 pub(super) async fn advice(client: &Client, proof: &Proof, idle: &[&ContractFields]) -> String {
     let found = tokio::time::timeout(PATIENCE, findings(client, proof, idle)).await;
@@ -74,38 +90,71 @@ async fn findings(client: &Client, proof: &Proof, idle: &[&ContractFields]) -> V
     let epochs = proof.sealed_epochs();
     let may_seal = seal_right::may_seal(client).await;
 
-    let mut sentences = Vec::new();
-    let mut checked = Vec::new();
+    let mut surveys = BTreeMap::new();
+    let mut swapped = Vec::new();
     for contract in idle {
-        let (seller, buyer) = match contract.direction.as_str() {
-            "to" => (&contract.asset, &contract.partner),
-            _ => (&contract.partner, &contract.asset),
-        };
-        for (meter, side) in [(seller, &SELLER), (buyer, &BUYER)] {
-            if checked.contains(&(meter, side.sign)) {
-                continue;
+        for (meter, side) in sides(contract) {
+            if let Entry::Vacant(entry) = surveys.entry((meter, side.sign)) {
+                entry.insert(side.survey(client, meter, &epochs).await);
             }
-            checked.push((meter, side.sign));
+        }
 
-            if let Some(wrong) = side.wrong_epochs(client, meter, &epochs).await {
-                sentences.push(side.explain(meter, &wrong, may_seal));
+        // The sums decide, because a plant that was named as the buyer still draws a little at night.
+        let is_reversed = sides(contract).map(|(meter, side)| {
+            let survey = surveys[&(meter, side.sign)].as_ref();
+            survey.map(|survey| survey.net_wh < 0)
+        });
+        // A party can't read the other's meter. Replacing the contract is then the safer advice, because the
+        // other party must approve that.
+        let finding = match is_reversed {
+            [Some(true), Some(true)] => {
+                "its seller mostly drew energy, and its buyer mostly fed in, so the two are probably swapped"
             }
+            [Some(true), None] => {
+                "its seller mostly drew energy, and its buyer's values can't be read, so the two may be swapped"
+            }
+            [None, Some(true)] => {
+                "its buyer mostly fed in, and its seller's values can't be read, so the two may be swapped"
+            }
+            _ => continue,
+        };
+        swapped.push(Suspect { contract, finding });
+    }
+
+    let mut sentences = Vec::new();
+    if !swapped.is_empty() {
+        sentences = swapped_parties::advice(client, proof, &swapped).await;
+    }
+
+    // The meters of a swapped contract are probably right, whichever other contracts they have.
+    let mut explained = BTreeSet::new();
+    for (meter, _) in swapped.iter().flat_map(|suspect| sides(suspect.contract)) {
+        explained.extend([(meter, SELLER.sign), (meter, BUYER.sign)]);
+    }
+    for (meter, side) in idle.iter().flat_map(|contract| sides(contract)) {
+        let Some(survey) = &surveys[&(meter, side.sign)] else {
+            continue;
+        };
+        let is_first_mention = explained.insert((meter, side.sign));
+        if is_first_mention && survey.has_values && !survey.was_ever_right {
+            sentences.push(side.explain(meter, &survey.wrong, may_seal, proof.genesis.epoch_ms));
         }
     }
     sentences
 }
 
+/// The seller and the buyer.
+fn sides(contract: &ContractFields) -> [(&str, &'static Side); 2] {
+    match contract.direction.as_str() {
+        "to" => [(&contract.asset, &SELLER), (&contract.partner, &BUYER)],
+        _ => [(&contract.partner, &SELLER), (&contract.asset, &BUYER)],
+    }
+}
+
 impl Side {
-    /// The epochs with energy in the wrong direction. `None` if the meter ever had what the contract needs,
-    /// or can't be read, or has no values, like a group.
-    async fn wrong_epochs(
-        &self,
-        client: &Client,
-        meter: &str,
-        mut epochs: &[u64],
-    ) -> Option<BTreeMap<u64, Totals>> {
-        let mut wrong = BTreeMap::new();
-        let mut has_values = false;
+    /// `None` if the meter can't be read. A group has no values.
+    async fn survey(&self, client: &Client, meter: &str, mut epochs: &[u64]) -> Option<Survey> {
+        let mut survey = Survey::default();
         while !epochs.is_empty() {
             let asked = &epochs[..epochs.len().min(MAX_EPOCHS_PER_READ)];
             let request = Metered::new(vec![meter.to_owned()], asked.to_vec());
@@ -123,19 +172,19 @@ impl Side {
                     *total = total.checked_add(statement.drawn.checked_mul(self.sign)?)?;
                 }
 
-                has_values |= !totals.is_empty();
-                if totals.values().copied().map(i128::from).sum::<i128>() > 0 {
-                    return None;
-                }
+                let net_wh: i128 = totals.values().copied().map(i128::from).sum();
+                survey.has_values |= !totals.is_empty();
+                survey.was_ever_right |= net_wh > 0;
+                survey.net_wh += net_wh;
                 if totals.values().any(|total| *total < 0) {
-                    wrong.insert(metered.epoch, totals);
+                    survey.wrong.insert(metered.epoch, totals);
                 }
             }
         }
-        has_values.then_some(wrong)
+        Some(survey)
     }
 
-    fn explain(&self, meter: &str, wrong: &BTreeMap<u64, Totals>, may_seal: bool) -> String {
+    fn explain(&self, meter: &str, wrong: &BTreeMap<u64, Totals>, may_seal: bool, epoch_ms: u64) -> String {
         let finding = format!("The meter {} {}", quoted_id(meter), self.finding);
         let (Some(first), Some(last)) = (wrong.keys().next(), wrong.keys().next_back()) else {
             return format!("{finding}, because all its values are 0");
@@ -144,8 +193,9 @@ impl Side {
 
         if wrong.len() > MAX_BOOKED_BY_HAND {
             return format!(
-                "{finding}, run `gridseal import {} --from {first} --to {last}`, and import its files again with --flow {}",
+                "{finding}, run `gridseal import {} {}`, and import its files again with --flow {}",
                 shell_option("clear", meter),
+                epoch_text::period_options(*first, *last, epoch_ms),
                 self.right_flow
             );
         }
@@ -154,7 +204,7 @@ impl Side {
         for (epoch, totals) in wrong {
             let corrections = self.corrections(totals);
             for (place, correction) in corrections.iter().enumerate() {
-                let mut options = format!("{correction} --at {epoch}");
+                let mut options = format!("{correction} --at {}", epoch_text::start(*epoch, epoch_ms));
                 if may_seal && place + 1 == corrections.len() {
                     options += " --seal";
                 }

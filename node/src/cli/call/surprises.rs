@@ -10,6 +10,7 @@ use tokio::time::timeout;
 
 use super::numbers;
 use crate::cli::support::epoch_clock::EpochClock;
+use server::base::epoch_text;
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 
@@ -39,7 +40,7 @@ pub(super) async fn of(
     }
     let has_no_start = spec.name == "contract.add" && items.iter().all(|item| item["valid_from"].is_null());
     if has_no_start && answer.pending().is_none() {
-        notes.extend(uncovered_epochs(answer));
+        notes.extend(uncovered_epochs(answer).await);
     }
     notes
 }
@@ -72,11 +73,15 @@ pub(super) async fn fetch_clock(answer: &ApiResponse) -> Option<EpochClock> {
     timeout(PATIENCE, EpochClock::fetch(&client)).await.ok()?.ok()
 }
 
-fn uncovered_epochs(answer: &ApiResponse) -> Option<String> {
+async fn uncovered_epochs(answer: &ApiResponse) -> Option<String> {
     let first = answer.decode::<Written>().ok()?.valid_from?;
     let before = first.checked_sub(1)?;
+
+    let epoch_ms = fetch_clock(answer).await.map_or(0, |clock| clock.epoch_ms);
+    let from = epoch_text::start(before, epoch_ms);
+    let until = epoch_text::last_moment(before, epoch_ms);
     Some(format!(
         "note: the contract begins with epoch {first}. It doesn't cover epoch {before} or earlier ones, even if you seal them again. \
-         To trade in epoch {before} too, add a second contract with valid_from={before} valid_until={before}, and seal that epoch"
+         To trade in epoch {before} too, add a second contract with valid_from={from} valid_until={until}, and seal that epoch"
     ))
 }

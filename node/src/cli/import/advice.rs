@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use formatting::abridged_list;
 
+use super::EPOCH_MS;
 use super::window::Window;
 use crate::cli::printed_commands::shell_option;
 use crate::cli::support::seal_right;
@@ -40,7 +41,7 @@ impl LateMeters {
              seal once: give all files to one import with --seal, or import them without it and then {}",
             thousands(self.epochs.len() as i128),
             abridged_list(self.meters.iter(), MAX_NAMED),
-            seal_right::how_to_seal(true, *self.epochs.first()?, *self.epochs.last()?)
+            seal_right::how_to_seal(true, *self.epochs.first()?, *self.epochs.last()?, EPOCH_MS)
         ))
     }
 }

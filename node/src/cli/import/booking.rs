@@ -13,7 +13,6 @@ use serde_json::json;
 use super::super::progress::Progress;
 use super::super::table::thousands;
 use super::super::{Failure, text};
-use super::advice;
 use super::approval::Remainder;
 use super::figures::Energy;
 use super::lookup::{Lookup, Stored, batches};
@@ -21,6 +20,7 @@ use super::plan::{Change, Conflicts, Planner, keep_corrections, keep_unseen};
 use super::sending::Sender;
 use super::shares::Shares;
 use super::window::{Entry, Files, Overruled, Window};
+use super::{EPOCH_MS, advice};
 use crate::cli::support::seal_right;
 use server::client::Client;
 
@@ -47,7 +47,7 @@ impl Booked {
 
         let first = *counts.keys().next()?;
         let last = *counts.keys().next_back()?;
-        let remedy = seal_right::how_to_seal(seal_right::may_seal(client).await, first, last);
+        let remedy = seal_right::how_to_seal(seal_right::may_seal(client).await, first, last, EPOCH_MS);
         Some(format!(
             "note: bills include the late values after a new seal. If the nodes don't seal automatically, {remedy}"
         ))

@@ -7,10 +7,11 @@ use std::sync::Arc;
 
 use clap::{ArgGroup, Args};
 use formatting::plural;
-use meters::{Clock, EPOCH_SECONDS};
+use meters::Clock;
 use protocol::id_text::quoted_id;
 use serde_json::json;
 
+use super::EPOCH_MS;
 use super::approval::Remainder;
 use super::lookup::{Lookup, Stored, Total, batches, new_meters};
 use super::plan::{Change, Conflicts};
@@ -85,13 +86,8 @@ impl Options {
             Some(LAST) => Some(last.as_str()),
             other => other,
         });
-        Period::parse(
-            self.month.as_deref(),
-            edges.into(),
-            zone,
-            EPOCH_SECONDS.unsigned_abs() * 1_000,
-        )
-        .map_err(|error| Failure::Usage(format!("--{error}")))
+        Period::parse(self.month.as_deref(), edges.into(), zone, EPOCH_MS)
+            .map_err(|error| Failure::Usage(format!("--{error}")))
     }
 }
 
@@ -210,7 +206,8 @@ impl Request<'_> {
         if let (Some(first), Some(last)) = (plan.epochs.first(), plan.epochs.last()) {
             text::note("Cleared values count as estimates of 0 until you import the right ones.");
             if !self.seal {
-                let remedy = seal_right::how_to_seal(seal_right::may_seal(client).await, *first, *last);
+                let remedy =
+                    seal_right::how_to_seal(seal_right::may_seal(client).await, *first, *last, EPOCH_MS);
                 text::note(&format!(
                     "After that, {remedy}, unless the nodes seal automatically."
                 ));

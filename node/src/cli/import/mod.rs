@@ -36,6 +36,9 @@ use server::client::Client;
 use server::outln;
 use survey::{Settings, Survey};
 
+/// Imports need a cluster whose epochs are quarter-hours.
+const EPOCH_MS: u64 = meters::EPOCH_SECONDS.unsigned_abs() * 1_000;
+
 /// Values of an epoch, by its number.
 type Counts = BTreeMap<u64, u64>;
 

@@ -15,6 +15,7 @@ mod list;
 mod order;
 mod place;
 mod resealing;
+mod rights;
 mod rivals;
 mod session;
 mod waiting;
@@ -22,6 +23,7 @@ pub(super) mod wording;
 
 use clap::{Args, Subcommand};
 
+pub(super) use self::rights::KeyRights;
 use super::{Failure, text};
 
 /// Add, change, end, order and list PPAs: the contracts under which a seller delivers energy to a buyer.

@@ -9,6 +9,7 @@ use super::booked::Booked;
 use super::session::Session;
 use super::wording::say;
 use crate::cli::support::seal_right;
+use server::base::epoch_text;
 
 /// Advises on a PPA whose terms have changed in these epochs. Returns whether that may change a bill.
 pub(super) async fn advise(session: &Session<'_>, ppa: &ContractFields, changed: Range<u64>) -> bool {
@@ -48,12 +49,13 @@ fn ended(session: &Session<'_>, epochs: &Range<u64>) -> Range<u64> {
 }
 
 async fn report(session: &Session<'_>, periods: &[Range<u64>]) {
-    if session.seals_itself {
+    if session.rights.seals_itself {
         return say(
             "This reaches epochs that have ended. Their bills are final once the nodes have sealed them.",
         );
     }
 
+    let epoch_ms = session.calendar.epoch_ms();
     if !seal_right::may_seal(&session.client).await {
         say(&format!(
             "This reaches epochs that have ended. Once their values are booked, ask {} to seal them for final bills:",
@@ -62,8 +64,8 @@ async fn report(session: &Session<'_>, periods: &[Range<u64>]) {
         for period in periods {
             say(&format!(
                 "  the epochs from {} to {}",
-                period.start,
-                period.end - 1
+                epoch_text::start(period.start, epoch_ms),
+                epoch_text::end(period.end - 1, epoch_ms)
             ));
         }
         return;
@@ -71,10 +73,7 @@ async fn report(session: &Session<'_>, periods: &[Range<u64>]) {
 
     say("This reaches epochs that have ended. Once their values are booked, seal them for final bills:");
     for period in periods {
-        say(&format!(
-            "  gridseal seal --from {} --to {}",
-            period.start,
-            period.end - 1
-        ));
+        let options = epoch_text::period_options(period.start, period.end - 1, epoch_ms);
+        say(&format!("  gridseal seal {options}"));
     }
 }

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use ledger::{AssetId, Digest, Role, Scope};
+use ledger::Digest;
 use proofs::bill::is_of_community;
 use protocol::Call;
-use protocol::input::{Json, parse};
 use protocol::request::{access, asset, contract};
 use protocol::response::books::ppa::Ppa;
 use protocol::response::books::write::Pending;
@@ -15,6 +14,7 @@ use serde_json::json;
 
 use super::booked::Booked;
 use super::calendar::Calendar;
+use super::rights::KeyRights;
 use super::wording::say;
 use crate::cli::printed_commands::quoted;
 use crate::cli::support::client::{Connection, random_key};
@@ -22,7 +22,6 @@ use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::ppas;
 use crate::cli::{Failure, text};
 use server::client::{ApiRequest, ApiResponse, Client, missing_in_words};
-use server::keys::identity::key_x;
 
 pub(super) const PATIENCE: Duration = Duration::from_secs(20);
 
@@ -49,10 +48,7 @@ pub(super) struct Session<'a> {
     options: &'a Options,
     pub(super) client: Client,
     pub(super) calendar: Calendar,
-    /// What the key operates; `None` if writes need no role and nobody's consent.
-    operated: Option<Vec<Scope>>,
-    /// Whether the key is known to be in a cluster that seals by its own policy.
-    pub(super) seals_itself: bool,
+    pub(super) rights: KeyRights,
 }
 
 /// The indented command that withdraws a waiting request.
@@ -64,16 +60,13 @@ impl<'a> Session<'a> {
     pub(super) async fn open(options: &'a Options) -> Result<Self, Failure> {
         let client = options.connection.connect(PATIENCE).await?;
         let calendar = Calendar::new(EpochClock::fetch(&client).await?, &options.zone)?;
-        let mut session = Session {
+        let rights = KeyRights::read(&client).await?;
+        let session = Session {
             options,
             client,
             calendar,
-            operated: None,
-            seals_itself: false,
+            rights,
         };
-        if let Some(key) = session.client.signer() {
-            session.read_rights(key_x(&key)).await?;
-        }
         session
             .warn_of_distant_number("from", options.from.as_deref())
             .await?;
@@ -108,38 +101,13 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    async fn read_rights(&mut self, key: String) -> Result<(), Failure> {
-        let mut next = Some(0);
-        while let Some(offset) = next {
-            let rights = self
-                .client
-                .fetch(0, &access::List::new().key(&key).offset(offset))
-                .await?;
-            self.seals_itself = rights.policy.is_some_and(|policy| policy.auto);
-            if !rights.joint && (rights.admins.contains(&key) || rights.gateways.contains(&key)) {
-                break;
-            }
-            let grants = rights
-                .grants
-                .into_iter()
-                .filter(|grant| grant.role == Role::Operator.as_str());
-            let scopes = grants.filter_map(|grant| parse::scope(&Json::Text(grant.scope)).ok());
-            self.operated.get_or_insert_default().extend(scopes);
-            next = rights.next;
-        }
-        Ok(())
-    }
-
     /// Whether other parties' consent and notice apply to the key.
     pub(super) fn has_roles(&self) -> bool {
-        self.operated.is_some()
+        self.rights.has_roles()
     }
 
     pub(super) fn operates(&self, asset: &str) -> bool {
-        let covers = |scope: &Scope| asset.parse::<AssetId>().is_ok_and(|asset| scope.contains(&asset));
-        self.operated
-            .as_ref()
-            .is_none_or(|scopes| scopes.iter().any(covers))
+        self.rights.operates(asset)
     }
 
     pub(super) fn is_from_start(&self) -> bool {

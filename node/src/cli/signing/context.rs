@@ -12,6 +12,7 @@ use protocol::response::node::pending::{PendingValues, WaitingAction};
 use crate::cli::Failure;
 use crate::cli::table::thousands;
 use server::api::quoted_id;
+use server::base::epoch_text;
 use server::client::Client;
 
 /// Turns a cluster's epochs into dates.
@@ -26,6 +27,11 @@ impl Calendar {
         Ok(Calendar {
             epoch_ms: genesis.epoch_ms,
         })
+    }
+
+    /// An epoch as a parameter of `call`.
+    pub(super) fn argument(self, epoch: u64) -> String {
+        epoch_text::start(epoch, self.epoch_ms)
     }
 
     fn start(self, epoch: u64) -> String {

@@ -70,6 +70,7 @@ impl Pending {
                 quoted_id(asset)
             ));
             let asset = quoted(&format!("assetId={asset}"));
+            let epoch = calendar.argument(*epoch);
             show_command("approve", &format!("call audit.approve {asset} epoch={epoch}"));
         }
         if actions.len() + proposals.len() + approvals.len() == 0 {

@@ -4,6 +4,7 @@ use protocol::id_text::quoted_id;
 use protocol::response::books::seal::Held;
 
 use crate::cli::printed_commands::quoted;
+use server::base::epoch_text;
 
 /// The maximum number of assets that a message names.
 const NAMED: usize = 5;
@@ -13,7 +14,8 @@ pub(in crate::cli) const CORRECT: &str =
     "correct the oversized meter value, or cancel the oversized contract from that epoch on";
 
 /// The remedy for `approval_missing`.
-pub(in crate::cli) fn approve(asset: &str, epoch: u64) -> String {
+pub(in crate::cli) fn approve(asset: &str, epoch: u64, epoch_ms: u64) -> String {
+    let epoch = epoch_text::start(epoch, epoch_ms);
     let asset = quoted(&format!("assetId={asset}"));
     format!(
         "its auditors run `gridseal call audit.approve {asset} epoch={epoch} --key FILE`, or an admin changes its rule with audit.setRule"
@@ -21,13 +23,13 @@ pub(in crate::cli) fn approve(asset: &str, epoch: u64) -> String {
 }
 
 /// An epoch's held assets, each with its code and its remedy.
-pub(in crate::cli) fn describe(held: &[Held], epoch: u64) -> String {
+pub(in crate::cli) fn describe(held: &[Held], epoch: u64, epoch_ms: u64) -> String {
     let mut held = Vec::from_iter(held);
     // Causes come before the upstreams that only wait for them.
     held.sort_by_key(|held| held.code == "downstream_open");
     let sentence = |Held { asset_id, code }: &Held| {
         let remedy = match code.as_str() {
-            "approval_missing" => approve(asset_id, epoch),
+            "approval_missing" => approve(asset_id, epoch, epoch_ms),
             "out_of_range" => CORRECT.to_owned(),
             "downstream_open" => "it waits for an asset below it".to_owned(),
             _ => "balancing.seal gives the details".to_owned(),

@@ -5,6 +5,7 @@ use protocol::request::{access, cluster};
 use protocol::response::node::access::{ListedGrant, Rights};
 
 use crate::cli::{Failure, text};
+use server::base::epoch_text;
 use server::client::{ApiRequest, Client};
 use server::keys::identity::key_x;
 
@@ -58,15 +59,22 @@ pub(in crate::cli) async fn may_seal(client: &Client) -> bool {
 }
 
 /// A clause that follows a condition, and says how to get these epochs sealed.
-pub(in crate::cli) fn how_to_seal(may_seal: bool, first: u64, last: u64) -> String {
+pub(in crate::cli) fn how_to_seal(may_seal: bool, first: u64, last: u64, epoch_ms: u64) -> String {
     if !may_seal {
-        return format!("ask {SEALING_PARTY} to seal the epochs from {first} to {last}");
+        return format!(
+            "ask {SEALING_PARTY} to seal the epochs from {} to {}",
+            epoch_text::start(first, epoch_ms),
+            epoch_text::end(last, epoch_ms)
+        );
     }
 
     // One command takes only a limited period, and an import may span years.
     let commands = (first..=last).step_by(MOST_EPOCHS as usize).map(|from| {
         let to = last.min(from + MOST_EPOCHS - 1);
-        format!("`gridseal seal --from {from} --to {to}`")
+        format!(
+            "`gridseal seal {}`",
+            epoch_text::period_options(from, to, epoch_ms)
+        )
     });
     format!("run {}", Vec::from_iter(commands).join(" and "))
 }
@@ -97,12 +105,13 @@ mod tests {
     #[test]
     fn a_long_period_is_split_into_those_that_seal_takes() {
         assert_eq!(
-            how_to_seal(true, 1, 36_000),
-            "run `gridseal seal --from 1 --to 36000`"
+            how_to_seal(true, 0, 35_999, 1_000),
+            "run `gridseal seal --from 1970-01-01T00:00Z --to 1970-01-01T10:00Z`"
         );
         assert_eq!(
-            how_to_seal(true, 1, 36_001),
-            "run `gridseal seal --from 1 --to 36000` and `gridseal seal --from 36001 --to 36001`"
+            how_to_seal(true, 0, 36_000, 1_000),
+            "run `gridseal seal --from 1970-01-01T00:00Z --to 1970-01-01T10:00Z` and \
+             `gridseal seal --from 1970-01-01T10:00Z --to 1970-01-01T10:00:01Z`"
         );
     }
 }

@@ -7,6 +7,7 @@ use protocol::response::books::epoch::EpochSummary;
 use protocol::response::books::seal::EpochResult;
 use serde_json::json;
 
+use super::epoch_clock::EpochClock;
 use super::held;
 use crate::cli::Failure;
 use server::client::{ApiRequest, Client};
@@ -95,7 +96,7 @@ pub(in crate::cli) async fn seal_epochs(
     while !epochs.is_empty() {
         let done = seal_some(client, node, epochs, key).await?;
         for result in &done {
-            require_complete(result)?;
+            require_complete(client, result).await?;
             sealed.extend((result.seals != 0).then_some(result.epoch));
         }
         epochs = &epochs[done.len()..];
@@ -104,14 +105,16 @@ pub(in crate::cli) async fn seal_epochs(
 }
 
 /// Fails if the epoch has assets that could not be sealed.
-pub(in crate::cli) fn require_complete(result: &EpochResult) -> Result<(), Failure> {
+pub(in crate::cli) async fn require_complete(client: &Client, result: &EpochResult) -> Result<(), Failure> {
     if result.held.is_empty() {
         return Ok(());
     }
+
+    let epoch_ms = EpochClock::fetch(client).await?.epoch_ms;
     Err(Failure::Refused(format!(
         "epoch {} could not be sealed completely: {}",
         result.epoch,
-        held::describe(&result.held, result.epoch)
+        held::describe(&result.held, result.epoch, epoch_ms)
     )))
 }
 

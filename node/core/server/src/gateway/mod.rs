@@ -256,9 +256,9 @@ impl Gateway {
     /// Sets or clears the notice about held assets, unless the ledger is busy.
     fn update_held_notice(&self) {
         if let Some(ledger) = self.inner.ledger.try_read() {
-            self.inner
-                .notices
-                .set("held", HeldSummary::of(&ledger).notice(self.inner.is_private));
+            let epoch_ms = ledger.epoch_ms().unwrap_or_default();
+            let notice = HeldSummary::of(&ledger).notice(self.inner.is_private, epoch_ms);
+            self.inner.notices.set("held", notice);
         }
     }
 

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{AssetId, Epoch, Ledger};
 
+use crate::base::epoch_text;
+
 /// The maximum number of assets that a notice names.
 const NAMED: usize = 3;
 
@@ -25,8 +27,9 @@ impl<'a> HeldSummary<'a> {
     }
 
     /// The notice, if anything is held. Anybody may read the status, so with private reads it names no asset.
-    pub(crate) fn notice(&self, is_private: bool) -> Option<String> {
+    pub(crate) fn notice(&self, is_private: bool, epoch_ms: u64) -> Option<String> {
         let first = self.epochs.first()?;
+        let period = epoch_text::period_options(first.get(), first.get(), epoch_ms);
         let cause = |(asset, code): (&&AssetId, &&str)| {
             if is_private {
                 (*code).to_owned()
@@ -41,7 +44,7 @@ impl<'a> HeldSummary<'a> {
         };
         Some(format!(
             "{assets} held and can't be sealed, first in epoch {first} ({}). The bills of held assets and of their partners are not \
-             final, and name the held partners. `gridseal seal --from {first} --to {first}` says what lifts the hold: the auditors' \
+             final, and name the held partners. `gridseal seal {period}` says what lifts the hold: the auditors' \
              approval, or the correction of an oversized value",
             Vec::from_iter(causes).join(", ")
         ))
@@ -59,7 +62,9 @@ mod tests {
             assets: [(&asset, "out_of_range")].into(),
             epochs: [Epoch::new(1u64).expect("an epoch")].into(),
         };
-        let [open, private] = [false, true].map(|is_private| held.notice(is_private).expect("a notice"));
+        let [open, private] =
+            [false, true].map(|is_private| held.notice(is_private, 900_000).expect("a notice"));
         assert!(open.contains("(\"ann\": out_of_range)") && private.contains("(out_of_range)"));
+        assert!(open.contains("seal --from 1970-01-01T00:15Z --to 1970-01-01T00:30Z`"));
     }
 }

@@ -66,7 +66,7 @@ pub(super) async fn enter(client: &Client, entry: &ManifestEntry) -> Result<(), 
 
 async fn seal(client: &Client, epoch: u64, under: &str) -> Result<(), Failure> {
     let result = sealing::seal_one(client, 0, epoch, Some(under), &client::random_key()?).await?;
-    sealing::require_complete(&result)
+    sealing::require_complete(client, &result).await
 }
 
 async fn write<W: Call>(client: &Client, params: &Value) -> Result<W::Response, Failure> {

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{BEGUN, Client, EPOCH_MS};
+use crate::base::epoch_text::start;
 
 const NOW: u64 = BEGUN / EPOCH_MS;
 
@@ -97,7 +98,10 @@ fn exactly_the_contracts_that_overlap_are_noted() {
         match from < 4 && until >= 2 {
             true => assert_notes(
                 &response,
-                &format!("contract.cancel contractId=sun valid_from={}", from.max(2)),
+                &format!(
+                    "contract.cancel contractId=sun valid_from={}",
+                    start(from.max(2), EPOCH_MS)
+                ),
             ),
             false => assert_eq!(response.get("note"), None),
         }
@@ -134,13 +138,16 @@ fn an_undated_update_notes_a_surprising_date() {
         )
     };
     assert_notes(&order()[0], "epochs that have ended");
-    assert_notes(&cancel("sun"), &format!("contractId=sun valid_from={}", NOW + 1));
+    assert_notes(
+        &cancel("sun"),
+        &format!("contractId=sun valid_from={}", start(NOW + 1, EPOCH_MS)),
+    );
     client.settle("roof", NOW - 2, 5);
-    assert_notes(&order()[0], &format!("valid_from={}", NOW - 2));
+    assert_notes(&order()[0], &format!("valid_from={}", start(NOW - 2, EPOCH_MS)));
     assert_notes(&cancel("sun"), "postpones the end from epoch 0");
     assert_notes(
         &cancel("rest"),
-        &format!("contractId=rest valid_from={}", NOW - 2),
+        &format!("contractId=rest valid_from={}", start(NOW - 2, EPOCH_MS)),
     );
     client.done("balancing.sealEpoch", json!({ "epoch": NOW - 2 }));
     assert_eq!((cancel("rest").get("note"), order()[0].get("note")), (None, None));

@@ -9,6 +9,7 @@ use ledger::{Action, ContractId, Epoch, Ledger};
 use protocol::id_text::{quoted_id, shell_word};
 
 use crate::api::reader::{Part, Reader};
+use crate::base::epoch_text;
 
 /// The field `note`.
 pub(crate) fn join(notes: impl IntoIterator<Item = Option<String>>) -> Option<String> {
@@ -18,7 +19,12 @@ pub(crate) fn join(notes: impl IntoIterator<Item = Option<String>>) -> Option<St
         .reduce(|all, note| all + ". Also, " + &note)
 }
 
-fn command(change: Change, id: &ContractId, from: u64) -> String {
+/// An epoch as the value of `valid_from`.
+fn time(ledger: &Ledger, epoch: u64) -> String {
+    epoch_text::start(epoch, ledger.epoch_ms().unwrap_or_default())
+}
+
+fn command(change: Change, id: &ContractId, from: &str) -> String {
     format!(
         "`gridseal call contract.{change} contractId={} valid_from={from}`",
         shell_word(id.as_str())
@@ -55,7 +61,8 @@ fn firm_without_start(terms: &Terms) -> Option<String> {
             "{} is firm and was given no `valid_from`, so it may deliver in past epochs whenever anybody seals them, which changes \
              final bills. To choose its start, run {}, and add it again under a new id",
             quoted_id(&terms.id),
-            command(Change::Cancel, &terms.id, 0)
+            // Epoch 0 stands for all time, and not for a day in 1970.
+            command(Change::Cancel, &terms.id, "0")
         )
     })
 }
@@ -84,7 +91,7 @@ pub(crate) fn overlap(ledger: &Ledger, reader: Reader, new: &[ContractId]) -> Op
          one's place, run {}. `gridseal ppa change` sets a new price without a second contract",
         quoted_id(&newer.terms().id),
         quoted_id(&older.terms().id),
-        command(Change::Cancel, &older.terms().id, from)
+        command(Change::Cancel, &older.terms().id, &time(ledger, from))
     ))
 }
 
@@ -136,14 +143,16 @@ impl Undated<'_> {
         let surprise = match old_end.filter(|end| *end < from) {
             Some(end) => format!(
                 "it postpones the end from epoch {end}. To restore that end, run {}",
-                command(change, id, end)
+                command(change, id, &time(self.ledger, end))
             ),
             None => {
                 let ended = self.reaches_ended_epochs(&[ppa]).then(|| {
                     let undo = match change {
                         Change::Cancel => String::new(),
-                        Change::Suspend => command(Change::Activate, id, from) + " and ",
-                        Change::Activate | Change::Confirm => command(Change::Suspend, id, from) + " and ",
+                        Change::Suspend => command(Change::Activate, id, &time(self.ledger, from)) + " and ",
+                        Change::Activate | Change::Confirm => {
+                            command(Change::Suspend, id, &time(self.ledger, from)) + " and "
+                        }
                     };
                     let again = if change == Change::Confirm {
                         Change::Activate
@@ -153,13 +162,13 @@ impl Undated<'_> {
                     let next = old_end.unwrap_or(u64::MAX).min(self.ledger.epoch_now().get() + 1);
                     format!(
                         "it changes epochs that have ended. To leave them as they were, run {undo}{}",
-                        command(again, id, next)
+                        command(again, id, &time(self.ledger, next))
                     )
                 });
                 let skipped = self.skipped(&[ppa]).map(|first| {
                     format!(
                         "it skips unsealed values, first in epoch {first}. To include them, run {}",
-                        command(change, id, first)
+                        command(change, id, &time(self.ledger, first))
                     )
                 });
                 join([ended.filter(|_| old_end != Some(from)), skipped])?
@@ -178,13 +187,16 @@ impl Undated<'_> {
         let ended = self.reaches_ended_epochs(ppas).then(|| {
             format!(
                 "it changes epochs that have ended. To leave them as they were, send `meritorder.set` with the old order and \
-                 valid_from={from}, and then with this one and valid_from={next}"
+                 valid_from={}, and then with this one and valid_from={}",
+                time(self.ledger, from),
+                time(self.ledger, next)
             )
         });
         let skipped = self.skipped(ppas).map(|first| {
             format!(
                 "it skips unsealed values, first in epoch {first}. To include them, send `meritorder.set` again with \
-                 valid_from={first}"
+                 valid_from={}",
+                time(self.ledger, first)
             )
         });
         let surprise = join([ended, skipped])?;

@@ -17,6 +17,7 @@ use super::sides::Sides;
 use super::waiting::Waiting;
 use crate::api::reader::Part;
 use crate::base::epoch_set::EpochSet;
+use crate::base::epoch_text;
 
 /// The maximum number of assets or labels that one cause names.
 const MAX_NAMED: usize = 3;
@@ -267,7 +268,8 @@ pub(super) fn warnings(
     let span = deal.span();
     let remedy = match resealing {
         Resealing::DeliversMoreIfForced(epoch) => format!(
-            "Run `gridseal call balancing.sealEpoch epoch={epoch}`, which can also move the shares of pools, and bill again"
+            "Run `gridseal call balancing.sealEpoch epoch={}`, which can also move the shares of pools, and bill again",
+            epoch_text::start(epoch, case.time.epoch_ms)
         ),
         _ => seal_advice(
             case,
@@ -353,13 +355,16 @@ fn during(epochs: &EpochSet, time: ShowTime<'_>) -> String {
 }
 
 fn seal_advice(case: &Case<'_>, first: u64, last: u64) -> String {
+    let from = epoch_text::start(first, case.time.epoch_ms);
+    let to = epoch_text::end(last, case.time.epoch_ms);
+
     // Sealing whole epochs needs that role (docs/reference/rules.md, "Roles").
     if !case.reader.has_everywhere(case.ledger, &[Role::Operator]) {
         return format!(
-            "Ask a party with the role `operator` on `*` to seal the epochs from {first} to {last}, and bill again"
+            "Ask a party with the role `operator` on `*` to seal the epochs from {from} to {to}, and bill again"
         );
     }
-    format!("Run `gridseal seal --from {first} --to {last}`, and bill again")
+    format!("Run `gridseal seal --from {from} --to {to}`, and bill again")
 }
 
 #[cfg(test)]
