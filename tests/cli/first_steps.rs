@@ -61,7 +61,7 @@ fn call_takes_units_and_notes_lost_fractions_and_uncovered_epochs() {
     );
     let dated = format!("{add} valid_from={epoch} valid_until={epoch}");
     assert_eq!(call(&dated.replace("=ann", "=ben")).1, "");
-    let start = server::base::epoch_text::start(epoch.unsigned_abs(), epoch_ms.unsigned_abs());
+    let start = proofs::epoch_text::start(epoch.unsigned_abs(), epoch_ms.unsigned_abs());
     let (older, notes) = (contract["contractId"].as_str().expect("an id"), call(&dated).1);
     assert!(
         notes.contains(&format!("contract.cancel contractId={older} valid_from={start}")),

@@ -22,6 +22,8 @@
 //! ```
 
 pub mod bill;
+#[doc(hidden)]
+pub mod epoch_text;
 pub mod genesis;
 pub mod jwks;
 pub mod jwt;

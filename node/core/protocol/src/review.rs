@@ -16,9 +16,10 @@ pub fn boundary_note(id: &str, valid_until: &str, epoch_ms: i64) -> Option<Strin
     let epoch = epochs::beginning_at(valid_until, epoch_ms)?;
     Some(format!(
         "`valid_until` includes the whole epoch that begins at that time, so {} also delivers in epoch {epoch}. To end it at that time, \
-         run `gridseal call contract.cancel contractId={} valid_from={epoch}`",
+         run `gridseal call contract.cancel contractId={} valid_from={}`",
         quoted_id(id),
-        shell_word(id)
+        shell_word(id),
+        shell_word(valid_until)
     ))
 }
 

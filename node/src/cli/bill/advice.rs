@@ -1,13 +1,13 @@
 //! Says why a bill can't be sent yet, and what the user can do about it.
 
 use ledger::NodeId;
+use proofs::epoch_text;
 use protocol::id_text::quoted_id;
 use protocol::request::{audit, cluster};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 
 use crate::cli::support::{certificate, held, seal_right};
-use server::base::epoch_text;
 use server::bill::{Bill, Proof, Unconfirmed};
 use server::client::Client;
 

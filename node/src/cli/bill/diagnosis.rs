@@ -1,11 +1,11 @@
 //! Asks a node why the bill's PPAs may have delivered another amount than expected.
 
+use proofs::epoch_text;
 use protocol::request::balancing;
 use protocol::response::books::diagnosis::{Cause, Diagnosis};
 
 use crate::cli::printed_commands::quoted;
 use crate::cli::text;
-use server::base::epoch_text;
 use server::bill::Proof;
 use server::client::{ApiRequest, Client, Error};
 

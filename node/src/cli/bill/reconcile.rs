@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use billing::money::decimal;
 use ledger::Epoch;
+use proofs::epoch_text;
 use protocol::id_text::quoted_id;
 
 use super::amounts::Amounts;
@@ -14,7 +15,6 @@ use super::sent::{self, Sent};
 use crate::cli::printed_commands::{command_line, quoted, shell_option};
 use crate::cli::support::seal_right;
 use crate::cli::{Failure, text};
-use server::base::epoch_text;
 use server::bill::{Bill, Invalid, Period, Proof};
 
 /// The number of counterparties that a warning names.

@@ -3,13 +3,13 @@
 
 use formatting::{list, short_decimal};
 use proofs::bill::is_of_community;
+use proofs::epoch_text;
 use protocol::response::books::contract::ContractFields;
 use protocol::response::books::ppa::{Ppa, Version};
 
 use crate::cli::ppa::KeyRights;
 use crate::cli::printed_commands::{command_line, quoted, shell_option};
 use crate::cli::support::{ppas, seal_right};
-use server::base::epoch_text;
 use server::bill::Proof;
 use server::client::Client;
 

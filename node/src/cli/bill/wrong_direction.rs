@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use formatting::short_decimal;
+use proofs::epoch_text;
 use protocol::id_text::quoted_id;
 use protocol::request::balancing::Metered;
 use protocol::response::books::contract::ContractFields;
@@ -13,7 +14,6 @@ use protocol::response::books::contract::ContractFields;
 use super::swapped_parties::{self, Suspect};
 use crate::cli::printed_commands::{command_line, shell_option};
 use crate::cli::support::seal_right;
-use server::base::epoch_text;
 use server::bill::Proof;
 use server::client::Client;
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::write::Written;
 use protocol::spec::Access;
@@ -10,7 +11,6 @@ use tokio::time::timeout;
 
 use super::numbers;
 use crate::cli::support::epoch_clock::EpochClock;
-use server::base::epoch_text;
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 

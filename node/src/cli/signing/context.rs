@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use proofs::epoch_text;
 use protocol::request;
 use protocol::response::books::contract::Offer;
 use protocol::response::node::pending::{PendingValues, WaitingAction};
@@ -12,7 +13,6 @@ use protocol::response::node::pending::{PendingValues, WaitingAction};
 use crate::cli::Failure;
 use crate::cli::table::thousands;
 use server::api::quoted_id;
-use server::base::epoch_text;
 use server::client::Client;
 
 /// Turns a cluster's epochs into dates.

@@ -1,10 +1,10 @@
 //! Says what lifts the hold of an asset that can't be sealed.
 
+use proofs::epoch_text;
 use protocol::id_text::quoted_id;
 use protocol::response::books::seal::Held;
 
 use crate::cli::printed_commands::quoted;
-use server::base::epoch_text;
 
 /// The maximum number of assets that a message names.
 const NAMED: usize = 5;

@@ -1,11 +1,11 @@
 //! Decides whether the client's key may seal whole epochs, before a command tries or advises that.
 
 use proofs::bill::MOST_EPOCHS;
+use proofs::epoch_text;
 use protocol::request::{access, cluster};
 use protocol::response::node::access::{ListedGrant, Rights};
 
 use crate::cli::{Failure, text};
-use server::base::epoch_text;
 use server::client::{ApiRequest, Client};
 use server::keys::identity::key_x;
 

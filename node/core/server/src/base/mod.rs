@@ -4,8 +4,6 @@
 pub mod config;
 pub(crate) mod epoch_set;
 #[doc(hidden)]
-pub mod epoch_text;
-#[doc(hidden)]
 pub mod help;
 pub mod output;
 #[doc(hidden)]

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{AssetId, Epoch, Ledger};
-
-use crate::base::epoch_text;
+use proofs::epoch_text;
 
 /// The maximum number of assets that a notice names.
 const NAMED: usize = 3;

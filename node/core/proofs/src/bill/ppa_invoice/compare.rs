@@ -91,12 +91,10 @@ impl Supply {
 
     fn lacking(&self, part: &Part) -> Difference {
         let period = &part.period;
+        let epochs = crate::epoch_text::period_options(period.first.get(), period.last.get(), self.epoch_ms);
         Difference::Period {
             when: self.when(part),
-            options: format!(
-                "--from {} --to {} --zone {}",
-                period.first, period.last, period.zone
-            ),
+            options: format!("{epochs} --zone {}", period.zone),
         }
     }
 

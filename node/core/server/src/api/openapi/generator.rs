@@ -76,6 +76,10 @@ fn schema(text: &str) -> Value {
 /// exclusive, and numbers have no `format`.
 fn normalize(schema: &mut Schema) {
     schema.remove("format");
+    // Where a doc comment happens to be wrapped is no part of the API.
+    if let Some(Value::String(description)) = schema.get_mut("description") {
+        *description = description.replace('\n', " ");
+    }
     // Client generators don't take `true` for a schema.
     if let Some(items @ Value::Bool(true)) = schema.get_mut("items") {
         *items = json!({});

@@ -1,9 +1,9 @@
 //! How reads show the versions of a PPA, and the notes on writes to contracts.
 
+use proofs::epoch_text::start;
 use serde_json::{Value, json};
 
 use super::{BEGUN, Client, EPOCH_MS};
-use crate::base::epoch_text::start;
 
 const NOW: u64 = BEGUN / EPOCH_MS;
 

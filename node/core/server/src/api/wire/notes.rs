@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use ledger::model::contract::ppa::Ppa;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
 use ledger::{Action, ContractId, Epoch, Ledger};
+use proofs::epoch_text;
 use protocol::id_text::{quoted_id, shell_word};
 
 use crate::api::reader::{Part, Reader};
-use crate::base::epoch_text;
 
 /// The field `note`.
 pub(crate) fn join(notes: impl IntoIterator<Item = Option<String>>) -> Option<String> {

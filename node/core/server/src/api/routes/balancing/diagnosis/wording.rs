@@ -5,6 +5,7 @@ use std::fmt::Display;
 
 use billing::money::decimal;
 use ledger::{ContractId, Role};
+use proofs::epoch_text;
 use protocol::id_text::{command_line, quoted_id};
 use protocol::response::books::diagnosis::Cause;
 
@@ -17,7 +18,6 @@ use super::sides::Sides;
 use super::waiting::Waiting;
 use crate::api::reader::Part;
 use crate::base::epoch_set::EpochSet;
-use crate::base::epoch_text;
 
 /// The maximum number of assets or labels that one cause names.
 const MAX_NAMED: usize = 3;

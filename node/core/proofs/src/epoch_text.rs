@@ -48,33 +48,7 @@ fn time(epoch: u64, epoch_ms: u64) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use proofs::bill::Period;
-    use protocol::input::Json;
-    use protocol::input::epochs::{DayEdge, dated};
-
     use super::*;
-
-    #[test]
-    fn a_time_names_exactly_its_epoch_in_any_zone() {
-        // At these times, Berlin's clocks skip and repeat an hour.
-        for ms in [0, 1_743_296_400_000_u64, 1_761_440_400_000] {
-            for epoch_ms in [7, 1_000, 1_500, 420_000, 900_000, 86_400_000] {
-                let epoch = ms / epoch_ms;
-                let from = start(epoch, epoch_ms);
-                let to = end(epoch, epoch_ms);
-                assert!(from.ends_with('Z') && to.ends_with('Z'), "{from} {to}");
-
-                for (field, text, expected) in [("from", &from, epoch), ("to", &to, epoch + 1)] {
-                    let edge = Period::parse_edge(field, text, "Europe/Berlin", epoch_ms);
-                    assert_eq!(edge, Ok(expected), "{text}");
-                }
-                for text in [from, last_moment(epoch, epoch_ms)] {
-                    let parameter = dated(epoch_ms.cast_signed(), DayEdge::First)(&Json::Text(text));
-                    assert_eq!(parameter.ok().map(ledger::Epoch::get), Some(epoch));
-                }
-            }
-        }
-    }
 
     #[test]
     fn only_an_epoch_without_a_time_keeps_its_number() {
