@@ -13,7 +13,7 @@ use server::client::Client;
 
 const GET_SIGNATURES: &str =
     "If that lasts, `gridseal status` shows which nodes are stopped, cut off or have an alarm";
-const SEND_VALUES: &str = "Send any missing values, or 0 for a meter that is gone (if it sent readings, its last one with a later time)";
+const SEND_VALUES: &str = "Send any missing values. For a meter that is gone, send 0, or repeat its last register reading with a later time";
 
 const ENDORSE: &str = "Nodes or keys have changed, so the admins have to run `gridseal member endorse`";
 

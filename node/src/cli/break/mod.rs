@@ -152,8 +152,14 @@ impl Break {
     fn check_node_count(&self) -> Result<(), Failure> {
         let message = match (self.what, self.nodes.len()) {
             (Some(Word::Fault(kind)), 0) if is_remedy(kind) => return Ok(()),
-            (Some(_), 0) => {
-                "a fault needs a node: add its id, or `leader`, as in `gridseal break cut leader`"
+            (Some(word), 0) => {
+                let fault = word
+                    .to_possible_value()
+                    .unwrap_or_else(|| PossibleValue::new("cut"));
+                &format!(
+                    "a fault needs a node: add its id, or `leader`, as in `gridseal break {} leader`",
+                    fault.get_name()
+                )
             }
             (Some(Word::Fault(kind)), 3..) if applies_to_links(kind) => {
                 "expected one node, or the two ends of a link; to cut several nodes off, use `gridseal break partition`"
