@@ -120,11 +120,11 @@ fn released_examples_and_community_scenarios_are_understood() {
 }
 
 #[test]
-fn released_timings_and_an_example_by_name_run() {
+fn released_timings_settings_and_an_example_by_name_run() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    for path in fixtures("timing.toml") {
-        std::fs::copy(path, dir.path().join("timing.toml")).expect("a copy");
-        run(dir.path(), "scenario timing.toml");
+    for path in ["timing.toml", "settings.toml"].map(fixtures).concat() {
+        std::fs::copy(path, dir.path().join("scenario.toml")).expect("a copy");
+        run(dir.path(), "scenario scenario.toml");
     }
     run(dir.path(), "scenario ppa-partition");
 }
