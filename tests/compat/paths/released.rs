@@ -1,5 +1,4 @@
-//! The public Rust items of all releases. `../paths.py` adds to this list; a line that no longer compiles is
-//! a break.
+//! The public Rust items of all releases. `../paths.py` adds to this list; a line that no longer compiles is a break.
 
 use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::Correction, billing::Day, billing::Details, billing::Difference,
     billing::Energy, billing::Gap, billing::Head, billing::Invoice, billing::Invoicing, billing::Item, billing::Line, billing::Meter, billing::Month,
@@ -766,9 +765,9 @@ implements!(AdminCommand: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, S
 implements!(AdminError: Clone, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
 variants!(AdminError: Repeated {} NotLeader {leader: Option<NodeId>} Impossible {0: String} Unknown {0: String} Stopping {});
 implements!(AdminOutcome: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-variants!(AdminOutcome: Leads {0: NodeId} Snapshot {0: Option<u64>});
+variants!(AdminOutcome: Leads {0: NodeId} Snapshot {0: Option<u64>} Intact {});
 implements!(AdminTask: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-variants!(AdminTask: Transfer {to: NodeId} Snapshot {});
+variants!(AdminTask: Transfer {to: NodeId} Snapshot {} Repair {file: Digest});
 items!(gridseal::runtime::alarm: Alarm Alarms);
 builds!(Alarm: index: u64, message: String);
 implements!(Alarm: Clone, Debug, Eq, PartialEq, Send, Serialize, Sync);
@@ -2124,9 +2123,9 @@ calls!(protocol::request::balancing::Epoch: new(u64) -> protocol::request::balan
     protocol::request::balancing::Epoch);
 implements!(protocol::request::balancing::Epoch: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(protocol::request::balancing::Epoch: epoch: u64, asset_id: Option<String>, limit: Option<usize>);
-calls!(Epochs: new() -> Epochs, before(Epochs, u64) -> Epochs, limit(Epochs, usize) -> Epochs);
+calls!(Epochs: new() -> Epochs, before(Epochs, u64) -> Epochs, limit(Epochs, usize) -> Epochs, empty(Epochs, bool) -> Epochs);
 implements!(Epochs: Call, Clone, Debug, Send, Serialize, Sync);
-reads!(Epochs: before: Option<u64>, limit: Option<usize>);
+reads!(Epochs: before: Option<u64>, limit: Option<usize>, empty: Option<bool>);
 calls!(GetUpstream: energy(GetUpstream, i64) -> GetUpstream, epoch(GetUpstream, u64) -> GetUpstream);
 implements!(GetUpstream: Call, Clone, Debug, Send, Serialize, Sync);
 reads!(GetUpstream: asset_id: String, energy: Option<i64>, epoch: Option<u64>);
@@ -2686,7 +2685,8 @@ reads!(Host: disk_free_bytes: Option<u64>, memory_free_bytes: Option<u64>, low_o
 implements!(KeyStatus: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(KeyStatus: x: String, revoked: bool);
 implements!(protocol::response::node::status::Member: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
-reads!(protocol::response::node::status::Member: node: NodeId, key: String, peer: Option<String>, unreachable: Option<String>, round_trip_ms: Option<u64>);
+reads!(protocol::response::node::status::Member: node: NodeId, key: String, peer: Option<String>, unreachable: Option<String>, round_trip_ms: Option<u64>,
+    clock_ahead_ms: Option<i64>);
 implements!(PresentedKey: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(PresentedKey: node: NodeId, key: String);
 implements!(RulesStatus: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
@@ -2704,7 +2704,7 @@ reads!(protocol::response::node::status::Status: cluster: Hex, generation: Optio
     Option<TimeStatus>, recent_elections: Option<usize>, timing: Option<TimingSettings>, refusing_values: Option<String>, host: Option<Host>, disk_wait_ms:
     Option<u64>, disk_hung: bool, unendorsed: Option<usize>, actors: Option<protocol::response::node::status::Actors>, checkpoints: Option<Checkpoints>,
     overdue_epoch: Option<u64>, needs_gateway_key: Option<bool>, certification_blocked: Option<String>, unknown_keys: Option<Vec<PresentedKey>>,
-    awaited_certificate: Option<AwaitedCertificate>, configured_cluster: Option<Hex>);
+    awaited_certificate: Option<AwaitedCertificate>, configured_cluster: Option<Hex>, quarantine: Option<String>, damaged_files: Option<u64>);
 implements!(TimeStatus: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(TimeStatus: lag_ms: Option<i64>, skew_ms: Option<i64>, jump_blocked_by: Vec<NodeId>);
 implements!(TimingSettings: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
