@@ -91,7 +91,7 @@ or a missing or invalid file Â· 3 no node responded, or the outcome is unknown Â
 The simulator runs the same node under partitions and failing disks: see `gridseal-sim --help`.";
 
 /// How many names of options fit on a line.
-const OPTIONS_PER_LINE: usize = 7;
+const OPTIONS_PER_LINE: usize = 10;
 
 /// Replaces the command's help with the groups, a first trade, and the names of the options.
 pub(super) fn grouped(command: clap::Command) -> clap::Command {
