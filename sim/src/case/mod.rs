@@ -33,7 +33,7 @@ use std::path::PathBuf;
 
 pub use self::expect::Expect;
 pub use self::read::CaseError;
-pub(crate) use self::read::{Corrupt, add_wrong_nodes, read_corrupt};
+pub(crate) use self::read::{Corrupt, UNTITLED, add_wrong_nodes, read_corrupt};
 pub use self::released::{Case, load, parse};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 

@@ -25,6 +25,9 @@ use crate::trade::mistake::Mistake;
 use crate::trade::read::{ChangeEntry, Lists, MAX_DURATION_MS, PpaEntry, read_start};
 use crate::workload::Mix;
 
+/// The title of a scenario whose file gives none.
+pub(crate) const UNTITLED: &str = "Untitled scenario";
+
 /// An error in a case file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CaseError {
@@ -51,7 +54,7 @@ impl std::error::Error for CaseError {}
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Raw {
-    title: String,
+    title: Option<String>,
     #[serde(default)]
     about: String,
     #[serde(default)]
@@ -471,7 +474,7 @@ fn parse(
     }
 
     Ok(RunSpec {
-        title: raw.title,
+        title: raw.title.unwrap_or_else(|| UNTITLED.to_owned()),
         about: raw.about,
         seed: raw.seed,
         nodes,
@@ -513,7 +516,7 @@ mod tests {
     #[test]
     fn errors_give_the_file_the_line_and_the_expected_value() {
         for (text, line, message) in [
-            ("", 1, "missing field `title`"),
+            ("title = 7", 1, "expected a string"),
             (
                 "title = \"x\"\nnode = 3",
                 2,

@@ -7,6 +7,20 @@ use crate::support::rng::Rng;
 const EXAMPLE: &str = include_str!("../../scenarios/ppa-partition.toml");
 
 #[test]
+fn a_ppa_without_an_id_gets_one_that_no_other_has() {
+    let terms = "seller = 'pv', buyer = 'ann', energy = '1kWh', price = '9ct'";
+    let text = format!(
+        "title = 't'
+        meter = [{{ name = 'pv', node = 1, wh = -5 }}, {{ name = 'ann', node = 1, wh = 5 }}]
+        ppa = [{{ {terms} }}, {{ {terms} }}, {{ {terms} }}, {{ id = 'ppa-2', {terms} }}]"
+    );
+
+    let trade = RunSpec::parse("s.toml", &text).unwrap().trade.unwrap();
+    let ids = Vec::from_iter(trade.ppas.iter().map(|ppa| ppa.id.as_str()));
+    assert_eq!(ids, ["ppa-1", "ppa-3", "ppa-4", "ppa-2"]);
+}
+
+#[test]
 fn a_trade_has_the_newest_rules_and_default_settings_unless_it_says_otherwise() {
     let case = RunSpec::parse("s.toml", EXAMPLE).unwrap();
     assert_eq!(

@@ -11,12 +11,10 @@ use super::tables::decimal;
 use super::{Scenario, format_names};
 use crate::case::Expect;
 use crate::case::expect::{Claim, CommunityExpectation};
-use crate::faults::duration::{duration, read_duration};
+use crate::faults::clock::LimitOnClock;
+use crate::faults::duration::duration;
 use crate::faults::timeline::EventKind;
 use crate::trade::amounts::{read_energy, read_money, read_relation, rounded};
-
-/// The ending that puts the duration after `within` on the community's clock.
-const ON_THE_CLOCK: &str = " on the community's clock";
 
 /// What an expectation is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,13 +61,8 @@ pub(super) fn read(
 
 /// Rewrites a sentence in virtual time, if it uses the community's clock.
 fn translate(sentence: &str, clock: &Clock) -> Result<Option<String>, String> {
-    if let Some((start, rest)) = sentence
-        .strip_suffix(ON_THE_CLOCK)
-        .and_then(|text| text.split_once(" within "))
-    {
-        let (time, end) = rest.split_at(rest.find(' ').unwrap_or(rest.len()));
-        let within = duration(clock.to_virtual(read_duration(time)?));
-        return Ok(Some(format!("{start} within {within}{end}")));
+    if let Some(on_clock) = LimitOnClock::find(sentence) {
+        return on_clock.in_virtual_time(clock).map(Some);
     }
     if !(sentence.starts_with("node ") && sentence.contains(':')) {
         return Ok(None);

@@ -241,6 +241,31 @@ impl Clock {
     }
 }
 
+/// An expectation whose limit after `within` is on the clock of a community or a day.
+pub(crate) struct LimitOnClock<'a> {
+    before: &'a str,
+    limit: &'a str,
+    after: &'a str,
+}
+
+impl<'a> LimitOnClock<'a> {
+    /// Returns `None` unless the sentence has a limit, and ends by naming a clock.
+    pub(crate) fn find(sentence: &'a str) -> Option<Self> {
+        let endings = [" on the community's clock", " on the day's clock"];
+        let text = endings.iter().find_map(|ending| sentence.strip_suffix(ending))?;
+
+        let (before, rest) = text.split_once(" within ")?;
+        let (limit, after) = rest.split_at(rest.find(' ').unwrap_or(rest.len()));
+        Some(LimitOnClock { before, limit, after })
+    }
+
+    /// The same sentence with its limit in virtual time.
+    pub(crate) fn in_virtual_time(&self, clock: &Clock) -> Result<String, String> {
+        let limit = duration(clock.to_virtual(read_duration(self.limit)?));
+        Ok(format!("{} within {limit}{}", self.before, self.after))
+    }
+}
+
 fn time(minute: u64) -> String {
     format!("{:02}:{:02}", minute / 60, minute % 60)
 }

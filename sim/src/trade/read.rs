@@ -30,7 +30,7 @@ const MAX_START_MS: u64 = 180_000;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PpaEntry {
-    id: String,
+    id: Option<String>,
     seller: String,
     buyer: String,
     energy: Value,
@@ -102,7 +102,9 @@ impl Lists<'_> {
         trade.sources.moments = self.day.map(Day::moments).unwrap_or_default();
 
         for entry in self.ppas {
-            let ppa = read_ppa(entry.get_ref(), &trade);
+            let given_id = entry.get_ref().id.clone();
+            let id = given_id.unwrap_or_else(|| self.unused_ppa_id(&trade));
+            let ppa = read_ppa(id, entry.get_ref(), &trade);
             trade.ppas.push(ppa.map_err(|what| Mistake::at(entry, what))?);
         }
 
@@ -117,6 +119,20 @@ impl Lists<'_> {
             trade.changes.push(change);
         }
         Ok(Some(trade))
+    }
+
+    /// The id of the trade's next PPA if its entry has none. It is numbered by its position, unless the file
+    /// uses that id elsewhere.
+    fn unused_ppa_id(&self, trade: &Trade) -> String {
+        let mut number = trade.ppas.len() + 1;
+        loop {
+            let id = format!("ppa-{number}");
+            let mut given_ids = self.ppas.iter().flat_map(|entry| &entry.get_ref().id);
+            if trade.find_ppa(&id).is_err() && !given_ids.any(|given| *given == id) {
+                return id;
+            }
+            number += 1;
+        }
     }
 
     fn check_empty(&self) -> Result<(), Mistake> {
@@ -243,8 +259,7 @@ fn read_price(value: &Value) -> Result<i64, String> {
     }
 }
 
-fn read_ppa(entry: &PpaEntry, trade: &Trade) -> Result<Ppa, String> {
-    let id = entry.id.clone();
+fn read_ppa(id: String, entry: &PpaEntry, trade: &Trade) -> Result<Ppa, String> {
     names::check(&id)?;
     if id.contains('@') {
         return Err(format!(
