@@ -73,6 +73,8 @@ pub use error::{
 };
 pub use futures::future::BoxFuture;
 pub use group::{generation_of, group_id};
+#[doc(hidden)]
+pub use log_store::COMMITS;
 pub use manifest::require_file;
 pub use network::{BoxStream, Listener, Network, Stream, TcpNetwork};
 pub use replica::{FailingVoters, LeaderLink, Replica, StartOptions};
@@ -81,5 +83,7 @@ pub use state_machine::{Capture, Committed, Encode, Payload, RestoreError, State
 pub use status::{Role, Status};
 pub use threads::{Priority, block_in_place, block_in_place_if, spawn_background};
 pub use tls::{KeyRegistry, NodeKey, PeerTls};
+#[doc(hidden)]
+pub use transport::tap;
 pub use transport::{Candidacy, Quarantine, Rejection};
 pub use types::PeerAddr;

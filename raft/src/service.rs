@@ -3,12 +3,23 @@
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
+use crate::tap::{CallLabeller, CallPart, Label, MessageKind};
+
 /// Answers the [`crate::Replica::call`]s of peers.
 pub trait Service: Send + Sync + 'static {
     /// Serves one request from node `from`. Without TLS the sender has only proved that it knows the peers'
     /// secret, so sensitive requests need their own authentication. Requests run concurrently, and are
     /// cancelled if the connection breaks.
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes>;
+
+    /// Returns the function that describes this service's requests and responses in the log of messages.
+    #[doc(hidden)]
+    fn call_labeller(&self) -> CallLabeller {
+        |part, _| match part {
+            CallPart::Request => Label::new(MessageKind::Query, ""),
+            CallPart::Response => Label::new(MessageKind::Answer, ""),
+        }
+    }
 }
 
 /// A service that returns an empty response to every request.

@@ -36,6 +36,9 @@ use crate::disk::Disk;
 use crate::types::{Entry, LeaderId, LogId, TypeConfig, Vote};
 use crate::wal::{self, Identity, Op, Writer, WriterHandle};
 
+/// The target of the `TRACE` events that tell up to which entry a node knows its log to be committed.
+pub const COMMITS: &str = "raft::commits";
+
 /// A handle to the log; clones share it.
 #[derive(Clone)]
 pub(crate) struct LogStore {
@@ -352,6 +355,12 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         let Some(committed) = committed else { return Ok(()) };
         self.index.lock().committed = Some(committed);
+        tracing::trace!(
+            target: COMMITS,
+            index = committed.index(),
+            term = committed.leader_id.term,
+            leader = committed.leader_id.node_id,
+        );
         self.writer.committed(committed)
     }
 

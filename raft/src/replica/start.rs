@@ -200,6 +200,7 @@ impl Replica {
                 late_dials: LateDials::default(),
                 call_backs: CallBacks::default(),
                 rejections: Rejections::default(),
+                taps: transport::tap::Taps::new(log.identity().node, service.call_labeller()),
                 stage: stage.into(),
                 loss,
                 confirmed_leader: None.into(),

@@ -9,6 +9,8 @@ use tokio::time::sleep;
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::DefaultGuard;
 use tracing::{Dispatch, Level};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::SubscriberExt as _;
 
 use super::replica_faults::{founded, write};
 use super::{Journal, Links};
@@ -32,6 +34,10 @@ impl io::Write for Lines {
 impl Lines {
     /// Collects this thread's lines until the guard is dropped.
     pub(super) fn capture() -> (Lines, DefaultGuard) {
+        Lines::capture_with(Targets::new().with_default(Level::INFO))
+    }
+
+    fn capture_with(filter: Targets) -> (Lines, DefaultGuard) {
         // With only one subscriber in the process, `tracing` lets the first thread that reaches a log
         // statement decide for all threads whether it is enabled. That thread may belong to a test that
         // captures nothing.
@@ -41,9 +47,10 @@ impl Lines {
         let writer = lines.clone();
         let subscriber = tracing_subscriber::fmt()
             .with_ansi(false)
-            .with_max_level(Level::INFO)
+            .with_max_level(Level::TRACE)
             .with_writer(move || writer.clone())
-            .finish();
+            .finish()
+            .with(filter);
         (lines, tracing::subscriber::set_default(subscriber))
     }
 
@@ -82,4 +89,29 @@ async fn a_leader_without_a_majority_logs_one_warning() {
     let told = lines.take();
     let told: Vec<&String> = told.iter().filter(|line| line.contains("no majority")).collect();
     assert_eq!(told.len(), 1, "{told:#?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn messages_are_logged_on_request_and_without_their_content() {
+    let (lines, _guard) = Lines::capture_with(Targets::new().with_target(crate::tap::MESSAGES, Level::TRACE));
+    let replicas = founded(&Links::default(), 3, &Journal::default()).await;
+    let (leader, _) = write(&replicas.iter().collect::<Vec<_>>(), "confidential").await;
+
+    let lines = lines.take();
+    for step in ["sent", "read"] {
+        for kind in ["vote", "granted", "append", "accepted"] {
+            let fields = [format!("step=\"{step}\""), format!("kind=\"{kind}\"")];
+            let has_fields = |line: &String| fields.iter().all(|field| line.contains(field));
+            assert!(lines.iter().any(has_fields), "{fields:?}");
+        }
+    }
+
+    let from_leader = format!("step=\"sent\" node={leader} ");
+    let is_append = |line: &&String| line.contains(&from_leader) && line.contains("kind=\"append\"");
+    let append = lines.iter().rfind(is_append).expect("the write's append");
+    assert!(
+        append.contains(" term=") && append.contains(" first=") && append.contains(" last="),
+        "{append}"
+    );
+    assert!(!lines.concat().contains("confidential") && !lines.concat().contains("malformed"));
 }

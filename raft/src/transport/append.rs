@@ -200,14 +200,15 @@ where
         &mut self,
         first: &AppendEntriesRequest<TypeConfig>,
     ) -> Result<(), RPCError<TypeConfig>> {
-        let dialled = dial(
-            &self.lane.context,
-            self.lane.target,
-            &self.lane.addr.0,
-            Lane::Append,
-        )
-        .await;
+        let context = &self.lane.context;
+        let target = self.lane.target;
+        let unsent = context
+            .taps
+            .unsent(target, Lane::Append, || wire::encode_append(first));
+
+        let dialled = dial(context, target, &self.lane.addr.0, Lane::Append).await;
         let frames = dialled.map_err(|error| RPCError::Unreachable(Unreachable::new(&error)))?;
+        unsent.connected();
         self.frames = Some(frames);
 
         self.send(first)

@@ -36,7 +36,7 @@ const REVIEW: Duration = Duration::from_millis(250);
 /// The interval between keep-alives while a request is being received or handled.
 const KEEP_ALIVE: Duration = Duration::from_millis(500);
 /// The number of the response that is a keep-alive. No request has it.
-const KEEP_ALIVE_NUMBER: u64 = 0;
+pub(super) const KEEP_ALIVE_NUMBER: u64 = 0;
 /// The bytes of a frame that a request or response must leave free for its number and framing.
 const OVERHEAD_BYTES: usize = 64;
 /// The minimum time without incoming data after which a connection with outstanding requests is closed.
@@ -193,7 +193,12 @@ async fn run_connection(
 
     // Close the queue before draining it, so that no request can arrive after the last one was answered.
     requests.close();
-    let queued = std::iter::from_fn(|| requests.try_recv().ok());
+    let queued = Vec::from_iter(std::iter::from_fn(|| requests.try_recv().ok()));
+    for request in &queued {
+        let frame = || numbered(0, request.body.clone()).into();
+        drop(context.taps.unsent(peer, Lane::Call, frame));
+    }
+
     for request in open.into_values().map(|sent| sent.request).chain(queued) {
         // Sending fails only if the caller has already timed out.
         let _ = request

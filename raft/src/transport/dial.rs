@@ -19,6 +19,7 @@ use tokio::time::timeout;
 
 use super::frame::Frames;
 use super::handshake::hello::{HELLO_BYTES, Lane};
+use super::tap::Unsent;
 use super::{Context, call_back, handshake};
 use crate::resolver;
 
@@ -105,7 +106,15 @@ pub(super) async fn dial_with(
     lane: Lane,
     request: Bytes,
 ) -> io::Result<Frames> {
+    // On these two lanes, the caller knows which requests wait for the connection.
+    let unsent = match lane {
+        Lane::Append | Lane::Call => Unsent::default(),
+        _ => context.taps.unsent(target, lane, || vec![request.clone()]),
+    };
     let connected = race(context, target, added_at, lane, request).await;
+    if connected.is_ok() {
+        unsent.connected();
+    }
 
     // Two nodes without an address can have no link, so there is nothing that an operator should hear of.
     let addresses = &context.addresses;

@@ -9,6 +9,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use crc32c::crc32c_append;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadHalf, WriteHalf};
 
+use super::tap::Tap;
 use crate::network::BoxStream;
 use crate::tls::NodeKey;
 
@@ -36,6 +37,8 @@ pub(super) struct Frames<S = BoxStream> {
     max_frame: usize,
     /// The key that the peer authenticated with, if the connection is encrypted.
     pub(super) peer_key: Option<NodeKey>,
+    /// Logs the frames that follow the handshake.
+    pub(super) tap: Tap,
 }
 
 /// What the start of the receive buffer holds.
@@ -56,6 +59,7 @@ impl Frames {
             unflushed: false,
             max_frame,
             peer_key: None,
+            tap: Tap::default(),
         }
     }
 
@@ -81,6 +85,7 @@ impl Frames {
             unflushed: false,
             max_frame: self.max_frame,
             peer_key: self.peer_key,
+            tap: self.tap.clone(),
         };
         let writing = Frames {
             stream: writing,
@@ -90,6 +95,7 @@ impl Frames {
             unflushed: self.unflushed,
             max_frame: self.max_frame,
             peer_key: self.peer_key,
+            tap: self.tap,
         };
         (reading, writing)
     }
@@ -120,6 +126,8 @@ impl<S: AsyncWrite + Unpin> Frames<S> {
                 ));
             }
         };
+
+        self.tap.sent(&parts);
 
         let mut head = BytesMut::with_capacity(HEAD_BYTES);
         head.put_u32(wire_len);
@@ -252,6 +260,8 @@ impl<S: AsyncRead + Unpin> Frames<S> {
         if crc32c_append(0, &body) != crc {
             return Err(invalid("corrupt frame: checksum mismatch".into()));
         }
+
+        self.tap.read(&body);
         Ok(Received::Frame(body))
     }
 

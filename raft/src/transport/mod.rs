@@ -74,6 +74,7 @@ mod server;
 mod snapshot;
 mod standing;
 mod survey;
+pub mod tap;
 mod transfer;
 mod vacancy;
 mod wire;
@@ -154,6 +155,7 @@ pub(crate) struct Context {
     pub(crate) late_dials: LateDials,
     pub(crate) call_backs: CallBacks,
     pub(crate) rejections: Rejections,
+    pub(crate) taps: tap::Taps,
     pub(crate) stage: parking_lot::Mutex<Stage>,
     /// Describes the lost file for which the node started in quarantine, unless its disk is a copy.
     pub(crate) loss: Option<String>,

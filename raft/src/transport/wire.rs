@@ -14,8 +14,8 @@ const COPY_BYTES: usize = 2 << 10;
 /// leadership.
 #[derive(Serialize, Deserialize)]
 pub(super) struct VoteRequest {
-    vote: Vote,
-    last_log_id: Option<LogId>,
+    pub(super) vote: Vote,
+    pub(super) last_log_id: Option<LogId>,
     is_transfer: bool,
 }
 

@@ -35,6 +35,7 @@ use crate::runtime::alarm::Alarms;
 use crate::runtime::checkpoints;
 use crate::runtime::events::{Events, cleared_bytes};
 use crate::runtime::feed::{ApplyEvent, Backlog, RestorePoint};
+use crate::runtime::no_effect;
 use crate::runtime::read_view::ReadView;
 use crate::runtime::status::StatusCell;
 
@@ -150,6 +151,7 @@ impl Machine {
 
         let envelopes = envelopes_of(&entry);
         log_progress(envelopes.len(), &applied);
+        no_effect::log(&applied);
         self.answer_requests(ledger, index, envelopes, &applied);
 
         let has_certified = !applied.certified.is_empty();

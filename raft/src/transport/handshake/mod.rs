@@ -19,6 +19,7 @@ use self::hello::{
 };
 use self::refusal::{Code, REFUSED, Refusal};
 use super::frame::{Frames, invalid};
+use super::tap::End;
 use super::{Context, within};
 use crate::codec::{Malformed, Reader};
 use crate::group::generation_of;
@@ -63,7 +64,9 @@ pub(super) async fn initiate(
                 }
 
                 // The peer has taken the offer as a plain hello, so the handshake ends here.
+                let tap = context.taps.open(target, lane, End::Initiator);
                 check_welcome(context, target, lane, &mut frames, answer).await?;
+                frames.tap = tap;
                 send(&mut frames, [request]).await?;
                 return Ok(frames);
             };
@@ -76,9 +79,16 @@ pub(super) async fn initiate(
             encrypted.verdict.map_err(|refusal| denied(refusal.reason))?;
         }
 
-        send(&mut frames, [hello, request]).await?;
+        // The request travels with the hello, so the tap is told of it before it joins the connection.
+        send(&mut frames, [hello, request.clone()]).await?;
+        let mut tap = context.taps.open(target, lane, End::Initiator);
+        if !request.is_empty() {
+            tap.sent(&[request]);
+        }
+
         let answer = frames.next().await?;
         check_welcome(context, target, lane, &mut frames, answer).await?;
+        frames.tap = tap;
         Ok(frames)
     };
     within(context.config.timing.connect, "connecting", Box::pin(connecting)).await
@@ -343,6 +353,7 @@ async fn respond(
     }
 
     send(&mut frames, [encode_welcome(context, &hello)]).await?;
+    frames.tap = context.taps.open(hello.from, hello.lane, End::Acceptor);
     established(context, hello.from, &mut frames);
     Ok(Accepted {
         frames,

@@ -212,9 +212,9 @@ async fn send_body(
 }
 
 /// The first frame of a transfer.
-struct Begin {
-    vote: Vote,
-    meta: SnapshotMeta,
+pub(super) struct Begin {
+    pub(super) vote: Vote,
+    pub(super) meta: SnapshotMeta,
     body_bytes: u64,
     body_crc: u32,
 }
@@ -341,7 +341,7 @@ async fn receive_chunks(
     }
 }
 
-fn read_begin(frame: Bytes) -> Result<Begin, codec::Malformed> {
+pub(super) fn read_begin(frame: Bytes) -> Result<Begin, codec::Malformed> {
     let mut reader = Reader::new(frame);
     if reader.u8("begin")? != BEGIN {
         return Err(codec::Malformed("start of a snapshot"));

@@ -339,6 +339,10 @@ impl Service for PeerService {
             peer_protocol::encode(&response)
         })
     }
+
+    fn call_labeller(&self) -> raft::tap::CallLabeller {
+        super::peer_labels::label
+    }
 }
 
 #[cfg(test)]

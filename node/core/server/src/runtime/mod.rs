@@ -12,6 +12,8 @@ pub mod host;
 pub(crate) mod http_server;
 mod https;
 pub(crate) mod link_stats;
+#[doc(hidden)]
+pub mod no_effect;
 pub(crate) mod notices;
 pub(crate) mod read_view;
 pub mod status;
