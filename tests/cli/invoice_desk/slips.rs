@@ -281,3 +281,65 @@ fn a_fee_without_a_delivery_is_due_with_a_warning() {
     );
     desk.says(&invoice("jan", "ann", 3), 1, "has already charged");
 }
+
+impl Desk {
+    fn edit_letterhead(&self, old: &str, new: &str) {
+        let text = self.read("roof.toml").replace(old, new);
+        fs::write(self.cluster.path("roof.toml"), text).expect("a file");
+    }
+}
+
+#[test]
+fn a_former_tenants_correction_gets_a_warning_whose_advice_keeps_it_apart() {
+    let desk = Desk::with_months(2);
+    desk.quietly(&bill_command(1, "jan"));
+    desk.quietly(&invoice("jan", "ann", 1));
+    desk.correct("ann", 1, 130_000);
+    desk.quietly(&bill_command(2, "feb"));
+
+    desk.edit_letterhead("Mill Road", "Mill Lane");
+    desk.quietly(&preview("feb", "ann", 2));
+    desk.edit_letterhead("'Ann'", "'Dora'");
+    desk.says(
+        &invoice("feb", "ann", 2),
+        0,
+        "which sent/1.html charged to \"Ann\"",
+    );
+
+    desk.remove("sent/2.html");
+    desk.remove("sent/feb.proof.json");
+    desk.says(&bill_command(1, "again"), 0, "");
+    desk.edit_letterhead("'Dora'", "'Ann'");
+    assert_eq!(desk.quietly(&invoice("again", "ann", 2))["net"], "30.00");
+    desk.edit_letterhead("'Ann'", "'Dora'");
+    desk.quietly(&format!("{} --force", bill_command(2, "feb")));
+    assert_eq!(desk.quietly(&invoice("feb", "ann", 3))["net"], "110.00");
+}
+
+#[test]
+fn a_changed_letterhead_is_named_beside_a_page_of_the_same_period() {
+    let desk = Desk::with_months(1);
+    desk.quietly(&bill_command(1, "jan"));
+    desk.quietly(&invoice("jan", "ann", 1));
+
+    for (old, new, difference) in [
+        ("'10.00'", "'1.00'", "the monthly fee 10.00 instead of 1.00"),
+        ("19 %", "7 %", "the VAT rate 19 % instead of 7 %"),
+        ("Mill Road", "Mill Lane", "instead of \"Ann, Mill Lane\""),
+    ] {
+        desk.edit_letterhead(old, new);
+        for option in ["", " --amend"] {
+            let said = desk.says(&(invoice("jan", "ann", 2) + option), 1, difference);
+            assert!(
+                said.contains("credit note") && !said.contains("nothing more"),
+                "{said}"
+            );
+        }
+        desk.edit_letterhead(new, old);
+    }
+
+    desk.edit_letterhead("19 %", "7 %");
+    desk.says(&invoice("jan", "ben", 2), 0, "but sent/1.html has 19 %");
+    desk.edit_letterhead("7 %", "19 %");
+    desk.quietly(&format!("{} --force", invoice("jan", "ben", 2)));
+}

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use super::differences::Outdated;
 use super::history::{self, Claim, History, Page};
 use super::refusal::Refusal;
 use super::vat;
@@ -20,8 +21,16 @@ pub(super) struct Order<'a> {
 
 /// Why `--amend` gives no invoice.
 pub(super) enum NoAmendment {
-    NoPage { buyer: String },
-    NoDifference { page: PathBuf },
+    NoPage {
+        buyer: String,
+    },
+    NoDifference {
+        page: PathBuf,
+    },
+    /// Only the letterhead differs.
+    OtherLetterhead {
+        advice: String,
+    },
 }
 
 impl fmt::Display for NoAmendment {
@@ -38,6 +47,9 @@ impl fmt::Display for NoAmendment {
                     "there is no difference from {}, so nothing more is due",
                     page.display()
                 )
+            }
+            NoAmendment::OtherLetterhead { advice } => {
+                write!(f, "no energy or price has changed, but {advice}")
             }
         }
     }
@@ -134,16 +146,23 @@ impl Order<'_> {
             return Ok(draft);
         };
         let has_difference = outstanding.billed.is_some() || outstanding.has_energy();
+        let outdated = Outdated::find(&self.plain, charge, history);
         if !self.amend {
             draft.refusals.push(Refusal::Charged {
                 charge,
                 has_difference,
+                outdated,
             });
             return Ok(draft);
         }
         if !has_difference {
-            return Err(NoAmendment::NoDifference {
-                page: charge.page.file.clone(),
+            return Err(match outdated {
+                Some(outdated) => NoAmendment::OtherLetterhead {
+                    advice: outdated.advice(),
+                },
+                None => NoAmendment::NoDifference {
+                    page: charge.page.file.clone(),
+                },
             });
         }
 

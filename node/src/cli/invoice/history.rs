@@ -56,9 +56,30 @@ pub(super) struct Charge<'a> {
     pub(super) is_correction: bool,
 }
 
-impl Charge<'_> {
+impl<'a> Charge<'a> {
+    pub(super) fn all_of(page: &'a Page) -> impl Iterator<Item = Charge<'a>> {
+        let supply = &page.invoice.supply;
+        let parts = [(&supply.billed, false), (&supply.corrected, true)];
+        parts.into_iter().filter_map(move |(part, is_correction)| {
+            Some(Charge {
+                page,
+                part: part.as_ref()?,
+                is_correction,
+            })
+        })
+    }
+
+    /// In millionths.
+    pub(super) fn vat_rate(&self) -> u32 {
+        let invoice = &self.page.invoice;
+        match invoice.correction_vat_rate {
+            Some(rate) if self.is_correction => rate,
+            _ => invoice.letterhead.vat_rate,
+        }
+    }
+
     /// Whether it charges something, and deducts nothing that another page charged.
-    fn is_first(&self) -> bool {
+    pub(super) fn is_first(&self) -> bool {
         if self.is_correction {
             return before(self.part).is_empty();
         }
@@ -94,18 +115,8 @@ pub(super) struct History<'a> {
 
 impl<'a> History<'a> {
     pub(super) fn of(pages: &'a [Page], buyer: &str) -> History<'a> {
-        let mut charges = Vec::new();
-        for page in pages.iter().filter(|page| page.invoice.supply.buyer == buyer) {
-            let supply = &page.invoice.supply;
-            for (part, is_correction) in [(&supply.billed, false), (&supply.corrected, true)] {
-                charges.extend(part.as_ref().map(|part| Charge {
-                    page,
-                    part,
-                    is_correction,
-                }));
-            }
-        }
-
+        let own = pages.iter().filter(|page| page.invoice.supply.buyer == buyer);
+        let mut charges = Vec::from_iter(own.flat_map(Charge::all_of));
         charges.sort_by_key(|charge| version(charge.part));
         History { charges }
     }

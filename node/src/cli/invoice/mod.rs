@@ -1,6 +1,7 @@
 //! `gridseal invoice`: writes a seller's invoice to one buyer, offline, from the proof of the seller's bill.
 
 mod customers;
+mod differences;
 mod draft;
 mod fitness;
 mod history;
@@ -45,6 +46,10 @@ use server::bill::ppa_invoice::{Invoice, Malformed, Supply};
 /// Send only the page, because the proof shows all your customers. The buyer checks the page against a bill
 /// of its own, with `gridseal verify ITS.proof.json PAGE --genesis genesis.json`.
 #[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  gridseal invoice --example roof.toml
+  gridseal invoice roof-06.proof.json --to ann --letterhead roof.toml --number 14 --out ann-06.html")]
 pub(super) struct Command {
     /// The proof of the seller's bill, as `gridseal bill --out` writes it.
     #[arg(required_unless_present = "example")]
@@ -144,11 +149,20 @@ impl Command {
         report_invoice(&proof, &draft)?;
         report_others(&proof, &others, &letterheads, &found.others)?;
 
-        let mut pages = found.others.clone();
-        pages.push(Page {
+        let new = Page {
             file: self.out.clone().unwrap_or_default(),
             invoice: draft.invoice.clone(),
-        });
+        };
+        let changes = [
+            differences::other_recipient(&new.invoice, &found.others),
+            differences::other_vat_rate(&new, &found.others),
+        ];
+        for warning in changes.iter().flatten() {
+            warn(warning);
+        }
+
+        let mut pages = found.others.clone();
+        pages.push(new);
         let desk = Desk {
             proof: &proof,
             proof_file,

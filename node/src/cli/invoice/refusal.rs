@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::differences::Outdated;
 use super::history::{Charge, Clash, Page};
 use crate::cli::{Failure, bill};
 
@@ -15,6 +16,7 @@ pub(super) enum Refusal<'a> {
     Charged {
         charge: Charge<'a>,
         has_difference: bool,
+        outdated: Option<Outdated<'a>>,
     },
     Clash(Clash<'a>),
 }
@@ -39,12 +41,18 @@ impl Refusal<'_> {
             Refusal::Charged {
                 charge,
                 has_difference,
+                outdated,
             } => {
-                let advice = match (has_difference, is_out) {
+                let mut advice = match (has_difference, is_out) {
                     (false, _) => "nothing more is due, and --amend would find no difference".to_owned(),
                     (true, false) => amending.to_owned(),
                     (true, true) => format!("choose another --out, and {amending}"),
                 };
+                match outdated {
+                    Some(outdated) if *has_difference => advice += &format!(". Also {}", outdated.advice()),
+                    Some(outdated) => advice = outdated.advice(),
+                    None => {}
+                }
                 (format!("has already charged {}", period(charge)), advice)
             }
             Refusal::Clash(Clash::Overlap(charge)) => (
