@@ -87,7 +87,7 @@ fn book_and_seal(party: &Party, key: &SigningKey, pair: &str, epoch: Epoch, fed_
 }
 
 #[test]
-fn the_order_of_a_cap_reveals_no_energy_of_an_unreadable_side() {
+fn only_its_two_parties_learn_the_order_of_a_cap() {
     let parties = Parties::start("");
     let coop = &parties.all[0];
     let [all, seller, buyer, neighbour] = ["all", "seller", "buyer", "neighbour"].map(|name| coop.key(name));
@@ -133,36 +133,15 @@ fn the_order_of_a_cap_reveals_no_energy_of_an_unreadable_side() {
         let period = json!({"assetId": asset, "from": first, "to": first});
         coop.read(key, "balancing.diagnosis", &period).ok().to_string()
     };
-    assert!(diagnosis(&all, "factory/lost").contains("cap_out_of_order"));
-    for asset in ["factory/dark", "factory/away", "factory/tidy"] {
-        let found = diagnosis(&all, asset);
-        assert!(
-            found.contains("cap_used_up") && !found.contains(r#""warning":true"#),
-            "{found}"
-        );
-    }
-
-    // Each side gets the same warning whether or not the other had energy.
-    let lost = diagnosis(&buyer, "factory/lost");
-    assert!(
-        lost.contains("cap_unchecked") && lost.contains("--strict"),
-        "{lost}"
-    );
-    assert_eq!(diagnosis(&buyer, "factory/dark").replace("dark", "lost"), lost);
-    for asset in ["coop/lost", "coop/away"] {
-        let found = diagnosis(&seller, asset);
-        assert!(
-            found.contains("cap_unchecked") && !found.contains("cap_out_of_order"),
-            "{found}"
-        );
-    }
-
-    for (key, asset) in [(&buyer, "factory/tidy"), (&seller, "coop/tidy")] {
-        let found = diagnosis(key, asset);
-        assert!(
-            found.contains("earliest epochs wasn't checked") && !found.contains(r#""warning":true"#),
-            "{found}"
-        );
+    for (key, owner) in [(&all, "factory"), (&buyer, "factory"), (&seller, "coop")] {
+        assert!(diagnosis(key, &format!("{owner}/lost")).contains("cap_out_of_order"));
+        for pair in ["dark", "away", "tidy"] {
+            let found = diagnosis(key, &format!("{owner}/{pair}"));
+            assert!(
+                found.contains("cap_used_up") && !found.contains(r#""warning":true"#),
+                "{found}"
+            );
+        }
     }
 
     // The capped PPA is a rival of the neighbour's, and a secret from it.

@@ -165,6 +165,18 @@ impl DryRun {
     /// [`DryRun::run`], this counts energy that other epochs have returned to a lifetime cap.
     #[doc(hidden)]
     pub fn delivers_more(self, ppa: &ContractId) -> Result<bool, Refusal> {
+        self.delivers_more_under(ppa, None)
+    }
+
+    /// Like [`DryRun::delivers_more`], if only the PPA's owner and the assets below it are sealed.
+    #[doc(hidden)]
+    pub fn delivers_more_under_owner(self, ppa: &ContractId) -> Result<bool, Refusal> {
+        let number = self.copy.contracts.known(ppa)?;
+        let owner = self.copy.contracts.get(number).contract.terms.asset.clone();
+        self.delivers_more_under(ppa, Some(&owner))
+    }
+
+    fn delivers_more_under(self, ppa: &ContractId, under: Option<&AssetId>) -> Result<bool, Refusal> {
         let DryRun { mut copy, epoch, .. } = self;
         if copy.has_unsealed(epoch) {
             return Ok(false);
@@ -172,7 +184,7 @@ impl DryRun {
 
         let before = copy.contract_booked(ppa, epoch);
         let mut work = ApplyContext::new(copy.applied.unwrap_or(0) + 1, copy.now);
-        copy.seal_epoch(&mut work, epoch, None)?;
+        copy.seal_epoch(&mut work, epoch, under)?;
         Ok(copy.contract_booked(ppa, epoch) > before)
     }
 

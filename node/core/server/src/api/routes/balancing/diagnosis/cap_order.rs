@@ -1,8 +1,8 @@
 //! Checks whether the lifetime caps that are used up went to the earliest epochs with energy.
 //!
 //! An epoch can have lost energy only if it was last sealed while the cap was used up, and a later one has a
-//! delivery. A dry run then tells whether it did. That reveals whether both sides had energy, so a reader who
-//! may not know this gets an answer that rests only on the deliveries and on the seals of its own side.
+//! delivery. A dry run then tells whether it did. That reveals whether both sides had energy, as a right bill
+//! would. A reader gets here only with the PPAs of which it may read a side, so third parties learn nothing.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +16,6 @@ use super::deal::Deal;
 use super::dry_runs::{MAX_ROUND_TIME, Search, find_epoch};
 use super::sides::Sides;
 use crate::api::http::{ApiError, ApiRequest};
-use crate::api::reader::Part;
 use crate::archive::observations::Observations;
 use crate::base::epoch_set::EpochSet;
 
@@ -31,10 +30,6 @@ pub(super) enum CapOrder {
     Wrong,
     /// There is too much to read, or there are too many dry runs.
     Unchecked,
-    /// The readable side was sealed out of order, and the other side's values decide whether that matters.
-    Doubtful,
-    /// Nothing that the reader may see is out of order.
-    Private,
 }
 
 /// A PPA that delivered in the period or later.
@@ -86,7 +81,7 @@ pub(super) async fn of<'a>(
 
         let deadline = Instant::now() + MAX_ROUND_TIME;
         for suspect in batch {
-            let order = judge(request, case, suspect, &histories, deadline).await?;
+            let order = judge(request, suspect, &histories, deadline).await?;
             orders.insert(id(suspect.deal), order);
         }
     }
@@ -115,7 +110,7 @@ fn whole_terms(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations {
     Observations::new(case.ledger, terms.span(), case.time.days_of(&case.period))
 }
 
-/// Plans to observe when the suspects delivered, and when their readable sides were sealed.
+/// Plans to observe when the suspects delivered, and when their sides were sealed.
 fn plan_histories(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations {
     let mut observations = whole_terms(case, suspects);
     for Suspect { deal, .. } in suspects {
@@ -126,7 +121,6 @@ fn plan_histories(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations
         let versions = deal.ppa.versions().map(|version| version.id.clone());
         let witnesses = [deal.seller, deal.buyer]
             .into_iter()
-            .filter(|side| case.may_read(Part::Whole, side))
             .filter_map(|side| case.ledger.asset_number(side));
         observations.watch_cap_history(owner, versions.collect(), witnesses.collect());
     }
@@ -136,7 +130,6 @@ fn plan_histories(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations
 /// Checks whether a suspect would deliver more in an epoch that was sealed after its cap was used up.
 async fn judge(
     request: &ApiRequest,
-    case: &Case<'_>,
     suspect: &Suspect<'_, '_>,
     histories: &Observations,
     deadline: Instant,
@@ -148,13 +141,6 @@ async fn judge(
     let limited = history.sealed_when(|delivered| deal.cap_has_room_after(delivered) == Some(false));
     let passed_over = limited.intersection(&suspect.at_risk);
 
-    if !may_try(case, deal) {
-        if passed_over.is_empty() {
-            return Ok(CapOrder::Private);
-        }
-        return Ok(CapOrder::Doubtful);
-    }
-
     let epochs = Vec::from_iter(passed_over.epochs().flat_map(Epoch::new));
     let search = find_epoch(request, deal, &epochs, deadline, DryRun::delivers_more_if_first).await?;
     Ok(match search {
@@ -162,10 +148,4 @@ async fn judge(
         Search::NotFound => CapOrder::Right,
         Search::Unfinished => CapOrder::Unchecked,
     })
-}
-
-/// Whether the reader may know the result of a dry run, and sees all seals that show where one is needed.
-fn may_try(case: &Case<'_>, deal: &Deal<'_>) -> bool {
-    let mut needed = deal.deciding_sides().chain([&deal.terms.asset]);
-    needed.all(|side| case.may_read(Part::Whole, side))
 }

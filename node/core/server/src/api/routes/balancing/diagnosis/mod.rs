@@ -30,7 +30,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use ledger::model::contract::Delivery;
-use ledger::{AssetId, ContractId, DryRun, Epoch, Ledger};
+use ledger::{AssetId, ContractId, DryRun, Epoch, Ledger, Role};
 use protocol::request;
 use protocol::response::books::diagnosis::{Cause, Diagnosis};
 use tokio::time::Instant;
@@ -117,7 +117,7 @@ async fn diagnose(
         let found = &findings[place];
         let id = &deal.terms.id;
 
-        let resealing = try_resealing(request, deal, &found.capped, deadline).await?;
+        let resealing = try_resealing(request, &case, deal, &found.capped, deadline).await?;
         causes.extend(wording::warnings(&case, deal, found, resealing, &show_time));
         causes.extend(used_up_caps(&case, &sides, place, &cap_orders));
         for what in waiting.remove(id).unwrap_or_default() {
@@ -227,6 +227,7 @@ fn is_for_payment(case: &Case<'_>) -> bool {
 /// Finds out whether sealing one of these epochs again would make the PPA deliver more.
 async fn try_resealing(
     request: &ApiRequest,
+    case: &Case<'_>,
     deal: &Deal<'_>,
     epochs: &[Epoch],
     deadline: Instant,
@@ -236,7 +237,24 @@ async fn try_resealing(
         Search::Found(epoch) if has_capped_pool(&request.ledger(), epoch) => {
             Resealing::DeliversMoreIfForced(epoch.get())
         }
-        Search::Found(_) => Resealing::DeliversMore,
+        Search::Found(_) if case.reader.has_everywhere(case.ledger, &[Role::Operator]) => {
+            Resealing::DeliversMore
+        }
+        // In a cluster of several parties, there may be nobody who can seal whole epochs.
+        Search::Found(epoch) => {
+            match find_epoch(
+                request,
+                deal,
+                &[epoch],
+                deadline,
+                DryRun::delivers_more_under_owner,
+            )
+            .await?
+            {
+                Search::Found(_) => Resealing::DeliversMoreUnderOwner,
+                Search::NotFound | Search::Unfinished => Resealing::DeliversMore,
+            }
+        }
         Search::NotFound => Resealing::ChangesNothing,
         Search::Unfinished => Resealing::Unchecked,
     })

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use billing::money::decimal;
-use ledger::{ContractId, Role};
+use ledger::{AssetId, ContractId, Role};
 use proofs::epoch_text;
-use protocol::id_text::{command_line, quoted_id};
+use protocol::id_text::{command_line, quoted_id, shell_option};
 use protocol::response::books::diagnosis::Cause;
 
 use super::cap_order::CapOrder;
@@ -30,6 +30,8 @@ type ShowTime<'a> = &'a dyn Fn(u64) -> String;
 pub(super) enum Resealing {
     ChangesNothing,
     DeliversMore,
+    /// It is enough to seal the PPA's owner, and the reader may not seal whole epochs.
+    DeliversMoreUnderOwner,
     /// `gridseal seal` skips this epoch, to keep the shares of a capped pool.
     DeliversMoreIfForced(u64),
     Unchecked,
@@ -149,7 +151,7 @@ pub(super) fn used_up_cap(deal: &Deal<'_>, order: Option<CapOrder>) -> Cause {
             "cap_used_up",
             format!("{fact}, in the epochs that were sealed first"),
         ),
-        Some(order) => about_order(&deal.terms.id, order, &fact, "cap_used_up"),
+        Some(order) => about_order(&deal.terms.id, order, &fact),
     }
 }
 
@@ -165,12 +167,7 @@ pub(super) fn rivals_cap(deal: &Deal<'_>, rival: &Deal<'_>, order: CapOrder) -> 
         quoted_id(&deal.terms.id),
         has_used_up(rival)
     );
-    Some(about_order(
-        &rival.terms.id,
-        order,
-        &fact,
-        Cause::PARTNERS_UNCHECKED,
-    ))
+    Some(about_order(&rival.terms.id, order, &fact))
 }
 
 fn has_used_up(deal: &Deal<'_>) -> String {
@@ -178,14 +175,14 @@ fn has_used_up(deal: &Deal<'_>) -> String {
     format!("has used up its lifetime cap of {total_kwh} kWh")
 }
 
-fn about_order(id: &ContractId, order: CapOrder, fact: &str, note_code: &str) -> Cause {
+fn about_order(id: &ContractId, order: CapOrder, fact: &str) -> Cause {
     let repair = format!(
         "`{}`, add the PPA and its price changes again under a new id, seal its whole term, and bill again",
         command_line("ppa end", &[id.as_str()], "--from start")
     );
 
     match order {
-        CapOrder::Right => Cause::note(note_code, fact.to_owned()),
+        CapOrder::Right => Cause::note("cap_used_up", fact.to_owned()),
         CapOrder::Wrong => Cause::warning(
             "cap_out_of_order",
             format!("{fact}, but later epochs got energy that was due to earlier ones. Run {repair}"),
@@ -195,19 +192,6 @@ fn about_order(id: &ContractId, order: CapOrder, fact: &str, note_code: &str) ->
             format!(
                 "{fact}, but there are too many epochs to check whether it went to the earliest ones. If they were sealed in order \
                  of time, use --strict in place of --complete. Otherwise run {repair}"
-            ),
-        ),
-        CapOrder::Doubtful => Cause::warning(
-            "cap_unchecked",
-            format!(
-                "{fact}, and earlier epochs were sealed after that. Only a key that may read both sides can check whether they lost \
-                 energy. If they didn't, use --strict in place of --complete. Otherwise run {repair}"
-            ),
-        ),
-        CapOrder::Private => Cause::note(
-            note_code,
-            format!(
-                "{fact}. Whether that went to the earliest epochs wasn't checked for the side that this key may not read"
             ),
         ),
     }
@@ -257,7 +241,7 @@ pub(super) fn warnings(
 
     let (code, effect) = match resealing {
         Resealing::ChangesNothing => return causes,
-        Resealing::DeliversMore | Resealing::DeliversMoreIfForced(_) => {
+        Resealing::DeliversMore | Resealing::DeliversMoreUnderOwner | Resealing::DeliversMoreIfForced(_) => {
             ("cap_has_room", "would deliver more in this period")
         }
         Resealing::Unchecked => (
@@ -265,17 +249,15 @@ pub(super) fn warnings(
             "the node couldn't check whether it would deliver more",
         ),
     };
-    let span = deal.span();
+    let first = deal.span().start.max(case.period.start);
+    let last = deal.span().end.min(case.period.end) - 1;
     let remedy = match resealing {
         Resealing::DeliversMoreIfForced(epoch) => format!(
             "Run `gridseal call balancing.sealEpoch epoch={}`, which can also move the shares of pools, and bill again",
             epoch_text::start(epoch, case.time.epoch_ms)
         ),
-        _ => seal_advice(
-            case,
-            span.start.max(case.period.start),
-            span.end.min(case.period.end) - 1,
-        ),
+        Resealing::DeliversMoreUnderOwner => seal_under_advice(case, &deal.terms.asset, first, last),
+        _ => seal_advice(case, first, last),
     };
     let message = format!("the PPA {id} has room under its lifetime cap, and {effect}. {remedy}");
     causes.push(Cause::warning(code, message));
@@ -354,6 +336,23 @@ fn during(epochs: &EpochSet, time: ShowTime<'_>) -> String {
     )
 }
 
+fn seal_under_advice(case: &Case<'_>, owner: &AssetId, first: u64, last: u64) -> String {
+    let command = format!(
+        "gridseal seal {} {}",
+        epoch_text::period_options(first, last, case.time.epoch_ms),
+        shell_option("under", owner.as_str())
+    );
+
+    let operates = |key: &_| case.ledger.access().holds(key, Role::Operator, owner);
+    if case.reader.passes(case.ledger, operates) {
+        return format!("Run `{command}`, and bill again");
+    }
+    format!(
+        "Ask the operator of {} to run `{command} --key FILE`, and bill again",
+        quoted_id(owner)
+    )
+}
+
 fn seal_advice(case: &Case<'_>, first: u64, last: u64) -> String {
     let from = epoch_text::start(first, case.time.epoch_ms);
     let to = epoch_text::end(last, case.time.epoch_ms);
@@ -373,12 +372,7 @@ mod tests {
 
     #[test]
     fn a_cap_that_is_too_large_to_check_fails_a_complete_bill_and_names_the_ways_out() {
-        let cause = about_order(
-            &"sun".parse().expect("an id"),
-            CapOrder::Unchecked,
-            "",
-            "cap_used_up",
-        );
+        let cause = about_order(&"sun".parse().expect("an id"), CapOrder::Unchecked, "");
 
         assert!(cause.warning);
         for way in ["--strict", "gridseal ppa end sun --from start"] {
