@@ -278,3 +278,78 @@ fn gate_book_without_a_majority_says_what_it_waits_for_and_that_nothing_was_book
         "{said}"
     );
 }
+
+#[test]
+fn the_advice_to_swapped_parties_keeps_the_merit_order_and_the_pool() {
+    let cluster = Plan::nodes(1).start();
+    let laptop = Laptop::of(&cluster);
+    let terms = "--energy 4kWh --price 25ct --from 2025-06-01";
+    for ppa in [
+        "first --seller cafe --buyer barn",
+        "second --seller barn --buyer mill",
+        "one --seller ann --buyer roof --delivery shared",
+        "two --seller ben --buyer roof --delivery shared",
+    ] {
+        laptop.run("ppa add", &format!("{ppa} {terms}"));
+    }
+    for seller in ["barn", "roof"] {
+        laptop.run("book", &format!("{seller} --fed-in 2kWh {NOON}"));
+    }
+    for buyer in ["cafe", "mill", "ann", "ben"] {
+        laptop.run("book", &format!("{buyer} --drawn 2kWh {NOON} --seal"));
+    }
+
+    let mended = bill_after_replacing(&laptop, &format!("cafe {NOON} --wait"));
+    assert!(mended.contains("due: 0.50"), "{mended}");
+    bill_after_replacing(&laptop, &format!("roof {NOON} --wait"));
+    let pooled = laptop.run("bill", &format!("ben {NOON} --wait"));
+    assert!(pooled.contains("due: 0.25"), "{pooled}");
+}
+
+#[test]
+fn a_dark_day_gets_no_command_for_a_right_ppa_or_meter() {
+    let cluster = Plan::nodes(1).start();
+    let laptop = Laptop::of(&cluster);
+    let terms = "--seller house --energy 4kWh --price 25ct";
+    laptop.run("ppa add", &format!("old --buyer shop {terms} --from 2025-06-01"));
+    laptop.run("ppa add", &format!("new --buyer barn {terms} --from 2025-12-01"));
+    let dark = "--at 2025-12-01T12:00";
+    for (at, house) in [(NOON, "--fed-in"), (dark, "--drawn")] {
+        for value in [&format!("house {house}"), "shop --drawn", "barn --drawn"] {
+            laptop.run("book", &format!("{value} 1kWh {at} --seal"));
+        }
+    }
+
+    let said = laptop.run("bill", &format!("house {dark} --wait --complete"));
+    assert!(
+        said.contains("note: an active contract delivered nothing in this period: old,")
+            && said.contains("warning: an active contract delivered nothing in this period: new,"),
+        "{said}"
+    );
+    assert!(in_backticks(&said).is_empty() && !said.contains("swap"), "{said}");
+}
+
+#[test]
+fn the_advised_seal_covers_the_epochs_that_wait_in_both_periods() {
+    let cluster = Plan::nodes(1).start();
+    let laptop = Laptop::of(&cluster);
+    laptop.run("book", &format!("ann --drawn 1kWh {NOON} --seal"));
+    laptop.run("bill", "ann --month 2025-06 --wait --out june");
+    laptop.run("book", &format!("ann --drawn 2kWh {NOON}"));
+    laptop.run("book", "ann --drawn 2kWh --at 2025-07-09T08:00");
+
+    let july = "ann --month 2025-07 --since june.proof.json";
+    let said = laptop.run("bill", july);
+    let [older, newer] = in_backticks(&said)[..] else {
+        panic!("{said}");
+    };
+    assert!(
+        older.contains("--from 2025-06-01T12:00Z --to 2025-06-01T12:15Z"),
+        "{said}"
+    );
+    assert!(!said.contains("send 0"), "{said}");
+
+    laptop.paste(older);
+    laptop.paste(newer);
+    laptop.run("bill", &format!("{july} --wait --timeout 60"));
+}

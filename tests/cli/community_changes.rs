@@ -118,7 +118,7 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
     assert_says(
         run("community apply"),
         1,
-        &["access.grant", "role=operator", "scope=street/"],
+        &["role grant operator", "--on street/"],
     );
     parties.grant(&treasurer, Role::Operator, "street/");
     assert_says(run("community plan"), 0, &["Must sign: you"]);

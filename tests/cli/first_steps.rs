@@ -162,13 +162,13 @@ fn gate_missing_and_additional_nodes_are_explained() {
     );
     let (_, _, said) = run(bill);
     assert!(
-        said.contains("missing values") && !said.contains("signatures"),
+        said.contains("gridseal seal") && !said.contains("signatures"),
         "{said}"
     );
     assert_eq!(run("seal --from 7 --to 7").0, 0);
     let (code, _, said) = run(bill);
     assert!(
-        code == 1 && said.contains("signatures") && !said.contains("missing values"),
+        code == 1 && said.contains("signatures") && !said.contains("gridseal seal"),
         "{said}"
     );
 }

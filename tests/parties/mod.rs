@@ -15,8 +15,10 @@ mod own_files;
 mod own_node;
 mod ppa_invoices;
 mod reads;
+mod refusals;
 mod renewal;
 mod roles;
+mod shared_roof;
 mod sites;
 
 use ed25519_dalek::SigningKey;

@@ -17,7 +17,7 @@ customer."grid/depot" = { name = "Depot Ltd", address = "Rail Road" }
 "#;
 
 #[track_caller]
-fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
+pub(super) fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
     let (got, out, error) = party.run(&Vec::from_iter(command.split(' ')));
     let text = out + &error;
     assert!(got == code && text.contains(expected), "{command}: {got}: {text}");
@@ -25,7 +25,7 @@ fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
 }
 
 #[track_caller]
-fn json(party: &Party, command: &str) -> Value {
+pub(super) fn json(party: &Party, command: &str) -> Value {
     party
         .ok(&Vec::from_iter(command.split(' ')))
         .parse()
@@ -33,12 +33,12 @@ fn json(party: &Party, command: &str) -> Value {
 }
 
 #[track_caller]
-fn signed(party: &Party, command: &str) {
+pub(super) fn signed(party: &Party, command: &str) {
     says(party, &format!("{command} --key own.key"), 0, "");
 }
 
 /// Approves whatever waits for these parties.
-fn approve_all(parties: &[&Party]) {
+pub(super) fn approve_all(parties: &[&Party]) {
     for party in parties {
         let pending = json(party, "pending --json --key own.key");
         for action in pending["actions"].as_array().expect("a list") {
@@ -58,7 +58,7 @@ fn book(parties: &Parties, meter: &str, month: u32, value: &str) {
     approve_all(&[coop, factory, grid]);
 }
 
-fn millionths(amount: &Value) -> i64 {
+pub(super) fn millionths(amount: &Value) -> i64 {
     let digits = amount.as_str().expect("an amount").replace('.', "");
     digits.parse().expect("a number")
 }

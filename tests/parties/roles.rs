@@ -90,7 +90,7 @@ fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
     add("coop/roof --upstream coop/farm", 0, "Nothing was changed");
     add("coop/roof", 0, "Nothing was changed");
     add("coop/farm --upstream coop/roof", 1, "was not changed");
-    assert!(add("factory/plant", 1, "needs the role `operator`").contains(" role grant`"));
+    assert!(add("factory/plant", 1, "needs the role `operator`").contains(" role grant operator "));
     add("coop/", 2, "this is a scope");
     says(coop, "asset add coop/shed", 1, "--key FILE");
     let roof = says(

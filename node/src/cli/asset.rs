@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use gridseal_client::{ApiRequest, ApiResponse, Client};
-use ledger::AssetId;
+use ledger::{AssetId, Role};
 use protocol::Call as _;
 use protocol::request::asset;
 use protocol::response::books::asset::Asset;
@@ -12,7 +12,7 @@ use protocol::response::books::asset::Asset;
 use super::ppa::wording::id;
 use super::printed_commands::quoted;
 use super::support::client::{Connection, random_key};
-use super::{Failure, text};
+use super::{Failure, refusals, text};
 
 const PATIENCE: Duration = Duration::from_secs(20);
 
@@ -67,21 +67,12 @@ async fn look_up(client: &Client, id: &str) -> Result<ApiResponse, Failure> {
 
 impl Add {
     async fn run(self) -> Result<(), Failure> {
+        refusals::needs(Role::Operator, Some(&self.id));
+
         let client = self.connection.connect(PATIENCE).await?;
         let id = quoted(&self.id);
 
         let found = look_up(&client, &self.id).await?;
-        if found.code() == "token_missing" {
-            return Err(Failure::Refused(format!(
-                "nothing was created, because this needs a key with the role `operator` on {id}; name it with --key FILE or $GRIDSEAL_KEY"
-            )));
-        }
-        if matches!(found.code(), "missing_role" | "reader_unknown") {
-            return Err(Failure::Refused(format!(
-                "nothing was created, because this needs the role `operator` on {id}. Check the id and your key, or have the admins \
-                 grant it with `gridseal role grant`"
-            )));
-        }
         if !found.is_not_found() {
             return self.repeat(&found.parse(asset::Get::NAME)?);
         }

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use clap::Args;
 use forward::{Config, Error};
+use ledger::Role;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
-use super::Failure;
 use super::support::client::Connection;
+use super::{Failure, refusals};
 
 /// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be
 /// reached.
@@ -79,6 +80,8 @@ impl Forward {
         if self.dry_run {
             return Ok(forward::dry_run(&config, |line| server::outln!("{line}"), stop).await?);
         }
+
+        refusals::needs(Role::Metering, None);
         let client = self.connection.client(Duration::from_secs(self.timeout))?;
         Ok(forward::run(&config, &client, stop).await?)
     }

@@ -30,6 +30,7 @@ mod ppa;
 mod printed_commands;
 mod progress;
 mod recover;
+mod refusals;
 mod role;
 mod rules;
 mod seal;
@@ -42,6 +43,7 @@ mod text;
 mod totals;
 mod up;
 mod verify;
+mod zone;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -187,6 +189,7 @@ pub fn main() -> ExitCode {
             outcome
         });
     match outcome {
+        Ok(()) if server::base::output::has_failed() => ExitCode::from(4),
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             server::errln!("gridseal: {}", printed_commands::as_called(&failure.to_string()));

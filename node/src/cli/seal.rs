@@ -3,13 +3,15 @@
 use std::time::Duration;
 
 use clap::Args;
+use ledger::Role;
+use proofs::epoch_text;
 use protocol::request::{asset, cluster};
 use protocol::response::node::status::Status;
 
 use super::progress::Progress;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
 use super::support::{client, held, sealing};
-use super::{Failure, text};
+use super::{Failure, refusals, text};
 use server::client::{ApiRequest, Client};
 use server::outln;
 
@@ -23,6 +25,10 @@ const BATCH: usize = 64;
 /// Epochs that need no seal stay as they are, so it is safe to repeat or interrupt. Epochs that haven't ended
 /// are left out. The exit code is 1 if an asset can't be sealed; all others still are.
 #[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  gridseal seal --at 2025-06-01T12:00
+  gridseal seal --month 2025-06 --zone Europe/Berlin")]
 pub(super) struct Command {
     #[command(flatten)]
     period: PeriodOptions,
@@ -35,6 +41,8 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
+        refusals::needs(Role::Operator, Some(self.under.as_deref().unwrap_or("*")));
+
         self.seal().await.map_err(text::printable_failure)
     }
 
@@ -108,13 +116,16 @@ impl Command {
         let end = period.last.get() + 1;
         if first >= current {
             return Err(Failure::Refused(format!(
-                "no epoch of this period has ended: it begins with epoch {first}, and the current one is {current}"
+                "no epoch of this period has ended: it begins at {}, and the current epoch at {}",
+                epoch_text::start(first, epoch_ms),
+                epoch_text::start(current, epoch_ms)
             )));
         }
         warn_of_epoch_numbers(client, &period, epoch_ms).await;
         if end > current {
             text::note(&format!(
-                "The epochs from {current} on haven't ended and are left out."
+                "The epochs from {} on haven't ended and are left out.",
+                epoch_text::start(current, epoch_ms)
             ));
         }
         Ok((first..end.min(current)).collect())

@@ -100,6 +100,8 @@ pub use environment::{new_nonce, simulated_nodes};
 pub use error::Error;
 pub use protocol;
 pub use request::ApiRequest;
+#[doc(hidden)]
+pub use response::reword_refusals;
 pub use response::{ApiResponse, RawResponse, missing_in_words};
 
 use attempt::{Attempt, CallState, Effect};

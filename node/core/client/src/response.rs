@@ -1,10 +1,24 @@
 //! A node's response, raw or parsed as JSON.
 
+use std::sync::OnceLock;
+
 use hyper::body::Bytes;
 use protocol::id_text::quoted_id;
 use serde_json::Value;
 
 use crate::Error;
+
+/// Returns a program's own message for a refusal, or `None` to keep the node's.
+type Rewording = fn(&ApiResponse) -> Option<String>;
+
+static REWORDING: OnceLock<Rewording> = OnceLock::new();
+
+/// Has [`ApiResponse::ok`] word refusals for this program's users. A node words them for callers of the API.
+/// Only the first call has an effect.
+#[doc(hidden)]
+pub fn reword_refusals(rewording: Rewording) {
+    REWORDING.get_or_init(|| rewording);
+}
 
 /// A response with its body unparsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -136,7 +150,9 @@ impl ApiResponse {
         if self.is_ok() {
             return Ok(self.body);
         }
-        let message = match self.message() {
+
+        let reworded = REWORDING.get().and_then(|reword| reword(&self));
+        let message = match reworded.as_deref().unwrap_or(self.message()) {
             "" => "no reason given",
             message => message,
         };

@@ -48,6 +48,8 @@ pub use base::number::DecimalMark;
 pub use base::timestamp::{DateOrder, IntervalLabel};
 #[doc(hidden)]
 pub use base::zone::iana_zone;
+#[doc(hidden)]
+pub use base::zone::named as named_zone;
 pub use community::DailyProfile;
 #[doc(hidden)]
 pub use compat::*;

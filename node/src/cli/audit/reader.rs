@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use ledger::crypto::jws::base64url_decode;
-use ledger::{Applied, Digest, Entry, Genesis, Ledger};
+use ledger::{Applied, Digest, Entry, Genesis, Ledger, Role};
 use protocol::request;
 use protocol::response::books::audit::{Block, LogChunk};
 
@@ -14,7 +14,7 @@ use crate::cli::progress::Progress;
 use crate::cli::support::input_limit::InputLimit;
 use crate::cli::support::local_nodes::{at, readable};
 use crate::cli::support::{client, cluster_file, disk_source};
-use crate::cli::{ClusterPaths, Failure, text};
+use crate::cli::{ClusterPaths, Failure, refusals, text};
 use server::audit::NOT_KEPT;
 use server::audit::record::{self, Record};
 use server::audit::replay::{AuditError, Replay};
@@ -52,6 +52,8 @@ pub(in crate::cli) struct Source {
 impl Source {
     /// Starts a replay at the trusted genesis.
     pub(in crate::cli) fn open(&mut self) -> Result<Reader, Failure> {
+        refusals::needs(Role::Auditor, Some("*"));
+
         let path = self.choose_genesis();
         if !path.exists() {
             return Err(at(&path)(

@@ -13,7 +13,7 @@ use server::client::Client;
 
 const GET_SIGNATURES: &str =
     "If that lasts, `gridseal status` shows which nodes are stopped, cut off or have an alarm";
-const SEND_VALUES: &str = "Send any missing values. For a meter that is gone, send 0, or repeat its last register reading with a later time";
+const SEND_VALUES: &str = "The market's fills also wait for meter values, so send those. For a meter that is gone, send 0, or repeat its last register reading with a later time";
 
 const ENDORSE: &str = "Nodes or keys have changed, so the admins have to run `gridseal member endorse`";
 
@@ -59,18 +59,23 @@ async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String
         sentences.push(lift_hold(client, asset, epoch, epoch_ms).await);
     }
     if bill.awaits_seals() {
-        let may_seal = seal_right::may_seal(client).await;
-        let remedy = seal_right::how_to_seal(
-            may_seal,
-            proof.period.first.get(),
-            proof.period.last.get(),
-            epoch_ms,
-        );
-        sentences.push(format!(
-            "{SEND_VALUES}. If the nodes don't seal automatically, {remedy}"
-        ));
+        sentences.push(how_to_seal(bill, seal_right::may_seal(client).await, epoch_ms));
+    }
+    if proof.awaits_values() {
+        sentences.push(SEND_VALUES.to_owned());
     }
     Some(sentences.join(". "))
+}
+
+/// The sentence on the epochs that await a seal. There must be some.
+pub(super) fn how_to_seal(bill: &Bill, may_seal: bool, epoch_ms: u64) -> String {
+    let ranges = bill.epochs_awaiting_seals().into_iter();
+    let remedies =
+        ranges.map(|epochs| seal_right::how_to_seal(may_seal, *epochs.start(), *epochs.end(), epoch_ms));
+    format!(
+        "If the nodes don't seal automatically, {}",
+        Vec::from_iter(remedies).join(", and ")
+    )
 }
 
 /// A proof lacks the cause of a hold, which may lie below the asset, or with a partner that this key can't

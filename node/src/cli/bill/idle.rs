@@ -1,5 +1,5 @@
-//! The warning of `gridseal bill` that an active contract delivered nothing. A proof omits such contracts, so
-//! a node is asked for them.
+//! Says which active contracts delivered nothing in a bill's period. A proof omits such contracts, so a node
+//! is asked for them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,21 +20,22 @@ const PAGE: usize = 10_000;
 /// The bill is complete without this warning, so it doesn't wait long for it.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// `None` if every active contract delivered or has a diagnosis that explains it, or if no node lists the
-/// contracts in time.
-pub(super) async fn warning(
+/// A warning about the contracts that have never delivered, and a note on the others. Both leave out those
+/// that have a diagnosis which explains it.
+pub(super) async fn lines(
     client: &Client,
     proof: &Proof,
     bill: &Bill,
     diagnoses: Option<&[Diagnosis]>,
-) -> Option<String> {
+) -> Vec<String> {
     // The delivery may still come, and the user is told what the bill waits for.
     if bill.why_not_final().is_some() {
-        return None;
+        return Vec::new();
     }
-    let mut idle = tokio::time::timeout(PATIENCE, idle_contracts(client, proof))
-        .await
-        .ok()??;
+    let Ok(Some(mut idle)) = tokio::time::timeout(PATIENCE, idle_contracts(client, proof)).await else {
+        return Vec::new();
+    };
+
     if let Some(diagnoses) = diagnoses {
         let is_sealed_throughout = proof.sealed_epochs().len() as u64 == proof.period.epochs();
         let explains = |cause: &Cause| match cause.code.as_str() {
@@ -52,20 +53,32 @@ pub(super) async fn warning(
         idle.retain(|id, _| unexplained.contains(id));
     }
 
-    let mut named: Vec<String> = idle.values().take(NAMED).map(describe).collect();
+    // A contract that has delivered has the right parties, and a dark month is enough to explain its pause.
+    let (paused, unproven): (Vec<_>, Vec<_>) = idle.values().partition(|contract| contract.balanced.0 != 0);
+
+    let mut lines = Vec::new();
+    if !unproven.is_empty() {
+        let advice = wrong_direction::advice(client, proof, &unproven[..unproven.len().min(NAMED)]).await;
+        lines.push(format!("warning: {}. {advice}", finding(&unproven)));
+    }
+    if !paused.is_empty() {
+        lines.push(format!("note: {}", finding(&paused)));
+    }
+    lines
+}
+
+fn finding(idle: &[&ContractFields]) -> String {
+    let mut named = Vec::from_iter(idle.iter().copied().take(NAMED).map(describe));
     if idle.len() > NAMED {
         named.push(format!("{} more", idle.len() - NAMED));
     }
-    let subject = match idle.len() {
-        0 => return None,
-        1 => "an active contract",
-        _ => "active contracts",
+
+    let subject = if idle.len() == 1 {
+        "an active contract"
+    } else {
+        "active contracts"
     };
-    let advice = wrong_direction::advice(client, proof, &Vec::from_iter(idle.values().take(NAMED))).await;
-    Some(format!(
-        "{subject} delivered nothing in this period: {}. {advice}",
-        named.join("; ")
-    ))
+    format!("{subject} delivered nothing in this period: {}", named.join("; "))
 }
 
 /// The contracts without a delivery that were active in the first or last sealed epoch, and whose term

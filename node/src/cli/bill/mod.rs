@@ -7,6 +7,7 @@ mod diagnosis;
 mod files;
 mod idle;
 mod owner;
+mod periods;
 mod reconcile;
 mod sent;
 mod swapped_parties;
@@ -16,6 +17,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use ledger::Role;
 use protocol::request::balancing;
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
@@ -30,7 +32,7 @@ use super::support::client;
 use super::support::input_limit::InputLimit;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
 use super::support::seal_right;
-use super::{Failure, text};
+use super::{Failure, refusals, text};
 use server::base::output;
 use server::bill::{Bill, Format, Period, Proof, Since, Unconfirmed};
 use server::client::{ApiRequest, ApiResponse, Client};
@@ -49,6 +51,10 @@ const POLL: Duration = Duration::from_secs(1);
 /// `gridseal verify NAME.proof.json NAME.invoice.html --genesis genesis.json`. Both show all of the asset's
 /// contracts, so a seller with several buyers sends each a page of `gridseal invoice` instead.
 #[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  gridseal bill ann --at 2025-06-01T12:00 --wait
+  gridseal bill roof --month 2025-06 --zone Europe/Berlin --wait --out roof-06")]
 pub(super) struct Command {
     /// The asset.
     asset: String,
@@ -91,6 +97,9 @@ pub(super) struct Command {
     /// What to print.
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
+    /// The same as --format json.
+    #[arg(long, conflicts_with = "format")]
+    json: bool,
     #[command(flatten)]
     limit: InputLimit,
     #[command(flatten)]
@@ -99,10 +108,13 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
+        refusals::needs(Role::Reader, Some(&self.asset));
+
         self.make().await.map_err(text::printable_failure)
     }
 
     async fn make(mut self) -> Result<(), Failure> {
+        self.period.check_zone_fits_proof()?;
         self.period.resolve_last(&self.connection, PATIENCE).await?;
         let sent = self.read_sent().await?;
         let earlier = sent.as_ref().and_then(|sent| sent.earlier.as_ref());
@@ -121,9 +133,18 @@ impl Command {
         if !found.is_some_and(diagnosis::covers_meters) {
             warnings.extend(proof.meter_gaps());
         }
-        warnings.extend(idle::warning(&client, &proof, &bill, found).await);
+        if let Some(since) = &proof.since {
+            warnings.extend(periods::zone_warning(
+                &since.earlier.period,
+                &proof.period,
+                proof.genesis.epoch_ms,
+            ));
+        }
         for warning in warnings {
             text::note(&format!("warning: {warning}"));
+        }
+        for line in idle::lines(&client, &proof, &bill, found).await {
+            text::note(&line);
         }
         match &diagnoses {
             Ok(diagnoses) => diagnosis::lines(diagnoses, &proof)
@@ -165,7 +186,8 @@ impl Command {
             reconciliation.report(today).await?;
         }
 
-        output::print_text(bill.render(self.format))
+        let format = if self.json { Format::Json } else { self.format };
+        output::print_text(bill.render(format))
             .map_err(|error| Failure::Broken(format!("standard output: {error}")))
     }
 
@@ -258,7 +280,7 @@ impl Command {
     }
 
     async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
-        let mut proof = fetch(client, self.period.bill_request(&self.asset)).await?;
+        let mut proof = fetch(client, self.period.bill_request(&self.asset)?).await?;
         self.check_is_asked_for(&proof)?;
         if let Some(earlier) = earlier {
             let mut baseline = earlier.baseline(&proof.period).clone();
@@ -344,10 +366,8 @@ async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, 
         let request = request_for(proof, old);
         Some(fetch(client, request).await?)
     } else {
-        return Err(Failure::Usage(format!(
-            "--since: that bill has epochs {} to {}, and this one {} to {}; expected the same period, or one that doesn't overlap",
-            old.first, old.last, new.first, new.last
-        )));
+        let why = periods::describe_overlap(old, new, proof.genesis.epoch_ms);
+        return Err(Failure::Usage(format!("--since: {why}")));
     };
     Ok(Since { earlier, current })
 }

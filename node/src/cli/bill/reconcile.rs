@@ -10,10 +10,9 @@ use protocol::id_text::quoted_id;
 
 use super::amounts::Amounts;
 use super::chain::{self, Charge, Coverage, Part, SentBill};
-use super::files;
 use super::sent::{self, Sent};
+use super::{advice, files};
 use crate::cli::printed_commands::{command_line, quoted, shell_option};
-use crate::cli::support::seal_right;
 use crate::cli::{Failure, text};
 use server::bill::{Bill, Invalid, Period, Proof};
 
@@ -104,16 +103,14 @@ impl Reconciliation<'_> {
                 continue;
             }
             if let Some(why) = bill.why_not_final() {
-                warn(&format!(
-                    "{} is not final, so its amount may still change: {why}. If the nodes don't seal automatically, {}. Then bill again",
-                    self.describe(period),
-                    seal_right::how_to_seal(
-                        self.may_seal,
-                        period.first.get(),
-                        period.last.get(),
-                        self.proof.genesis.epoch_ms
-                    )
-                ));
+                let mut sentences = vec![format!(
+                    "{} is not final, so its amount may still change: {why}",
+                    self.describe(period)
+                )];
+                if bill.awaits_seals() {
+                    sentences.push(advice::how_to_seal(&bill, self.may_seal, proof.genesis.epoch_ms));
+                }
+                warn(&format!("{}. Bill again once it is final", sentences.join(". ")));
             }
             return proof.amounts().map(Amounts::from).map_err(invalid);
         }

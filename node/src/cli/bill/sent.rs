@@ -8,7 +8,7 @@ use protocol::request::cluster;
 use serde::Deserialize;
 
 use super::chain::{self, Charge, Cost, SentBill, Version};
-use super::{files, owner};
+use super::{files, owner, periods};
 use crate::cli::support::input_limit::InputLimit;
 use crate::cli::support::period::PeriodOptions;
 use crate::cli::{Failure, text, verify};
@@ -62,6 +62,7 @@ impl Sent {
         // Proofs are large, so only their charges are kept.
         let mut bills = Vec::new();
         let mut drafts = Vec::new();
+        let mut billed = Vec::new();
         for file in json_files(folder)? {
             let Some(proof) = read_if_of(&file, new.asset, limit)? else {
                 continue;
@@ -69,6 +70,9 @@ impl Sent {
             if proof.genesis.cluster().to_string() == genesis.cluster.0.to_string() {
                 let (bill, is_final) = checked(&file, &proof)?;
                 bills.push(bill);
+                for part in std::iter::once(&proof).chain(proof.corrected()) {
+                    billed.push((file.clone(), part.period.clone()));
+                }
                 if !is_final {
                     drafts.push(file);
                 }
@@ -84,7 +88,8 @@ impl Sent {
                 remove_replaced(&mut bills, &out)?;
             }
         }
-        refuse_overlap(&bills, &period)?;
+        billed.retain(|(file, _)| bills.iter().any(|bill| bill.file == *file));
+        refuse_overlap(&billed, &period, genesis.epoch_ms)?;
         for bill in chain::orphans(&bills) {
             text::note(&format!(
                 "warning: {} continues a bill that isn't in this folder. Put its proof back, or its corrections count as unbilled",
@@ -274,29 +279,14 @@ fn remove_replaced(bills: &mut Vec<SentBill>, out: &Path) -> Result<(), Failure>
 }
 
 /// A period that was billed before stays open to corrections, even if it overlaps another.
-fn refuse_overlap(bills: &[SentBill], period: &Period) -> Result<(), Failure> {
-    let new = period.range();
-    if bills
-        .iter()
-        .flat_map(|bill| &bill.charges)
-        .any(|charge| charge.epochs == new)
-    {
+fn refuse_overlap(billed: &[(PathBuf, Period)], new: &Period, epoch_ms: u64) -> Result<(), Failure> {
+    if billed.iter().any(|(_, old)| old.range() == new.range()) {
         return Ok(());
     }
 
-    for bill in bills {
-        for Charge { epochs, .. } in &bill.charges {
-            if epochs.start < new.end && new.start < epochs.end {
-                let why = format!(
-                    "that bill has epochs {} to {}, and this one {} to {}; expected the same period, or one that doesn't overlap. \
-                     Check --zone",
-                    epochs.start,
-                    epochs.end - 1,
-                    period.first,
-                    period.last
-                );
-                return Err(wrong(&bill.file, why));
-            }
+    for (file, old) in billed {
+        if old.first <= new.last && new.first <= old.last {
+            return Err(wrong(file, periods::describe_overlap(old, new, epoch_ms)));
         }
     }
     Ok(())

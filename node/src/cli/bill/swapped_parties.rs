@@ -1,13 +1,15 @@
 //! Says how to replace a PPA whose seller and buyer were mixed up. No version can change those, so it is
 //! voided and added again, with all its other terms.
 
+use std::collections::BTreeSet;
+
 use formatting::{list, short_decimal};
 use proofs::bill::is_of_community;
 use proofs::epoch_text;
 use protocol::response::books::contract::ContractFields;
 use protocol::response::books::ppa::{Ppa, Version};
 
-use crate::cli::ppa::KeyRights;
+use crate::cli::ppa::{KeyRights, Sharing};
 use crate::cli::printed_commands::{command_line, quoted, shell_option};
 use crate::cli::support::{ppas, seal_right};
 use server::bill::Proof;
@@ -44,7 +46,7 @@ pub(super) async fn advice(client: &Client, proof: &Proof, suspects: &[Suspect<'
     });
 
     let mut sentences = Vec::new();
-    let mut new_ids = Vec::new();
+    let mut replacements = Vec::new();
     for Suspect { contract, finding } in suspects {
         let id = quoted(&contract.id);
         let finding = format!("Check {id}: {finding}");
@@ -65,17 +67,28 @@ pub(super) async fn advice(client: &Client, proof: &Proof, suspects: &[Suspect<'
 
         let replacement = Replacement {
             old,
-            id: unused_id(old.id(), &known, &new_ids),
+            id: unused_id(old.id(), &known, &replacements),
             acts_for_both: old.roles().iter().all(|side| rights.operates(side)),
+            reads_seller: rights.reads(old.roles()[1]),
             epoch_ms,
         };
         sentences.push(finding);
         sentences.extend(replacement.sentences());
-        new_ids.push(replacement.id);
+        replacements.push(replacement);
+    }
+
+    for seller in BTreeSet::from_iter(replacements.iter().map(Replacement::seller)) {
+        let sales = ppas::of(client, Some(seller)).await.unwrap_or_default();
+        sentences.extend(restore_order(
+            seller,
+            &sales,
+            &replacements,
+            rights.operates(seller),
+        ));
     }
 
     let sealed = proof.sealed_epochs();
-    if !new_ids.is_empty()
+    if !replacements.is_empty()
         && let (Some(first), Some(last)) = (sealed.first(), sealed.last())
     {
         let remedy = seal_right::how_to_seal(seal_right::may_seal(client).await, *first, *last, epoch_ms);
@@ -87,18 +100,61 @@ pub(super) async fn advice(client: &Client, proof: &Proof, suspects: &[Suspect<'
     sentences
 }
 
+/// The sentence that gives a seller's new PPAs the places of those that they replace; `None` if they have
+/// them anyway. `known` are the PPAs of that seller.
+fn restore_order(
+    seller: &str,
+    known: &[Ppa],
+    replacements: &[Replacement<'_>],
+    operates_seller: bool,
+) -> Option<String> {
+    let own = Vec::from_iter(replacements.iter().filter(|new| new.seller() == seller));
+    let start = own.iter().map(|new| new.old.lifetime().start).min()?;
+    let rank = |ppa: &Ppa| (ppa.priority_in(start), ppa.current.age);
+
+    let is_replaced = |ppa: &Ppa| replacements.iter().any(|new| new.old.id() == ppa.id());
+    let sales = Vec::from_iter(known.iter().filter(|ppa| {
+        let is_in_order = ppa.roles()[0] == seller && ppa.current.fields.asset == seller;
+        is_in_order && ppa.overlaps(&(start..u64::MAX)) && !is_replaced(ppa)
+    }));
+    let last_sale = sales.iter().map(|ppa| rank(ppa)).max()?;
+    if own.iter().all(|new| last_sale < rank(new.old)) {
+        return None;
+    }
+
+    let mut order = Vec::from_iter(sales.iter().map(|ppa| (*ppa, ppa.id())));
+    order.extend(own.iter().map(|new| (new.old, new.id.as_str())));
+    // Any order would split a pool.
+    if order.iter().filter(|(ppa, _)| Sharing::of(ppa).is_some()).count() > 1 {
+        return None;
+    }
+    order.sort_by_key(|(ppa, _)| rank(ppa));
+
+    let words = Vec::from_iter([seller].into_iter().chain(order.iter().map(|(_, id)| *id)));
+    let from = format!("--from {}", own[0].start(start));
+    let (who, options) = if operates_seller {
+        ("run", from)
+    } else {
+        ("have the seller's operator run", from + " --key FILE")
+    };
+    Some(format!(
+        "A new PPA is served last, so to keep the merit order, then {who} `{}`",
+        command_line("ppa order", &words, &options)
+    ))
+}
+
 /// Neighbours may sell to each other, and one of their two PPAs is then idle with good reason.
 fn is_opposite(ppa: &Ppa, other: &Ppa, proof: &Proof) -> bool {
     let [seller, buyer] = ppa.roles();
     other.roles() == [buyer, seller] && other.overlaps(&proof.period.range())
 }
 
-fn unused_id(old: &str, known: &[Ppa], chosen: &[String]) -> String {
+fn unused_id(old: &str, known: &[Ppa], chosen: &[Replacement<'_>]) -> String {
     let stem = String::from_iter(old.chars().take(MAX_STEM_CHARS));
     let mut number = 2;
     loop {
         let id = format!("{stem}-{number}");
-        if !chosen.contains(&id) && !known.iter().any(|ppa| ppa.has_version(&id)) {
+        if !chosen.iter().any(|other| other.id == id) && !known.iter().any(|ppa| ppa.has_version(&id)) {
             return id;
         }
         number += 1;
@@ -111,23 +167,20 @@ struct Replacement<'a> {
     id: String,
     /// Otherwise the other party must approve.
     acts_for_both: bool,
+    /// Otherwise the new seller must propose a shared PPA.
+    reads_seller: bool,
     epoch_ms: u64,
 }
 
 impl Replacement<'_> {
-    fn sentences(&self) -> Vec<String> {
-        let mut sentences = Vec::new();
-        let delivered_wh = self.old.current.fields.balanced.0;
-        if delivered_wh != 0 {
-            sentences.push(format!(
-                "Replacing it also takes back the {} kWh that it delivered in other periods",
-                short_decimal(delivered_wh, 3, 0)
-            ));
-        }
+    fn seller(&self) -> &str {
+        self.old.roles()[1]
+    }
 
+    fn sentences(&self) -> Vec<String> {
         let commands = self.commands();
         let commands = list(commands.iter().map(|command| format!("`{command}`")));
-        sentences.push(format!("To replace it, run these in order: {commands}"));
+        let mut sentences = vec![format!("To replace it, run these in order: {commands}")];
         if !self.acts_for_both {
             sentences
                 .push("If a command waits for the other party, go on once that has approved it".to_owned());
@@ -165,10 +218,11 @@ impl Replacement<'_> {
 
     fn add(&self, first: &Version) -> String {
         let terms = &self.old.current.fields;
-        // A purchase that is `as_available` also depends on the buyer's need, which a sale doesn't.
-        let is_like_sale = terms.direction == "to" || terms.delivery != "as_available";
+        // A purchase that is `as_available` also depends on the buyer's need, which a sale doesn't, and a
+        // shared one is in the buyer's pool.
+        let is_like_sale = terms.direction == "to" || ["matched", "firm"].contains(&terms.delivery.as_str());
         let has_load_limits = terms.load_min != 0 || terms.load_max.is_some();
-        if terms.delivery == "shared" || has_load_limits || !is_like_sale {
+        if has_load_limits || !is_like_sale {
             return self.add_by_call(first);
         }
 
@@ -190,6 +244,13 @@ impl Replacement<'_> {
         }
         if let Some(notice) = self.notice() {
             options.push(format!("--notice {notice}"));
+        }
+        let sharing = Sharing::of(self.old);
+        if let Some(Sharing::Fixed { millionths }) = sharing {
+            options.push(format!("--share {}%", short_decimal(millionths, 4, 0)));
+        }
+        if sharing.is_some() && !self.reads_seller {
+            options.push("--key FILE".to_owned());
         }
         command_line("ppa add", &[&self.id], &options.join(" "))
     }

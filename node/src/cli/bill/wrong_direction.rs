@@ -1,5 +1,6 @@
-//! Says which side of an idle contract had no surplus or no need, and how to correct values that were booked
-//! in the wrong direction. If both sides look reversed, the contract is the likelier mistake.
+//! Says which side of a contract that has never delivered had no surplus or no need, and how to correct
+//! values that were booked in the wrong direction. If both sides look reversed, the contract is the likelier
+//! mistake.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +14,7 @@ use protocol::response::books::contract::ContractFields;
 
 use super::swapped_parties::{self, Suspect};
 use crate::cli::printed_commands::{command_line, shell_option};
-use crate::cli::support::seal_right;
+use crate::cli::support::{ppas, seal_right};
 use server::bill::Proof;
 use server::client::Client;
 
@@ -26,8 +27,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 /// The advice if no side is known to be the cause.
 const CHECK_BOTH: &str = "If you expected a delivery, check that the seller fed in and the buyer drew energy in the same epoch, \
-                          and that the PPA doesn't swap the two. \
-                          If you book a value in the other direction, also set the wrong one to 0, as with --drawn 0kWh";
+                          and that no other PPA took it first";
 
 /// What a contract needs of a meter.
 struct Side {
@@ -69,7 +69,7 @@ type Totals = BTreeMap<String, i64>;
 #[derive(Default)]
 struct Survey {
     has_values: bool,
-    /// Whether it had what the contract needs in any epoch.
+    /// Whether it had what the contract needs in any of them, or is a seller that has sold before.
     was_ever_right: bool,
     /// The sum of all values, which is negative if most energy went in the wrong direction.
     net_wh: i128,
@@ -99,19 +99,18 @@ async fn findings(client: &Client, proof: &Proof, idle: &[&ContractFields]) -> V
             }
         }
 
-        // The sums decide, because a plant that was named as the buyer still draws a little at night.
         let is_reversed = sides(contract).map(|(meter, side)| {
             let survey = surveys[&(meter, side.sign)].as_ref();
-            survey.map(|survey| survey.net_wh < 0)
+            survey.map(|survey| side.looks_reversed(survey))
         });
         // A party can't read the other's meter. Replacing the contract is then the safer advice, because the
         // other party must approve that.
         let finding = match is_reversed {
             [Some(true), Some(true)] => {
-                "its seller mostly drew energy, and its buyer mostly fed in, so the two are probably swapped"
+                "its seller never had a surplus, and its buyer mostly fed in, so the two are probably swapped"
             }
             [Some(true), None] => {
-                "its seller mostly drew energy, and its buyer's values can't be read, so the two may be swapped"
+                "its seller never had a surplus, and its buyer's values can't be read, so the two may be swapped"
             }
             [None, Some(true)] => {
                 "its buyer mostly fed in, and its seller's values can't be read, so the two may be swapped"
@@ -151,7 +150,23 @@ fn sides(contract: &ContractFields) -> [(&str, &'static Side); 2] {
     }
 }
 
+/// Whether a PPA has delivered a surplus of this meter at any time. A firm one needs none.
+async fn has_sold(client: &Client, meter: &str) -> Option<bool> {
+    let all = ppas::of(client, Some(meter)).await.ok()?;
+    Some(all.iter().any(|ppa| {
+        let fields = &ppa.current.fields;
+        ppa.roles()[0] == meter && fields.delivery != "firm" && fields.balanced.0 != 0
+    }))
+}
+
 impl Side {
+    /// A house may sell although it mostly draws energy, so any surplus clears a seller. For a buyer the sum
+    /// decides, because a plant that was named as the buyer still draws a little at night.
+    fn looks_reversed(&self, survey: &Survey) -> bool {
+        let is_cleared = self.sign == SELLER.sign && survey.was_ever_right;
+        survey.net_wh < 0 && !is_cleared
+    }
+
     /// `None` if the meter can't be read. A group has no values.
     async fn survey(&self, client: &Client, meter: &str, mut epochs: &[u64]) -> Option<Survey> {
         let mut survey = Survey::default();
@@ -180,6 +195,11 @@ impl Side {
                     survey.wrong.insert(metered.epoch, totals);
                 }
             }
+        }
+
+        // A roof may get a new buyer in a month without any surplus.
+        if self.sign == SELLER.sign && !survey.was_ever_right {
+            survey.was_ever_right = has_sold(client, meter).await?;
         }
         Some(survey)
     }

@@ -37,6 +37,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// faults. Mending or healing a node waits up to ten seconds for it to catch up, except with --json. `wrong`
 /// returns once the node has restarted with that fault, and `stop` and `kill` once its process has exited.
 #[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  gridseal break partition 3          cut node 3 off from the others
+  gridseal break delay 1 2 --ms 80    slow down the link between nodes 1 and 2
+  gridseal break mend")]
 pub(super) struct Break {
     /// The fault to inject, or mend or heal to clear faults.
     what: Option<Word>,
@@ -64,6 +69,13 @@ pub(super) struct Break {
 enum Word {
     Partition,
     Fault(FaultKind),
+}
+
+impl Word {
+    fn name(self) -> String {
+        let value = self.to_possible_value();
+        value.map(|value| value.get_name().to_owned()).unwrap_or_default()
+    }
 }
 
 impl ValueEnum for Word {
@@ -104,6 +116,7 @@ fn target(text: &str) -> Result<Target, &'static str> {
 
 impl Break {
     pub(super) async fn run(self) -> Result<(), Failure> {
+        self.refuse_ids_as_addresses()?;
         self.check_node_count()?;
         let addresses = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&addresses).await?;
@@ -149,18 +162,32 @@ impl Break {
         comparison::print(&client, &all, &faults.state, &mended).await
     }
 
+    /// `--node 3` looks like the node that gets the fault.
+    fn refuse_ids_as_addresses(&self) -> Result<(), Failure> {
+        let misplaced = Vec::from_iter(self.node.iter().filter_map(|value| target(value).ok()));
+        if misplaced.is_empty() {
+            return Ok(());
+        }
+
+        let mut words = vec![self.what.map_or("FAULT".to_owned(), Word::name)];
+        words.extend(self.nodes.iter().chain(&misplaced).map(|target| match target {
+            Target::Node(node) => node.to_string(),
+            Target::Leader => "leader".to_owned(),
+        }));
+        words.extend(self.ms.map(|ms| format!("--ms {ms}")));
+        Err(Failure::Usage(format!(
+            "--node takes an address to contact. Name the node after the fault, as in `gridseal break {}`",
+            words.join(" ")
+        )))
+    }
+
     fn check_node_count(&self) -> Result<(), Failure> {
         let message = match (self.what, self.nodes.len()) {
             (Some(Word::Fault(kind)), 0) if is_remedy(kind) => return Ok(()),
-            (Some(word), 0) => {
-                let fault = word
-                    .to_possible_value()
-                    .unwrap_or_else(|| PossibleValue::new("cut"));
-                &format!(
-                    "a fault needs a node: add its id, or `leader`, as in `gridseal break {} leader`",
-                    fault.get_name()
-                )
-            }
+            (Some(word), 0) => &format!(
+                "a fault needs a node: add its id, or `leader`, as in `gridseal break {} leader`",
+                word.name()
+            ),
             (Some(Word::Fault(kind)), 3..) if applies_to_links(kind) => {
                 "expected one node, or the two ends of a link; to cut several nodes off, use `gridseal break partition`"
             }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use billing::layout::Plan;
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
+use ledger::Role;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
 use ledger::model::contract::{Change, Delivery};
@@ -42,7 +43,7 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.target.open(&self.file).await?;
+        let session = self.target.open(&self.file, Role::Operator).await?;
         let series = session.operation.series()?;
         let comparison = Comparison::of(&session, &series).await?;
         comparison.keep_default_meters(&session)?;

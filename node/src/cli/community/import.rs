@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use ledger::Role;
 
 use super::shared::{FILE, Target};
 use crate::cli::Failure;
@@ -43,7 +44,7 @@ impl Command {
                 path.display()
             )));
         }
-        let session = self.target.open(file).await?;
+        let session = self.target.open(file, Role::Metering).await?;
         let community = Community {
             operation: &session.operation,
             file,

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use billing::layout::{Observed, Plan};
 use billing::{SeriesSet, Stored as _};
 use clap::Args;
+use ledger::Role;
 use ledger::crypto::jws::base64url_decode;
 use protocol::request::community::Layout;
 use protocol::response::books::community::CommunityLayout;
@@ -12,9 +13,9 @@ use protocol::response::books::community::CommunityLayout;
 use super::changes;
 use super::shared::{FILE, Session, Target};
 use super::wording::some_of;
-use crate::cli::printed_commands::{command_line, quoted, shell_option};
+use crate::cli::printed_commands::{command_line, shell_option};
 pub(super) use crate::cli::text::say;
-use crate::cli::{Failure, text};
+use crate::cli::{Failure, refusals, text};
 use server::client::ApiRequest;
 
 /// Show what `apply` would change in the cluster, and who must sign. It changes nothing.
@@ -29,7 +30,7 @@ pub(super) struct Command {
 
 impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let session = self.target.open(&self.file).await?;
+        let session = self.target.open(&self.file, Role::Operator).await?;
         let comparison = Comparison::of(&session, &session.operation.series()?).await?;
         comparison.keep_default_meters(&session)?;
         comparison.print(&session);
@@ -58,14 +59,8 @@ pub(super) fn command(session: &Session, name: &str) -> String {
 
 /// How to get the role that `apply` needs.
 fn grant(session: &Session) -> String {
-    let key = session
-        .client
-        .signer()
-        .map_or("KEY".to_owned(), |key| key.to_string());
-    let scope = quoted(&format!("scope={}", session.ids.scope()));
-    format!(
-        "the admins grant it with: gridseal call access.grant key={key} role=operator {scope} --key data/admin.key"
-    )
+    let scope = session.ids.scope().to_string();
+    refusals::how_to_grant(Role::Operator, Some(&scope), session.client.signer().as_ref())
 }
 
 /// The difference between the file and the cluster.
@@ -78,15 +73,7 @@ pub(super) struct Comparison {
 impl Comparison {
     pub(super) async fn of(session: &Session, series: &SeriesSet) -> Result<Comparison, Failure> {
         let request = ApiRequest::of(&Layout::new(session.ids.community()));
-        let response = session.client.call(0, &request).await?;
-        if matches!(response.code(), "missing_role" | "reader_unknown") {
-            return Err(Failure::Refused(format!(
-                "this key lacks the role `operator` on `{}`; {}",
-                session.ids.scope(),
-                grant(session)
-            )));
-        }
-        let layout: CommunityLayout = response.parse(&request.action)?;
+        let layout: CommunityLayout = session.client.call(0, &request).await?.parse(&request.action)?;
         if layout.billing_version < session.operation.terms.billing_version() {
             return Err(Failure::Refused(format!(
                 "{} has `direction`, `vat_community`, `vat_seller` or `invoice_prefix`; upgrade all nodes to this release first",

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use billing::layout::Ids;
 use clap::Args;
+use ledger::Role;
 use protocol::request::cluster;
 use study::Operation;
 
 use crate::cli::support::client::Connection;
-use crate::cli::{Failure, rules, text, totals};
+use crate::cli::{Failure, refusals, rules, text, totals};
 use server::api::normalized_id;
 use server::client::Client;
 
@@ -52,9 +53,16 @@ impl Session {
 }
 
 impl Target {
-    pub(super) async fn open(&self, file: &Path) -> Result<Session, Failure> {
+    /// `role` is the one that the command needs in the community.
+    pub(super) async fn open(&self, file: &Path, role: Role) -> Result<Session, Failure> {
         let operation = Operation::read(file, self.variant.as_deref())?;
         let ids = ids(&operation)?;
+        let scope = match role {
+            Role::Metering => format!("{}meter/", ids.scope()),
+            _ => ids.scope().to_string(),
+        };
+        refusals::needs(role, Some(&scope));
+
         let client = self.connection.connect(PATIENCE).await?;
         totals::check_quarter_hours(&client).await?;
         let status = client.fetch(0, &cluster::Status::new()).await?;

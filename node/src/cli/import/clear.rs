@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use clap::{ArgGroup, Args};
 use formatting::plural;
+use jiff::tz::TimeZone;
 use meters::Clock;
 use protocol::id_text::quoted_id;
 use serde_json::json;
@@ -80,13 +81,13 @@ pub(super) struct Options {
 }
 
 impl Options {
-    pub(super) async fn period(&self, client: &Client, zone: &str) -> Result<Period, Failure> {
+    pub(super) async fn period(&self, client: &Client, zone: &TimeZone) -> Result<Period, Failure> {
         let last = EpochClock::fetch(client).await?.last().unwrap_or(0).to_string();
         let edges = [&self.from, &self.to].map(|edge| match edge.as_deref() {
             Some(LAST) => Some(last.as_str()),
             other => other,
         });
-        Period::parse(self.month.as_deref(), edges.into(), zone, EPOCH_MS)
+        Period::parse_in(self.month.as_deref(), edges.into(), zone, EPOCH_MS)
             .map_err(|error| Failure::Usage(format!("--{error}")))
     }
 }

@@ -7,7 +7,7 @@ use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use meters::{CountAt, MaxKw, Options};
 use toml::{Table, Value};
 
-use super::super::Failure;
+use super::super::{Failure, zone};
 
 #[derive(Debug, Args)]
 pub(super) struct Layout {
@@ -76,13 +76,9 @@ pub(super) struct Layout {
     no_guess: bool,
 }
 
-/// An offset such as -06:00 begins with a hyphen, but a forgotten zone must not swallow a flag such as
-/// --dry-run.
+/// A layout keeps the zone as it was written.
 fn zone(text: &str) -> Result<String, &'static str> {
-    if text.starts_with('-') && text.contains(char::is_alphabetic) {
-        return Err("expected a time zone, such as Europe/Vienna or UTC-6");
-    }
-    Ok(text.to_owned())
+    zone::parse(text).map(|_| text.to_owned())
 }
 
 impl Layout {

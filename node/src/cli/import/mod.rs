@@ -26,11 +26,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
+use ledger::Role;
 
 use super::support::client::Credentials;
 use super::support::seal_right;
 use super::table::thousands;
-use super::{Failure, call, text, totals};
+use super::{Failure, call, refusals, text, totals, zone};
 use figures::Preview;
 use server::client::Client;
 use server::outln;
@@ -51,8 +52,8 @@ type Counts = BTreeMap<u64, u64>;
 #[command(after_help = "\
 Examples: gridseal import --dry-run readings.csv            summarise the file; needs no cluster
           gridseal import --dry-run --json readings.csv     a line of JSON for each value
-          gridseal import --no-guess --seal 2026/*.csv
-          gridseal import --clear mill --month 2026-11      undo the wrong imports of a meter")]
+          gridseal import --no-guess --seal 2025/*.csv
+          gridseal import --clear mill --month 2025-06      undo the wrong imports of a meter")]
 pub(super) struct Import {
     /// The files.
     #[arg(value_name = "FILE", required_unless_present = "clear")]
@@ -87,6 +88,8 @@ pub(super) struct Import {
 
 impl Import {
     pub(super) async fn run(self) -> Result<(), Failure> {
+        refusals::needs(Role::Metering, self.undo.clear.as_deref());
+
         self.import().await.map_err(text::printable_failure)
     }
 
@@ -97,7 +100,8 @@ impl Import {
 
     async fn clear(&self, meter: &str) -> Result<(), Failure> {
         let client = self.connect().await?;
-        let zone = meters::iana_zone(self.settings.layout.time_zone.as_deref().unwrap_or("UTC"));
+        let zone = zone::parse(self.settings.layout.time_zone.as_deref().unwrap_or("UTC"));
+        let zone = zone.map_err(|why| Failure::Usage(format!("--zone: {why}")))?;
         let request = clear::Request {
             meter,
             period: self.undo.period(&client, &zone).await?,

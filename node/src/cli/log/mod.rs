@@ -12,7 +12,6 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use clap::Args;
-use jiff::tz::TimeZone;
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
 use tokio::time::sleep;
@@ -23,6 +22,7 @@ use self::printer::Printer;
 use self::wording::Calendar;
 use super::audit::reader::{Reader, Source, Step};
 use super::{Failure, text};
+use crate::cli::zone::ZoneOption;
 use server::audit::record::Record;
 use server::client::Client;
 
@@ -44,19 +44,13 @@ pub(super) struct Command {
     follow: bool,
     #[command(flatten)]
     filter: Filter,
-    /// The time zone of the times, such as Europe/Berlin.
-    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC", value_parser = time_zone)]
-    zone: TimeZone,
+    #[command(flatten)]
+    zone: ZoneOption,
     /// Print one JSON object a line.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
     source: Source,
-}
-
-fn time_zone(name: &str) -> Result<TimeZone, &'static str> {
-    let zone = TimeZone::get(name).ok().filter(|zone| zone.iana_name().is_some());
-    zone.ok_or("expected an IANA time zone such as Europe/Berlin or UTC")
 }
 
 impl Command {
@@ -67,7 +61,7 @@ impl Command {
     async fn show(mut self) -> Result<(), Failure> {
         let mut reader = self.source.open()?;
         let calendar = Calendar {
-            zone: self.zone,
+            zone: self.zone.get().clone(),
             epoch_ms: reader.genesis.epoch_ms,
         };
         let mut narrator = Narrator::new(&self.filter, &calendar, self.filter.all || self.json);

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use clap::Args;
+use ledger::model::contract::WHOLE_SHARE;
 use protocol::Call as _;
 use protocol::request::contract::{self, Priority};
 use protocol::response::books::contract::{Offer, WrittenContract};
@@ -10,6 +11,7 @@ use protocol::response::books::ppa::{Ppa, Version};
 
 use super::conflicts::{self, Effect};
 use super::figures::Limit;
+use super::pool::{self, Newcomer, Sharing};
 use super::session::{Options, Session};
 use super::waiting::{Kind, NewPpa, Request};
 use super::wording::{self, cents, how_to_replace, kwh, say};
@@ -20,6 +22,8 @@ use crate::cli::{Failure, text};
 use server::base::quantity;
 
 /// Add a PPA, behind all others of its seller and its buyer in the merit order.
+///
+/// A shared PPA joins the other shared PPAs of its seller instead, which form a pool.
 ///
 /// If your key operates only one side, the PPA is proposed, and the other side confirms it with
 /// `gridseal approve`.
@@ -41,14 +45,18 @@ pub(super) struct Add {
     #[arg(long, value_parser = quantity::price, allow_hyphen_values = true)]
     price: i64,
     /// matched: what the seller has and the buyer needs. firm: always the full energy. as_available: what the
-    /// seller has.
-    #[arg(long, default_value = "matched", value_parser = ["matched", "firm", "as_available"])]
+    /// seller has. shared: like matched, but the seller's shared PPAs divide its surplus in proportion to their
+    /// needs.
+    #[arg(long, default_value = "matched", value_parser = ["matched", "firm", "as_available", "shared"])]
     delivery: String,
+    /// With --delivery shared: a fixed share of the surplus instead, such as 60%.
+    #[arg(long, value_name = "PERCENT", value_parser = quantity::share, allow_hyphen_values = true)]
+    share: Option<u32>,
     /// The most that it delivers in its lifetime, such as 900kWh.
     #[arg(long, value_name = "ENERGY", value_parser = quantity::energy, allow_hyphen_values = true)]
     total: Option<i64>,
     /// Its last day or epoch, or the time at which it ends. It can't be extended later.
-    #[arg(long, value_name = "WHEN")]
+    #[arg(long, visible_alias = "until", value_name = "WHEN")]
     to: Option<String>,
     /// For a proposal: how many more epochs it delivers after one side alone ends it.
     #[arg(long, value_name = "EPOCHS")]
@@ -59,6 +67,10 @@ pub(super) struct Add {
 
 impl Add {
     pub(super) async fn run(self) -> Result<(), Failure> {
+        if self.share.is_some() && self.sharing().is_none() {
+            return Err(Failure::Usage("--share needs --delivery shared".to_owned()));
+        }
+
         let session = Session::open(&self.options).await?;
         let calendar = &session.calendar;
         let given = session.date()?;
@@ -89,6 +101,7 @@ impl Add {
         }
 
         let others = self.ppas_of_sides(&session).await?;
+        let pool_priority = self.pool_priority(&session, &others, &epochs)?;
         let twin = others
             .iter()
             .find(|other| other.roles() == self.roles() && other.overlaps(&epochs));
@@ -97,9 +110,21 @@ impl Add {
         conflicts::resolve(&session, &request, &[], Effect::Write { harm }).await?;
 
         if acts_for_both {
-            self.create(&session, &others, energy, epochs).await?;
+            self.create(
+                &session,
+                pool_priority.unwrap_or(last_priority(&others)),
+                energy,
+                epochs,
+            )
+            .await?;
         } else {
-            self.propose(&session, energy, epochs).await?;
+            self.propose(
+                &session,
+                pool_priority.map_or(Priority::Last, Priority::Number),
+                energy,
+                epochs,
+            )
+            .await?;
         }
         if let Some(twin) = twin.filter(|twin| twin.is_proposal()) {
             say(&format!("{}.", still_open(twin)));
@@ -108,12 +133,48 @@ impl Add {
         Ok(())
     }
 
+    fn sharing(&self) -> Option<Sharing> {
+        (self.delivery == "shared").then(|| Sharing::new(self.share))
+    }
+
+    /// The share as the API takes it.
+    fn fraction(&self) -> Option<f64> {
+        self.share.map(|share| f64::from(share) / f64::from(WHOLE_SHARE))
+    }
+
+    /// The priority of the pool that it joins, if it joins one.
+    fn pool_priority(
+        &self,
+        session: &Session<'_>,
+        others: &[Ppa],
+        epochs: &Range<u64>,
+    ) -> Result<Option<i64>, Failure> {
+        let Some(sharing) = self.sharing() else {
+            return Ok(None);
+        };
+        if !session.rights.reads(&self.seller) {
+            return Err(Failure::Refused(format!(
+                "a shared PPA joins the other shared PPAs of {}, which your key may not read. Let that seller's operator propose it with \
+                 the same command, and then approve it",
+                quoted(&self.seller)
+            )));
+        }
+
+        let newcomer = Newcomer {
+            seller: &self.seller,
+            sharing,
+            epochs: epochs.clone(),
+        };
+        newcomer.priority(others, &session.calendar)
+    }
+
     fn request(&self, energy: i64, from: Option<u64>, end: u64) -> Request {
         let new = NewPpa {
             roles: self.roles().map(str::to_owned),
             price: self.price,
             energy,
             delivery: self.delivery.clone(),
+            share: self.share,
             total: self.total,
             end,
         };
@@ -132,7 +193,7 @@ impl Add {
         Ok(all)
     }
 
-    /// Points out what the added PPA got by default: its start, and the last place in the merit order.
+    /// Points out what the added PPA got by default: its start, and its place in the merit order.
     async fn advise(&self, session: &Session<'_>, given: Option<u64>) {
         // The write has succeeded, so a failed read must not fail the command.
         let Ok(all) = self.ppas_of_sides(session).await else {
@@ -157,6 +218,7 @@ impl Add {
                 how_to_replace(&self.id)
             ));
         }
+        pool::advise(session, new, &all);
         place::advise(session, new, &all);
     }
 
@@ -167,21 +229,16 @@ impl Add {
     async fn create(
         &self,
         session: &Session<'_>,
-        others: &[Ppa],
+        priority: i64,
         energy: i64,
         epochs: Range<u64>,
     ) -> Result<(), Failure> {
-        // `last` would overlook PPAs that have ended, with which a backdated one competes.
-        let worst = others
-            .iter()
-            .flat_map(|other| &other.priorities)
-            .map(|dated| dated.priority)
-            .max();
         let mut request = contract::Add::new(&self.seller, &self.buyer, "to", energy)
             .contract_id(&self.id)
             .price(self.price)
             .delivery(&self.delivery)
-            .priority(Priority::Number(worst.unwrap_or(0) + 1));
+            .priority(Priority::Number(priority));
+        request.share = self.fraction();
         request.energy_total = self.total;
         request.valid_until = self.to.is_some().then(|| epochs.end - 1);
         let response = session.send_dated(request, contract::Add::valid_from).await?;
@@ -195,12 +252,19 @@ impl Add {
         Ok(())
     }
 
-    async fn propose(&self, session: &Session<'_>, energy: i64, epochs: Range<u64>) -> Result<(), Failure> {
+    async fn propose(
+        &self,
+        session: &Session<'_>,
+        priority: Priority,
+        energy: i64,
+        epochs: Range<u64>,
+    ) -> Result<(), Failure> {
         let mut request = contract::Propose::new(&self.seller, &self.buyer, "to", energy)
             .contract_id(&self.id)
             .price(self.price)
             .delivery(&self.delivery)
-            .priority(Priority::Last);
+            .priority(priority);
+        request.share = self.fraction();
         request.energy_total = self.total;
         request.valid_until = self.to.is_some().then(|| epochs.end - 1);
         request.valid_from = session.date()?;
@@ -263,6 +327,7 @@ impl Add {
         };
         let is_same = ppa.versions.iter().any(has_figures)
             && (ppa.id(), ppa.roles(), &fields.delivery) == (&self.id, self.roles(), &self.delivery)
+            && Sharing::of(ppa) == self.sharing()
             && (fields.energy_total, fields.load_min, fields.load_max) == (self.total, 0, None)
             && (lifetime.start, ppa.expiry()) == (start.unwrap_or(lifetime.start), end)
             && offer.map_or(0, |offer| offer.notice) == self.notice.unwrap_or(0);
@@ -308,6 +373,10 @@ impl Add {
             "{id} delivers {bound} {energy} per epoch from {seller} to {buyer} at {price}"
         )];
         parts.extend((self.delivery == "as_available").then(|| "whether needed or not".to_owned()));
+        parts.extend(self.sharing().map(|sharing| match sharing {
+            Sharing::ByNeed => "sharing the surplus by need".to_owned(),
+            Sharing::Fixed { .. } => format!("with a share of {sharing} of the surplus"),
+        }));
         parts.extend(self.total.map(|total| format!("at most {} in all", kwh(total))));
         parts.extend(
             self.to
@@ -320,6 +389,12 @@ impl Add {
         );
         parts.join(", ")
     }
+}
+
+/// The API's `last` would overlook PPAs that have ended, with which a backdated one competes.
+fn last_priority(others: &[Ppa]) -> i64 {
+    let all = others.iter().flat_map(|other| &other.priorities);
+    all.map(|dated| dated.priority).max().unwrap_or(0) + 1
 }
 
 fn describe_overlap(session: &Session<'_>, twin: &Ppa, start: u64) -> String {

@@ -13,13 +13,8 @@ pub(super) struct Calendar {
 }
 
 impl Calendar {
-    pub(super) fn new(clock: EpochClock, zone: &str) -> Result<Calendar, Failure> {
-        match TimeZone::get(zone) {
-            Ok(zone) if zone.iana_name().is_some() => Ok(Calendar { clock, zone }),
-            _ => Err(Failure::Usage(
-                "--zone: expected an IANA time zone such as Europe/Berlin or UTC".to_owned(),
-            )),
-        }
+    pub(super) fn new(clock: EpochClock, zone: TimeZone) -> Calendar {
+        Calendar { clock, zone }
     }
 
     pub(super) fn current(&self) -> u64 {
@@ -49,9 +44,13 @@ impl Calendar {
             .last()
             .filter(|_| text.trim() == LAST)
             .map(|last| last.to_string());
-        let zone = self.zone.iana_name().unwrap_or_default();
-        let epoch = Period::parse_edge(option, last.as_deref().unwrap_or(text), zone, self.clock.epoch_ms)
-            .map_err(|error| Failure::Usage(format!("--{error}")))?;
+        let epoch = Period::parse_edge_in(
+            option,
+            last.as_deref().unwrap_or(text),
+            &self.zone,
+            self.clock.epoch_ms,
+        )
+        .map_err(|error| Failure::Usage(format!("--{error}")))?;
         match self.start(epoch) {
             Some(_) => Ok(epoch),
             None => Err(Failure::Usage(format!(

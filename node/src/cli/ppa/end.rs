@@ -15,7 +15,7 @@ use super::session::{Options, Session};
 use super::waiting::{Kind, Request};
 use super::wording::{how_to_replace, say};
 use crate::cli::Failure;
-use crate::cli::printed_commands::quoted;
+use crate::cli::printed_commands::{command_line, quoted};
 
 /// End a PPA, so that it delivers nothing from a date on. With --from start, it never delivered.
 ///
@@ -24,6 +24,9 @@ use crate::cli::printed_commands::quoted;
 pub(super) struct End {
     /// The PPA.
     id: String,
+    /// Only to say that the date is given as --from.
+    #[arg(long, alias = "until", hide = true)]
+    to: Option<String>,
     #[command(flatten)]
     options: Options,
 }
@@ -33,6 +36,14 @@ impl End {
         let session = Session::open(&self.options).await?;
         let ppa = session.existing(&self.id).await?;
         let calendar = &session.calendar;
+        if let Some(to) = &self.to {
+            let from = format!("--from {}", calendar.argument(calendar.read("to", to)?));
+            return Err(Failure::Usage(format!(
+                "--to: this command takes the time from which the PPA delivers nothing. To end it then, run `{}`",
+                command_line("ppa end", &[ppa.id()], &from)
+            )));
+        }
+
         let given = session.date_in(&ppa)?;
         let id = quoted(ppa.id());
         let lifetime = ppa.lifetime();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use ledger::Role;
 use ledger::model::contract::Change;
 use protocol::request::{access, asset};
 use protocol::response::books::ppa::{Ppa, Version};
@@ -10,6 +11,7 @@ use protocol::response::books::ppa::{Ppa, Version};
 use super::calendar::Calendar;
 use super::generated::{Origin, UNLIMITED};
 use super::order::{later_orders, ranked};
+use super::pool::{self, Sharing};
 use super::session::PATIENCE;
 use super::waiting::{self, Kind, Waiting};
 use super::wording::{cents, kwh, names, say};
@@ -17,7 +19,8 @@ use crate::cli::printed_commands::quoted;
 use crate::cli::support::client::{Connection, print};
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::ppas;
-use crate::cli::{Failure, table, text};
+use crate::cli::zone::ZoneOption;
+use crate::cli::{Failure, refusals, table, text};
 use server::client::Client;
 use server::outln;
 
@@ -48,9 +51,8 @@ pub(super) struct List {
     /// Also list each contract of communities, certified studies and the demonstration.
     #[arg(long)]
     all: bool,
-    /// The time zone of dates, such as Europe/Berlin.
-    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
-    zone: String,
+    #[command(flatten)]
+    zone: ZoneOption,
     /// Print the items of `contract.history`: in Wh, millionths of the currency and epochs.
     #[arg(long)]
     json: bool,
@@ -60,8 +62,10 @@ pub(super) struct List {
 
 impl List {
     pub(super) async fn run(self) -> Result<(), Failure> {
+        refusals::needs(Role::Reader, self.asset.as_deref());
+
         let client = self.connection.connect(PATIENCE).await?;
-        let calendar = Calendar::new(EpochClock::fetch(&client).await?, &self.zone)?;
+        let calendar = Calendar::new(EpochClock::fetch(&client).await?, self.zone.get().clone());
         let all = ppas::of(&client, self.asset.as_deref()).await?;
         if all.is_empty()
             && let Some(asset) = &self.asset
@@ -142,6 +146,9 @@ fn print_table(ppas: &[&Ppa], calendar: &Calendar) {
         say("Where no price is shown, the community file has it.");
     }
     for sales in ppas.chunk_by(|a, b| a.roles()[0] == b.roles()[0]) {
+        for sentence in pool::describe_all(sales, calendar.current()) {
+            say(&sentence);
+        }
         announce(sales, calendar);
     }
 }
@@ -242,6 +249,10 @@ fn rows(ppa: &Ppa, calendar: &Calendar) -> Vec<Vec<String>> {
     let [seller, buyer] = ppa.roles();
     let cap = fields.energy_total.map(|total| format!(" of {}", kwh(total)));
     let delivered = kwh(fields.balanced.0) + &cap.unwrap_or_default();
+    let delivery = match Sharing::of(ppa) {
+        Some(sharing) => format!("shared {sharing}"),
+        None => fields.delivery.clone(),
+    };
     // An undated proposal begins only with its confirmation.
     let confirmed = ppa
         .statuses
@@ -283,7 +294,7 @@ fn rows(ppa: &Ppa, calendar: &Calendar) -> Vec<Vec<String>> {
             once(&priority),
             &version.id,
             once(buyer),
-            once(&fields.delivery),
+            once(&delivery),
             &energy,
             &price,
             &from,

@@ -14,6 +14,7 @@ mod generated;
 mod list;
 mod order;
 mod place;
+mod pool;
 mod resealing;
 mod rights;
 mod rivals;
@@ -23,6 +24,7 @@ pub(super) mod wording;
 
 use clap::{Args, Subcommand};
 
+pub(super) use self::pool::Sharing;
 pub(super) use self::rights::KeyRights;
 use super::{Failure, text};
 

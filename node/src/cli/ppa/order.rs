@@ -43,6 +43,7 @@ impl Order {
         let seller = quoted(&self.seller);
         let first = given.unwrap_or(calendar.next());
         session.refuse_community(&self.seller).await?;
+        session.refuse_unreadable(&self.seller)?;
         let all = ppas::of(&session.client, Some(&self.seller)).await?;
         let sales = all.iter().filter(|ppa| ppa.roles()[0] == self.seller);
         let (owned, foreign): (Vec<&Ppa>, Vec<&Ppa>) =
@@ -117,6 +118,7 @@ impl Order {
             || span.is_empty()
             || span.start >= session.calendar.next()
             || is_set_from(wanted, span.start)
+            || split_pool(wanted, span.start).is_some()
         {
             return Ok(());
         }

@@ -1,15 +1,12 @@
 //! Tells which PPAs are served before a new one, and how to change that.
 
-use formatting::abridged_list;
 use protocol::response::books::ppa::Ppa;
 
 use super::order::{self, later_orders, ranked, split_pool};
+use super::pool::{self, Sharing};
 use super::session::Session;
-use super::wording::{how_to_replace, say};
+use super::wording::{how_to_replace, listed, names, say};
 use crate::cli::printed_commands::quoted;
-
-/// The maximum number of PPAs that a sentence names.
-const MAX_NAMED: usize = 10;
 
 /// `all` are the PPAs of its seller and its buyer, each once.
 pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
@@ -17,12 +14,26 @@ pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
         return;
     }
 
-    let mut ahead = ranked(&Vec::from_iter(all), new.lifetime().start);
-    ahead.retain(|ppa| {
+    let mut ahead = Vec::new();
+    let mut behind = Vec::new();
+    for ppa in ranked(&Vec::from_iter(all), new.lifetime().start) {
         let start = new.lifetime().start.max(ppa.lifetime().start);
+        if ppa.id() == new.id() || !share_energy(new, ppa) || pool::are_pooled(new, ppa, start) {
+            continue;
+        }
+
         let rank = |ppa: &Ppa| (!is_firm(ppa), ppa.priority_in(start), ppa.current.age);
-        share_energy(new, ppa) && rank(ppa) < rank(new)
-    });
+        if rank(ppa) < rank(new) {
+            ahead.push(ppa);
+        } else if ppa.current.age < new.current.age {
+            behind.push(ppa);
+        }
+    }
+
+    // Only a pool's newcomer passes older PPAs.
+    if Sharing::of(new).is_some() && !behind.is_empty() {
+        advise_passing(session, new, &behind);
+    }
     if ahead.is_empty() {
         return;
     }
@@ -32,9 +43,35 @@ pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
         listed(&ahead)
     ));
 
+    let [seller, _] = new.roles();
+    let sales = Vec::from_iter(all.iter().filter(|ppa| is_in_order_of(seller, ppa)));
+    if let Some(pool) = split_pool(&sales, new.lifetime().start) {
+        return say(&format!(
+            "`gridseal ppa order` can't change that, because any order would split the pool of {}.",
+            names(pool)
+        ));
+    }
+
     let is_advised = predecessor(new, all).is_some_and(|old| advise_old_place(session, new, old, all));
     if !is_advised {
         advise_first_place(session, new, ahead);
+    }
+}
+
+fn advise_passing(session: &Session<'_>, new: &Ppa, behind: &[&Ppa]) {
+    say(&format!(
+        "{} is served before {}, which may therefore get less.",
+        quoted(new.id()),
+        listed(behind)
+    ));
+
+    let has_notice = |ppa: &&Ppa| ppa.current.offer.as_ref().is_some_and(|offer| offer.notice > 0);
+    let protected = Vec::from_iter(behind.iter().copied().filter(has_notice));
+    if session.has_roles() && new.is_proposal() && !protected.is_empty() {
+        say(&format!(
+            "To begin within the notice of {}, it also needs the approval of their parties.",
+            listed(&protected)
+        ));
     }
 }
 
@@ -106,7 +143,7 @@ fn advise_old_place(session: &Session<'_>, new: &Ppa, old: &Ppa, all: &[Ppa]) ->
 
     if !passed.is_empty() {
         // Passing another seller needs --force, which must not hide the other reasons for a refusal.
-        let is_harmless = later_orders(&sales, start).next().is_none() && split_pool(&sales, start).is_none();
+        let is_harmless = later_orders(&sales, start).next().is_none();
         let force = is_harmless && passed.iter().any(|ppa| ppa.roles()[0] != seller);
         if new.is_proposal() {
             say("To give it that place, the seller runs this once it is approved:");
@@ -123,10 +160,6 @@ fn advise_old_place(session: &Session<'_>, new: &Ppa, old: &Ppa, all: &[Ppa]) ->
         ));
     }
     true
-}
-
-fn listed(ppas: &[&Ppa]) -> String {
-    abridged_list(ppas.iter().map(|ppa| quoted(ppa.id())), MAX_NAMED)
 }
 
 /// Whether the two have the same seller or the same buyer at some time.

@@ -3,6 +3,7 @@
 use ledger::{AssetId, Role, Scope};
 use protocol::input::{Json, parse};
 use protocol::request::access;
+use protocol::response::node::access::ListedGrant;
 
 use crate::cli::Failure;
 use server::client::Client;
@@ -12,6 +13,8 @@ use server::keys::identity::key_x;
 pub(in crate::cli) struct KeyRights {
     /// What the key operates; `None` if writes need no role and nobody's consent.
     operated: Option<Vec<Scope>>,
+    /// The assets whose contracts it may read; `None` if reads aren't private.
+    readable: Option<Vec<Scope>>,
     /// Whether the key is known to be in a cluster that seals by its own policy.
     pub(super) seals_itself: bool,
 }
@@ -32,12 +35,13 @@ impl KeyRights {
             if !rights.joint && (rights.admins.contains(&key) || rights.gateways.contains(&key)) {
                 break;
             }
-            let grants = rights
-                .grants
-                .into_iter()
-                .filter(|grant| grant.role == Role::Operator.as_str());
-            let scopes = grants.filter_map(|grant| parse::scope(&Json::Text(grant.scope)).ok());
-            found.operated.get_or_insert_default().extend(scopes);
+
+            let operated = scopes(&rights.grants, &[Role::Operator]);
+            found.operated.get_or_insert_default().extend(operated);
+            if rights.joint {
+                let readable = scopes(&rights.grants, &[Role::Operator, Role::Reader, Role::Auditor]);
+                found.readable.get_or_insert_default().extend(readable);
+            }
             next = rights.next;
         }
         Ok(found)
@@ -48,9 +52,27 @@ impl KeyRights {
     }
 
     pub(in crate::cli) fn operates(&self, asset: &str) -> bool {
-        let covers = |scope: &Scope| asset.parse::<AssetId>().is_ok_and(|asset| scope.contains(&asset));
-        self.operated
-            .as_ref()
-            .is_none_or(|scopes| scopes.iter().any(covers))
+        covers(self.operated.as_deref(), asset)
     }
+
+    pub(super) fn are_reads_private(&self) -> bool {
+        self.readable.is_some()
+    }
+
+    /// Whether the key sees all contracts of an asset.
+    pub(in crate::cli) fn reads(&self, asset: &str) -> bool {
+        covers(self.readable.as_deref(), asset)
+    }
+}
+
+fn scopes(grants: &[ListedGrant], roles: &[Role]) -> Vec<Scope> {
+    let has_role = |grant: &&ListedGrant| roles.iter().any(|role| grant.role == role.as_str());
+    let scope = |grant: &ListedGrant| parse::scope(&Json::Text(grant.scope.clone())).ok();
+    grants.iter().filter(has_role).filter_map(scope).collect()
+}
+
+/// Without scopes, there is no restriction.
+fn covers(scopes: Option<&[Scope]>, asset: &str) -> bool {
+    let contains = |scope: &Scope| asset.parse::<AssetId>().is_ok_and(|asset| scope.contains(&asset));
+    scopes.is_none_or(|scopes| scopes.iter().any(contains))
 }

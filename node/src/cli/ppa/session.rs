@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use ledger::Digest;
+use ledger::{Digest, Role};
 use proofs::bill::is_of_community;
 use protocol::Call;
 use protocol::request::{access, asset, contract};
@@ -20,7 +20,8 @@ use crate::cli::printed_commands::quoted;
 use crate::cli::support::client::{Connection, random_key};
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::ppas;
-use crate::cli::{Failure, text};
+use crate::cli::zone::ZoneOption;
+use crate::cli::{Failure, refusals, text};
 use server::client::{ApiRequest, ApiResponse, Client, missing_in_words};
 
 pub(super) const PATIENCE: Duration = Duration::from_secs(20);
@@ -33,9 +34,8 @@ pub(super) struct Options {
     /// epoch.
     #[arg(long, value_name = "WHEN")]
     from: Option<String>,
-    /// The time zone of dates, such as Europe/Berlin.
-    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
-    zone: String,
+    #[command(flatten)]
+    zone: ZoneOption,
     /// Do it even if it overlaps or undoes something else, and withdraw your waiting requests that conflict
     /// with it. The refusal without it says what.
     #[arg(long)]
@@ -58,8 +58,10 @@ pub(super) fn withdrawal(digest: Digest) -> String {
 
 impl<'a> Session<'a> {
     pub(super) async fn open(options: &'a Options) -> Result<Self, Failure> {
+        refusals::needs(Role::Operator, None);
+
         let client = options.connection.connect(PATIENCE).await?;
-        let calendar = Calendar::new(EpochClock::fetch(&client).await?, &options.zone)?;
+        let calendar = Calendar::new(EpochClock::fetch(&client).await?, options.zone.get().clone());
         let rights = KeyRights::read(&client).await?;
         let session = Session {
             options,
@@ -154,19 +156,44 @@ impl<'a> Session<'a> {
 
     /// The PPA that a command changes.
     pub(super) async fn existing(&self, id: &str) -> Result<Ppa, Failure> {
-        let unknown = || {
-            Failure::Refused(format!(
-                "there is no PPA {}; `gridseal ppa list` shows yours",
-                quoted(id)
-            ))
-        };
-        let ppa = self.find(id).await?.ok_or_else(unknown)?;
+        let ppa = self.find(id).await?.ok_or_else(|| self.unknown(id))?;
         // A contract between a community and an outsider isn't from its file, and it must be possible to end
         // it.
         if ppa.roles().into_iter().all(is_of_community) {
             self.refuse_community(ppa.roles()[0]).await?;
         }
         Ok(ppa)
+    }
+
+    /// A node doesn't reveal whether a PPA exists to a key that may not read it.
+    fn unknown(&self, id: &str) -> Failure {
+        let id = quoted(id);
+        if !self.rights.are_reads_private() {
+            return Failure::Refused(format!("there is no PPA {id}; `gridseal ppa list` shows yours"));
+        }
+
+        Failure::Refused(format!(
+            "there is no PPA {id} that your key may read; `gridseal ppa list` shows yours. If the id is right, this needs the role \
+             `operator` on its seller or buyer, and {}",
+            self.how_to_grant(None)
+        ))
+    }
+
+    /// Refuses a seller whose PPAs the key doesn't see, as they would seem not to exist.
+    pub(super) fn refuse_unreadable(&self, seller: &str) -> Result<(), Failure> {
+        if self.rights.reads(seller) {
+            return Ok(());
+        }
+
+        Err(Failure::Refused(format!(
+            "this needs the role `operator` on {}. If that id and your key are right, {}",
+            quoted(seller),
+            self.how_to_grant(Some(seller))
+        )))
+    }
+
+    fn how_to_grant(&self, scope: Option<&str>) -> String {
+        refusals::how_to_grant(Role::Operator, scope, self.client.signer().as_ref())
     }
 
     /// Refuses an asset that `gridseal community` manages.

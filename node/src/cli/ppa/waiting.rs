@@ -1,6 +1,6 @@
 //! Reads the requests about PPAs that wait for signatures, and describes them.
 
-use ledger::model::contract::{Change, Direction, Terms};
+use ledger::model::contract::{Change, Delivery, Direction, Terms};
 use ledger::{Action, ContractId, Digest, Epoch};
 use protocol::request::access::Pending;
 use protocol::response::books::ppa::Ppa;
@@ -38,6 +38,8 @@ pub(super) struct NewPpa {
     pub(super) price: i64,
     pub(super) energy: i64,
     pub(super) delivery: String,
+    /// In millionths.
+    pub(super) share: Option<u32>,
     pub(super) total: Option<i64>,
     /// The epoch after its last one, or `u64::MAX`.
     pub(super) end: u64,
@@ -54,6 +56,10 @@ impl NewPpa {
             price: terms.price.get(),
             energy: terms.energy.get(),
             delivery: terms.delivery.as_str().to_owned(),
+            share: match terms.delivery {
+                Delivery::Shared { share } => share,
+                _ => None,
+            },
             total: terms.energy_total.map(ledger::Wh::get),
             end: terms.valid_until.map_or(u64::MAX, |last| last.get() + 1),
         }
@@ -275,6 +281,7 @@ mod tests {
             price: 1,
             energy: 1,
             delivery: "matched".to_owned(),
+            share: None,
             total: None,
             end,
         };

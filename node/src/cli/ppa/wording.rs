@@ -1,11 +1,15 @@
 //! Ids and figures as users write them.
 
-use formatting::{list, short_decimal};
+use formatting::{abridged_list, list, short_decimal};
 use ledger::ContractId;
 use protocol::input::ids::normalized;
+use protocol::response::books::ppa::Ppa;
 
 use crate::cli::printed_commands::{command_line, quoted};
 pub(super) use crate::cli::text::say;
+
+/// The maximum number of PPAs that a sentence names.
+const MAX_NAMED: usize = 10;
 
 /// Reads the id of a PPA or an asset, in the form in which a node stores it.
 pub(in crate::cli) fn id(text: &str) -> Result<String, String> {
@@ -26,6 +30,10 @@ pub(in crate::cli) fn cents(millionths: i64) -> String {
 
 pub(super) fn names<'a>(ids: impl IntoIterator<Item = &'a str>) -> String {
     list(ids.into_iter().map(quoted))
+}
+
+pub(super) fn listed(ppas: &[&Ppa]) -> String {
+    abridged_list(ppas.iter().map(|ppa| quoted(ppa.id())), MAX_NAMED)
 }
 
 /// How to correct a term that no version can change.

@@ -86,10 +86,11 @@ impl Connection {
                 }
 
                 let value = value.to_string_lossy();
-                if option == NODE {
-                    options.push((option, without_password(&value)));
-                } else {
+                if option != NODE {
                     options.push((option, value.into_owned()));
+                } else if value.contains(':') {
+                    // Any other value is no address, but a mistake such as a node's id.
+                    options.push((option, without_password(&value)));
                 }
             }
         }
@@ -101,7 +102,7 @@ impl Connection {
         let is_for_another_party = words.windows(2).any(|pair| pair == ["--key", "FILE"]);
         // Messages name the forwarder only as the source of values, and a grant only as what the admins can
         // do.
-        let is_only_named = words == ["forward"] || words == ["role", "grant"];
+        let is_only_named = words == ["forward"] || words.starts_with(&["role", "grant"]);
         let arguments = arguments_of(words);
         if is_for_another_party || is_only_named || NODE.find(&arguments).is_none() {
             return String::new();

@@ -2,7 +2,7 @@
 //! digest.
 
 use clap::Args;
-use ledger::{Action, Digest};
+use ledger::{Action, Digest, Role};
 use protocol::request;
 use protocol::response::books::write::{Pending, Written};
 
@@ -11,7 +11,7 @@ use super::shown::{self, Proposal};
 use super::{Connection, explain, say};
 use crate::cli::printed_commands::as_called;
 use crate::cli::support::admin::BACKUP_WARNING;
-use crate::cli::{Failure, text};
+use crate::cli::{Failure, refusals, text};
 use server::api::{details, summary, summary_epochs};
 use server::client::Client;
 
@@ -42,6 +42,8 @@ pub(in crate::cli) struct Approve {
 
 impl Approve {
     pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
+        refusals::needs(Role::Operator, None);
+
         self.approve().await.map_err(text::printable_failure)
     }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use clap::Args;
 
 use super::support::client::{self, Credentials};
-use super::{Failure, text};
+use super::{Failure, refusals, text};
 use server::client::Client;
 use server::outln;
 
@@ -39,9 +39,7 @@ impl Connection {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         let client = self.credentials.client(nodes.clone(), PATIENCE)?;
         if needs_key && client.signer().is_none() {
-            return Err(Failure::Usage(
-                "this needs your key: pass --key FILE or set GRIDSEAL_KEY".to_owned(),
-            ));
+            return Err(Failure::Usage(refusals::NEEDS_KEY.to_owned()));
         }
         client::check_listening(&nodes).await?;
         Ok(client)

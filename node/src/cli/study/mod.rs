@@ -22,6 +22,10 @@ use server::outln;
 /// Nothing is sent anywhere and no node is needed, except with --certify, where a running cluster reproduces
 /// the figures and signs them.
 #[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  gridseal study --example street
+  gridseal study street")]
 pub(super) struct Command {
     /// The community's file, or a folder with a `community.toml`.
     #[arg(value_name = "COMMUNITY.toml", required_unless_present = "example")]

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::local_nodes::is_loopback;
 use super::wait_notice::with_notices;
 use super::{cluster_file, dial_out};
-use crate::cli::Failure;
+use crate::cli::{Failure, refusals};
 use server::base::config::split_scheme;
 use server::base::output;
 use server::client::{Client, connect, new_nonce, simulated_nodes};
@@ -81,7 +81,12 @@ impl Credentials {
     /// A client of these nodes with the key or the token, if there is one. Options win over the environment,
     /// and a key over a token.
     pub(in crate::cli) fn client(&self, nodes: Vec<String>, patience: Duration) -> Result<Client, Failure> {
-        let client = Client::new(nodes, patience);
+        let client = self.identify(Client::new(nodes, patience))?;
+        refusals::reword_for(client.signer());
+        Ok(client)
+    }
+
+    fn identify(&self, client: Client) -> Result<Client, Failure> {
         let Some(path) = self.key_path() else {
             let inherited = || Some(variable("GRIDSEAL_TOKEN")?.to_string_lossy().into_owned());
             return Ok(match self.token.clone().or_else(inherited) {

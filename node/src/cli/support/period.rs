@@ -5,11 +5,13 @@ use std::time::Duration;
 use clap::{ArgGroup, Args};
 use jiff::Timestamp;
 use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
 use protocol::request::balancing::Bill;
 
 use super::client::Connection;
 use super::epoch_clock::{EpochClock, LAST};
 use super::sealing::EpochList;
+use crate::cli::zone::ZoneOption;
 use crate::cli::{Failure, text};
 use server::bill::Period;
 use server::client::Client;
@@ -35,9 +37,8 @@ pub(in crate::cli) struct PeriodOptions {
     /// A single epoch: a time in it (2026-11-01T06:00), its number, or `last`.
     #[arg(long, value_name = "WHEN", conflicts_with_all = ["month", "from", "to"])]
     at: Option<String>,
-    /// The time zone of the period, such as Europe/Berlin.
-    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
-    zone: String,
+    #[command(flatten)]
+    zone: ZoneOption,
 }
 
 impl PeriodOptions {
@@ -50,7 +51,7 @@ impl PeriodOptions {
     ) -> Result<(), Failure> {
         if let Some(at) = self.at.take() {
             let clock = EpochClock::fetch(&connection.connect(patience).await?).await?;
-            self.from = Some(single_epoch(&at, &self.zone, clock)?.first.get().to_string());
+            self.from = Some(single_epoch(&at, self.zone.get(), clock)?.first.get().to_string());
             self.to.clone_from(&self.from);
         }
 
@@ -70,22 +71,26 @@ impl PeriodOptions {
     /// The period in a cluster with epochs of this length.
     pub(in crate::cli) fn period(&self, epoch_ms: u64) -> Result<Period, Failure> {
         let range = (self.from.as_deref(), self.to.as_deref());
-        Period::parse(self.month.as_deref(), range, &self.zone, epoch_ms)
+        Period::parse_in(self.month.as_deref(), range, self.zone.get(), epoch_ms)
             .map_err(|error| Failure::Usage(format!("--{error}")))
     }
 
+    pub(in crate::cli) fn check_zone_fits_proof(&self) -> Result<(), Failure> {
+        self.zone.name_for_proof().map(drop)
+    }
+
     /// The request for an asset's bill of this period.
-    pub(in crate::cli) fn bill_request(&self, asset: &str) -> Bill {
-        let mut request = Bill::new(asset).zone(&self.zone);
+    pub(in crate::cli) fn bill_request(&self, asset: &str) -> Result<Bill, Failure> {
+        let mut request = Bill::new(asset).zone(self.zone.name_for_proof()?);
         request.month = self.month.clone();
         request.from = self.from.clone();
         request.to = self.to.clone();
-        request
+        Ok(request)
     }
 }
 
 /// The epoch that `--at` names. A time means the epoch that contains it, as in `call`.
-pub(in crate::cli) fn single_epoch(at: &str, zone: &str, clock: EpochClock) -> Result<Period, Failure> {
+pub(in crate::cli) fn single_epoch(at: &str, zone: &TimeZone, clock: EpochClock) -> Result<Period, Failure> {
     let at = at.trim();
     let usage = |error| Failure::Usage(format!("--{error}"));
     let malformed = || {
@@ -98,7 +103,7 @@ pub(in crate::cli) fn single_epoch(at: &str, zone: &str, clock: EpochClock) -> R
     let is_time = at.contains(':') && (at.parse::<Timestamp>().is_ok() || at.parse::<DateTime>().is_ok());
     let epoch = if is_time {
         // With epochs of a millisecond, the edge is the time itself.
-        Period::parse_edge("at", at, zone, 1).map_err(usage)? / clock.epoch_ms
+        Period::parse_edge_in("at", at, zone, 1).map_err(usage)? / clock.epoch_ms
     } else if at == LAST {
         clock
             .last()
@@ -108,12 +113,7 @@ pub(in crate::cli) fn single_epoch(at: &str, zone: &str, clock: EpochClock) -> R
     };
 
     let epoch = epoch.to_string();
-    Period::parse(None, (Some(&epoch), Some(&epoch)), zone, clock.epoch_ms).map_err(|error| {
-        match error.field {
-            "zone" => usage(error),
-            _ => malformed(),
-        }
-    })
+    Period::parse_in(None, (Some(&epoch), Some(&epoch)), zone, clock.epoch_ms).map_err(|_| malformed())
 }
 
 /// Warns of a period such as `--from 2026 --to 2027`, unless the cluster really has values in those epochs.
@@ -157,7 +157,8 @@ mod tests {
             epoch_ms: 900_000,
             now: (NOON + 2) * 900_000 - 1,
         };
-        let epochs = |at| single_epoch(at, "Europe/Berlin", clock).map(|period| period.range());
+        let zone = TimeZone::get("Europe/Berlin").expect("a zone");
+        let epochs = |at| single_epoch(at, &zone, clock).map(|period| period.range());
 
         for at in [
             "2025-06-01T14:00",

@@ -62,6 +62,9 @@ use server::outln;
 /// Exit codes: 0 all is valid, 1 something is invalid (the error names the failing part), 2 a file is
 /// missing, empty, too large or not JSON.
 #[derive(Debug, Args)]
+#[command(after_help = "\
+Example:
+  gridseal verify roof-06.proof.json roof-06.invoice.html --genesis data/genesis.json")]
 pub(super) struct Verify {
     /// Files with one or more concatenated proofs, as returned by balancing.proof; - is standard input. Or
     /// the proof of a bill or an invoice, and its documents. Or one folder of results or invoices.

@@ -102,8 +102,14 @@ impl KeySigner {
         let context = match self.context(client, node).await? {
             Ok(context) => context,
             // A node that has no genesis yet can still report its status.
-            Err(Ok(_)) if write.is_none() && !is_built => {
-                return client.exchange(node, request, None, state.effect.as_mut()).await;
+            Err(Ok(unready)) if write.is_none() && !is_built => {
+                let reply = client
+                    .exchange(node, request, None, state.effect.as_mut())
+                    .await?;
+
+                // The token is missing only because this node isn't ready, so the call tries the others.
+                let lacks_token = reply.as_ref().is_ok_and(|reply| reply.response.status == 401);
+                return Ok(if lacks_token { Ok(unready) } else { reply });
             }
             Err(failed) => return Ok(failed),
         };

@@ -51,6 +51,14 @@ impl Remark {
         }
     }
 
+    /// Whether an epoch with this remark has to be sealed, or sealed again, and isn't held.
+    pub(super) fn awaits_seal(self) -> bool {
+        matches!(
+            self,
+            Remark::Unsealed | Remark::Late | Remark::AwaitsReseal | Remark::Unbacked
+        )
+    }
+
     pub(super) fn is_uncertified(self) -> bool {
         matches!(self, Remark::Uncertified | Remark::UncertifiedCorrection)
     }

@@ -1,6 +1,8 @@
 //! What keeps a bill from being sent, in a form from which the invoice page and the command derive their
 //! advice.
 
+use std::ops::RangeInclusive;
+
 use ledger::NodeId;
 
 use super::coverage::Remark;
@@ -37,6 +39,23 @@ impl Bill {
         } else {
             lacking.map(|signers| Unconfirmed::TooFew(&signers.nodes))
         }
+    }
+
+    /// The first to the last epoch that awaits a seal, in the bill's own period and in the one that it
+    /// corrects. The older range comes first, because a lifetime cap goes to the epochs that are sealed
+    /// first.
+    #[doc(hidden)]
+    pub fn epochs_awaiting_seals(&self) -> Vec<RangeInclusive<u64>> {
+        let mut ranges = Vec::new();
+        for part in self.parts() {
+            let spans = || part.remarks.iter().filter(|span| span.remark.awaits_seal());
+            let first = spans().map(|span| span.first).min();
+            let last = spans().map(|span| span.last).max();
+            ranges.extend(first.zip(last).map(|(first, last)| first..=last));
+        }
+
+        ranges.sort_by_key(|range| *range.start());
+        ranges
     }
 
     /// The first epoch in which the asset or a partner is held, with that asset if the proof tells which it

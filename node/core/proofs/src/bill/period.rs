@@ -54,21 +54,31 @@ impl Period {
     /// The parameter that is missing or wrong.
     pub fn parse(
         month: Option<&str>,
-        (from, to): (Option<&str>, Option<&str>),
+        range: (Option<&str>, Option<&str>),
         zone: &str,
         epoch_ms: u64,
     ) -> Result<Period, PeriodError> {
-        let zone = time_zone(zone)?;
+        Period::parse_in(month, range, &time_zone(zone)?, epoch_ms)
+    }
+
+    /// Like [`Period::parse`]. If the zone has no IANA name, the period is shown in UTC.
+    #[doc(hidden)]
+    pub fn parse_in(
+        month: Option<&str>,
+        (from, to): (Option<&str>, Option<&str>),
+        zone: &TimeZone,
+        epoch_ms: u64,
+    ) -> Result<Period, PeriodError> {
         // `field` is the parameter that is blamed if the range as a whole is wrong.
         let (field, epochs) = match (month, from, to) {
             (Some(month), None, None) => {
-                let epochs = month_epochs(month, &zone, epoch_ms)
+                let epochs = month_epochs(month, zone, epoch_ms)
                     .ok_or_else(|| expected("month", "a month such as 2026-11, from 1970 on"))?;
                 ("month", epochs)
             }
             (None, Some(from), Some(to)) => {
-                let first = edge("from", from, &zone, epoch_ms)?;
-                let end = edge("to", to, &zone, epoch_ms)?;
+                let first = edge("from", from, zone, epoch_ms)?;
+                let end = edge("to", to, zone, epoch_ms)?;
                 ("to", first..end)
             }
             (None, Some(_), None) => return Err(expected("to", "the end of the range that `from` begins")),
@@ -86,7 +96,7 @@ impl Period {
             return Err(expected(field, "a range of epochs from 0 to 2^40 - 1"));
         };
 
-        let zone = zone.iana_name().unwrap_or_default().to_owned();
+        let zone = zone.iana_name().unwrap_or("UTC").to_owned();
         let period = Period { first, last, zone };
         match period.clock(epoch_ms) {
             Ok(_) => Ok(period),
@@ -104,6 +114,17 @@ impl Period {
         epoch_ms: u64,
     ) -> Result<u64, PeriodError> {
         edge(field, text, &time_zone(zone)?, epoch_ms)
+    }
+
+    /// Like [`Period::parse_edge`], for any zone.
+    #[doc(hidden)]
+    pub fn parse_edge_in(
+        field: &'static str,
+        text: &str,
+        zone: &TimeZone,
+        epoch_ms: u64,
+    ) -> Result<u64, PeriodError> {
+        edge(field, text, zone, epoch_ms)
     }
 
     /// The number of epochs in the period.

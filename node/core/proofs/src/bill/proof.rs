@@ -239,6 +239,15 @@ impl Proof {
         self.epochs.iter().flat_map(|epoch| &epoch.missing_meters)
     }
 
+    /// Whether a fill of its own or the corrected period awaits meter values, without which no seal makes
+    /// the bill final.
+    #[doc(hidden)]
+    pub fn awaits_values(&self) -> bool {
+        let periods = std::iter::once(self).chain(self.corrected());
+        let mut epochs = periods.flat_map(|proof| &proof.epochs);
+        epochs.any(|epoch| epoch.pending == Some(Pending::Unmetered))
+    }
+
     /// Whether its own period has fills.
     pub fn has_fills(&self) -> bool {
         self.clearings().next().is_some()

@@ -211,10 +211,7 @@ impl Bill {
     /// Whether an epoch of the period that isn't held has to be sealed, or sealed again.
     #[doc(hidden)]
     pub fn awaits_seals(&self) -> bool {
-        self.unfinished().into_keys().any(|remark| {
-            !remark.is_uncertified()
-                && !matches!(remark, Remark::Unchecked | Remark::Held | Remark::PartnerHeld)
-        })
+        self.unfinished().into_keys().any(Remark::awaits_seal)
     }
 
     /// The number of epochs with each remark that keeps it from being final.

@@ -39,10 +39,12 @@ pub fn print(message: &clap::Error, complete: fn(&str) -> String) -> ExitCode {
         crate::errln!("{}", text.trim_end());
         return ExitCode::from(2);
     }
-    match output::print_text(text) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(_) => ExitCode::from(4),
+
+    crate::outln!("{text}");
+    if output::has_failed() {
+        return ExitCode::from(4);
     }
+    ExitCode::SUCCESS
 }
 
 /// Wraps a help text if the stream is a terminal.

@@ -2,6 +2,8 @@
 
 use std::fmt::Arguments;
 use std::io::{self, ErrorKind, Write as _};
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::RwLock;
 
@@ -24,6 +26,7 @@ pub enum Stream {
 type Sink = Box<dyn Fn(Stream, &str) + Send + Sync>;
 
 static SINK: RwLock<Option<Sink>> = RwLock::new(None);
+static HAS_FAILED: AtomicBool = AtomicBool::new(false);
 
 /// Passes all further lines to a function instead of printing them, for a process that must not block. `None`
 /// ends that.
@@ -60,12 +63,25 @@ pub fn eprint_line(args: Arguments<'_>) {
 
 /// The implementation of [`outln!`](crate::outln!).
 ///
-/// # Panics
-/// Standard output can't be written to: a full disk must not look like an empty result.
+/// The first failure is reported on standard error. The program goes on, so that it finishes its writes to
+/// the cluster and stops its child processes.
 pub fn print_line(args: Arguments<'_>) {
-    if let Err(error) = print_text(args.to_string()) {
-        panic!("standard output: {error}");
+    let Err(error) = print_text(args.to_string()) else {
+        return;
+    };
+
+    if !HAS_FAILED.swap(true, Ordering::Relaxed) {
+        let called = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+        let program = called.file_name().unwrap_or_default().display();
+        crate::errln!("{program}: standard output: {error}");
     }
+}
+
+/// Whether [`outln!`](crate::outln!) has lost a line. The program must then exit with an error, or a full
+/// disk would look like an empty result.
+#[doc(hidden)]
+pub fn has_failed() -> bool {
+    HAS_FAILED.load(Ordering::Relaxed)
 }
 
 /// Prints a text and its final newline in one write, as other processes may share the terminal.

@@ -3,6 +3,7 @@
 
 use billing::currency;
 use ledger::base::units::round_decimal;
+use ledger::model::contract::WHOLE_SHARE;
 
 /// A kind of figure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -118,4 +119,27 @@ pub fn energy(text: &str) -> Result<i64, QuantityError> {
 /// Reads a price as millionths of the currency per kWh.
 pub fn price(text: &str) -> Result<i64, QuantityError> {
     Quantity::Price.parse(text)
+}
+
+/// A text isn't a share.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("expected a percentage above 0 and up to 100, with at most four decimals, such as 60%")]
+pub struct ShareError;
+
+/// Reads a PPA's share, such as `60%`, as millionths.
+#[doc(hidden)]
+pub fn share(text: &str) -> Result<u32, ShareError> {
+    let number = text.trim().strip_suffix('%').ok_or(ShareError)?;
+    let number = number.trim_end().replace(',', ".");
+    let decimals = number.split_once('.').map_or("", |(_, decimals)| decimals);
+    if decimals.trim_end_matches('0').len() > 4 {
+        return Err(ShareError);
+    }
+
+    let millionths = round_decimal(&format!("{number}e4")).map_err(|_| ShareError)?;
+    match u32::try_from(millionths) {
+        Ok(share @ 1..=WHOLE_SHARE) => Ok(share),
+        _ => Err(ShareError),
+    }
 }

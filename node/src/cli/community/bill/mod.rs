@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use billing::{Invoice, Month};
 use clap::Args;
+use ledger::Role;
 use protocol::request::cluster;
 use protocol::response::books::run::{BillingRun, MeterDays};
 use serde_json::json;
@@ -82,7 +83,12 @@ impl Command {
     }
 
     async fn bill(&self) -> Result<(), Failure> {
-        let session = self.target.open(&self.file).await?;
+        let role = if self.is_final {
+            Role::Operator
+        } else {
+            Role::Reader
+        };
+        let session = self.target.open(&self.file, role).await?;
         let mut requests = Requests::new(&session, self.month);
         let mut folder = self.out.join(self.month.to_string());
         match requests.recorded().await? {

@@ -7,13 +7,13 @@ use std::iter::once;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
+use ledger::Role;
 use ledger::model::flow::Flow as MarkedFlow;
 use ledger::model::statement::LABELS_OF_READINGS;
 use meters::Flow;
 use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::request::cluster;
 use protocol::request::metering::LastReading;
-use protocol::response::books::metering::CounterReading;
 use protocol::response::books::write::SetMany;
 
 use self::plan::{Plan, Value};
@@ -24,7 +24,8 @@ use crate::cli::printed_commands::quoted;
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::wait_notice::noting_missing_leader;
 use crate::cli::support::{client, period, seal_right, sealing};
-use crate::cli::{Failure, text};
+use crate::cli::zone::ZoneOption;
+use crate::cli::{Failure, refusals, text};
 use server::base::quantity;
 use server::client::{ApiRequest, Client};
 use server::outln;
@@ -40,6 +41,10 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// the value of register readings that end within the epoch.
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("energy").required(true))]
+#[command(after_help = "\
+Examples:
+  gridseal book roof --fed-in 1.5kWh --at 2025-06-01T12:00
+  gridseal book ann --drawn 0.6kWh --at 2025-06-01T14:00 --zone Europe/Berlin")]
 pub(in crate::cli) struct Book {
     /// The meter.
     #[arg(value_parser = wording::id)]
@@ -53,9 +58,8 @@ pub(in crate::cli) struct Book {
     /// The epoch: a time in it (2026-11-01T06:00), its number, or `last` for the newest that has ended.
     #[arg(long, value_name = "WHEN")]
     at: String,
-    /// The time zone of --at, such as Europe/Berlin.
-    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
-    zone: String,
+    #[command(flatten)]
+    zone: ZoneOption,
     /// Set only the value under this label. Values under different labels add up.
     #[arg(long)]
     label: Option<String>,
@@ -93,6 +97,8 @@ impl Stage {
 
 impl Book {
     pub(in crate::cli) async fn run(self) -> Result<(), Failure> {
+        refusals::needs(Role::Metering, Some(&self.meter));
+
         let mut stage = Stage::Reading;
         let outcome = match self.connection.connect(PATIENCE).await {
             Ok(client) => noting_missing_leader(&client, self.book(&client, &mut stage)).await,
@@ -104,7 +110,7 @@ impl Book {
     async fn book(&self, client: &Client, stage: &mut Stage) -> Result<(), Failure> {
         let read_until = self.last_reading_time(client).await?;
         let clock = EpochClock::fetch(client).await?;
-        let period = period::single_epoch(&self.at, &self.zone, clock)?;
+        let period = period::single_epoch(&self.at, self.zone.get(), clock)?;
         let epoch = period.first.get();
         let start = period
             .clock(clock.epoch_ms)
@@ -177,19 +183,9 @@ impl Book {
         sealed.map(drop)
     }
 
-    /// The time of the meter's last register reading. As the first read, it also tells a key without access
-    /// which role booking needs.
+    /// The time of the meter's last register reading.
     async fn last_reading_time(&self, client: &Client) -> Result<Option<u64>, Failure> {
-        let request = ApiRequest::of(&LastReading::new(self.meter.as_str()));
-        let response = client.call(0, &request).await?;
-        if matches!(response.code(), "missing_role" | "reader_unknown") {
-            return Err(Failure::Refused(format!(
-                "nothing was booked, because this needs the role `metering` on {}; the admins can grant it with `gridseal role grant`",
-                quoted(&self.meter)
-            )));
-        }
-
-        let reading: Option<CounterReading> = response.parse(&request.action)?;
+        let reading = client.fetch(0, &LastReading::new(self.meter.as_str())).await?;
         Ok(reading.map(|reading| reading.time))
     }
 

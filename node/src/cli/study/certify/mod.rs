@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use jiff::civil::Date;
+use ledger::Role;
 use ledger::state::rules_version::NEWEST;
 use protocol::request::cluster;
 use study::{Certification, Study};
@@ -23,7 +24,7 @@ use super::super::progress::Progress;
 use super::super::support::client;
 use super::super::table::thousands;
 use super::super::verify::results::CERTIFICATES;
-use super::super::{Failure, rules, text, totals};
+use super::super::{Failure, refusals, rules, text, totals};
 use proofs::Compared;
 use server::client::Client;
 use server::keys::identity;
@@ -60,6 +61,17 @@ impl Certify {
         let epochs = self.epochs(study)?;
         // A period that can't be certified is refused before the cluster is asked.
         let mut plan = Certification::with_rules(study, epochs.clone(), NEWEST)?;
+
+        // The ids of all its assets begin with the study's name, and then a hash of the variant.
+        let name = plan
+            .groups()
+            .first()
+            .and_then(|group| group.id().rsplit_once(' '));
+        refusals::needs(
+            Role::Operator,
+            name.map(|(name, _)| format!("{name} *")).as_deref(),
+        );
+
         let (client, in_force) = connect(cluster, &self.credentials).await?;
         if in_force == RULES {
             plan = Certification::new(study, epochs.clone())?;

@@ -253,6 +253,9 @@ impl ApiError {
                 json!({ "needed": 2, "command": ADOPT_RULES_2 })
             }
             ApiError::Refused { refusal, .. } => refusal_data(refusal),
+            ApiError::Denied(Denial::NoParty(contract)) => {
+                json!({ "role": "reader", "contractId": contract })
+            }
             ApiError::RefusedRow { row, refused } => {
                 return refused.data().into_iter().chain(row.data()).collect();
             }

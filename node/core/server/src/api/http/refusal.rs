@@ -86,12 +86,12 @@ pub(super) fn refusal_data(refusal: &Refusal) -> Value {
         }
         Refusal::UnknownContract { contract }
         | Refusal::ContractExists { contract }
-        | Refusal::NotAParty { contract }
         | Refusal::TermsDiffer { contract }
         | Refusal::ProposalLapsed { contract }
         | Refusal::ContractTooLarge { contract }
         | Refusal::ForeignId { contract, .. }
         | Refusal::RepeatedContract { contract } => json!({ "contractId": contract }),
+        Refusal::NotAParty { contract } => json!({ "role": "operator", "contractId": contract }),
         Refusal::NeedsBothSides { contract, other } => json!({ "contractId": contract, "assetId": other }),
         Refusal::Market { refusal } => {
             market_field(refusal).map_or(json!({}), |field| json!({ "field": field }))

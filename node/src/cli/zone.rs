@@ -1,0 +1,59 @@
+//! The option `--zone`, which every command reads as the meter reader does.
+
+use clap::Args;
+use jiff::tz::TimeZone;
+
+use super::Failure;
+
+// This struct has no doc comment, because clap would put it at the top of the command's help.
+#[derive(Debug, Args)]
+pub(super) struct ZoneOption {
+    /// The time zone of dates and times, such as Europe/Berlin, or UTC+1 for one without summer time.
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
+    #[arg(allow_hyphen_values = true, value_parser = parse)]
+    zone: TimeZone,
+}
+
+impl ZoneOption {
+    pub(super) fn get(&self) -> &TimeZone {
+        &self.zone
+    }
+
+    /// The name that a proof gets. Released verifiers know only IANA zones.
+    pub(super) fn name_for_proof(&self) -> Result<&str, Failure> {
+        self.zone.iana_name().ok_or_else(|| {
+            Failure::Usage(
+                "--zone: a bill's proof can't have this offset; expected a zone such as Asia/Kolkata, or whole hours such as UTC+1"
+                    .to_owned(),
+            )
+        })
+    }
+}
+
+/// Reads an IANA zone or an offset. An offset of whole hours becomes an IANA zone too, such as `Etc/GMT-1`.
+pub(super) fn parse(text: &str) -> Result<TimeZone, &'static str> {
+    let zone = meters::named_zone(text).filter(|zone| !zone.is_unknown());
+    zone.ok_or("expected a time zone such as Europe/Berlin, or an offset such as UTC+1")
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn every_offset_keeps_its_sign_and_only_whole_hours_fit_a_proof() {
+        for minutes in (-12 * 60..=14 * 60_i32).step_by(15) {
+            let sign = if minutes < 0 { '-' } else { '+' };
+            let text = format!("UTC{sign}{}:{:02}", minutes.abs() / 60, minutes.abs() % 60);
+            let zone = parse(&text).expect(&text);
+
+            assert_eq!(zone.to_offset(Timestamp::UNIX_EPOCH).seconds(), minutes * 60);
+            assert_eq!(ZoneOption { zone }.name_for_proof().is_ok(), minutes % 60 == 0);
+        }
+        for text in ["", "--dry-run", "Berlin", "UTC+15", "Etc/Unknown"] {
+            assert!(parse(text).is_err(), "{text}");
+        }
+    }
+}

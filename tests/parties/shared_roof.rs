@@ -1,0 +1,241 @@
+//! Three parties share a roof without any mistake, so no bill tells them to change a PPA or a meter value.
+
+use std::fs;
+use std::ops::Range;
+
+use ledger::Role;
+use rand_xoshiro::SplitMix64;
+use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
+use serde_json::{Value, json};
+
+use super::ppa_invoices::{approve_all, json, millionths, says, signed};
+use crate::common::parties::{Parties, Party};
+
+/// An epoch is a day. These are the first days of July 2021 and of the twelve months after it.
+const MONTH_STARTS: [u64; 13] = [
+    18_809, 18_840, 18_871, 18_901, 18_932, 18_962, 18_993, 19_024, 19_052, 19_083, 19_113, 19_144, 19_174,
+];
+/// The roof's usual surplus on a day of each month, in kWh. It has none in December.
+const SURPLUS_KWH: [i64; 12] = [40, 36, 26, 16, 6, -2, 1, 9, 20, 30, 38, 42];
+
+/// Each meter, and the place of its party.
+const METERS: [(&str, usize); 5] = [
+    ("coop/roof", 0),
+    ("factory/flat", 1),
+    ("grid/flat", 2),
+    ("factory/shed", 1),
+    ("grid/depot", 2),
+];
+
+struct Street {
+    parties: Parties,
+}
+
+impl Street {
+    fn found() -> Street {
+        let mut parties = Parties::found_with("", &["--epoch-minutes", "1440"]);
+        parties.all.iter_mut().for_each(Party::spawn);
+        parties.all.iter_mut().for_each(Party::wait_ready);
+        for (party, scope) in parties.all.iter().zip(["coop/", "factory/", "grid/"]) {
+            for role in [Role::Operator, Role::Metering] {
+                parties.grant(&party.key("own.key"), role, scope);
+            }
+            fs::create_dir(party.dir.join("sent")).expect("a folder");
+        }
+
+        let street = Street { parties };
+        for (meter, _) in METERS {
+            signed(street.owner(meter), &format!("asset add {meter}"));
+        }
+        street
+    }
+
+    fn owner(&self, meter: &str) -> &Party {
+        let (_, place) = METERS.iter().find(|(id, _)| *id == meter).expect("a meter");
+        &self.parties.all[*place]
+    }
+
+    fn approve_all(&self) {
+        approve_all(&Vec::from_iter(&self.parties.all));
+    }
+
+    /// Returns what the seller is told.
+    fn sell(&self, id: &str, buyer: &str, terms: &str) -> String {
+        let add = format!(
+            "ppa add {id} --seller coop/roof --buyer {buyer} --energy 90kWh --price 10ct {terms} --key own.key"
+        );
+        let said = says(self.owner("coop/roof"), &add, 0, "Proposed");
+        signed(self.owner(buyer), &format!("approve {id}"));
+        self.approve_all();
+        said
+    }
+
+    fn book(&self, meter: &str, days: Range<u64>, mut drawn_wh: impl FnMut() -> i64) {
+        let value = |day| json!({"meterId": meter, "epoch": day, "drawn": drawn_wh(), "label": "meter"});
+        let values = Value::from_iter(days.map(value));
+        let owner = self.owner(meter);
+        fs::write(owner.dir.join("values.json"), values.to_string()).expect("a file");
+
+        signed(owner, "call balancing.setSettlements @values.json");
+
+        // Those who consent can't see the values, so their owner signs last.
+        let mut signers = Vec::from_iter(&self.parties.all);
+        signers.sort_by_key(|party| party.id == owner.id);
+        approve_all(&signers);
+    }
+
+    /// The amount due, in millionths.
+    fn bill(&self, meter: &str, month: usize) -> i64 {
+        let days = days(month);
+        let name = meter.replace('/', "-");
+        let line = format!(
+            "bill {meter} --from {} --to {} --wait --timeout 60 --complete --json --since sent --out sent/{name}-{month} --key own.key",
+            days.start,
+            days.end - 1
+        );
+        let (code, out, said) = self.owner(meter).run(&Vec::from_iter(line.split(' ')));
+
+        let advises = [
+            "gridseal ppa",
+            "gridseal book",
+            "gridseal import",
+            "swapped",
+            "direction",
+        ];
+        assert!(
+            code == 0 && !advises.iter().any(|words| said.contains(words)),
+            "{line}: {said}"
+        );
+        millionths(&out.parse::<Value>().expect("JSON")["due"])
+    }
+}
+
+fn days(month: usize) -> Range<u64> {
+    MONTH_STARTS[month]..MONTH_STARTS[month + 1]
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn a_year_with_a_dark_winter_a_pool_and_a_cap_gets_no_advice_to_change_anything() {
+    const DECEMBER: usize = 5;
+    let street = Street::found();
+    street.sell("ann", "factory/flat", "--delivery shared --from 2021-07-01");
+    street.sell("ben", "grid/flat", "--delivery shared --from 2021-07-01");
+    street.sell("depot", "grid/depot", "--total 400kWh --from 2021-07-01");
+    street.sell("shed", "factory/shed", "--delivery shared --from 2021-12-01");
+
+    let mut random = SplitMix64::seed_from_u64(1);
+    let mut depot_paid = 0;
+    for (month, surplus_kwh) in SURPLUS_KWH.into_iter().enumerate() {
+        // The parties send their values in any order, and the nodes seal in between.
+        let mut meters = METERS.map(|(meter, _)| (random.next_u64(), meter));
+        meters.sort_unstable();
+        for (_, meter) in meters {
+            let usual_wh = if meter == "coop/roof" {
+                -surplus_kwh * 1000
+            } else {
+                8000
+            };
+            street.book(meter, days(month), || {
+                usual_wh * (50 + (random.next_u64() % 100).cast_signed()) / 100
+            });
+        }
+
+        let mut due = [0; METERS.len()];
+        for (place, (meter, _)) in METERS.into_iter().enumerate() {
+            if meter != "factory/shed" || month >= DECEMBER {
+                due[place] = street.bill(meter, month);
+            }
+        }
+        assert_eq!(due.iter().sum::<i64>(), 0, "month {month}");
+        assert_eq!(due[0] == 0, month == DECEMBER, "month {month}");
+        depot_paid += due[4];
+    }
+    assert_eq!(depot_paid, 40_000_000, "the cap of 400 kWh at 10 ct");
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_pools_newcomer_needs_the_approvals_that_its_seller_is_told() {
+    let street = Street::found();
+    let [coop, factory, grid] = &street.parties.all;
+    let terms = "--seller coop/roof --energy 9kWh --price 10ct --delivery shared --key own.key";
+    says(
+        factory,
+        &format!("ppa add ann --buyer factory/flat {terms}"),
+        1,
+        "Let that seller's operator propose it",
+    );
+    street.sell(
+        "ann",
+        "factory/flat",
+        "--delivery shared --from 2021-07-01 --notice 90",
+    );
+
+    let said = says(
+        coop,
+        &format!("ppa add ben --buyer grid/flat {terms}"),
+        0,
+        "reduces what the others get",
+    );
+    assert!(said.contains("don't have to approve"), "{said}");
+    says(grid, "approve ben --key own.key", 0, "Signed, and in effect");
+
+    says(
+        coop,
+        &format!("ppa add cyd --buyer grid/depot --from 2021-08-01 {terms}"),
+        0,
+        "must approve it too",
+    );
+    says(
+        grid,
+        "approve cyd --key own.key",
+        0,
+        "the operators of `coop/roof`, `factory/flat`",
+    );
+    street.approve_all();
+
+    let listed = json(coop, "ppa list --json --key own.key");
+    let priorities = listed
+        .as_array()
+        .expect("a list")
+        .iter()
+        .map(|ppa| &ppa["priority"]);
+    assert_eq!(Vec::from_iter(priorities), [1, 1, 1]);
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_seller_mends_a_cap_with_room_by_sealing_its_own_asset() {
+    let street = Street::found();
+    let [coop, _, grid] = &street.parties.all;
+    let first = MONTH_STARTS[0];
+    street.sell("depot", "grid/depot", "--total 10kWh --from 2021-07-01");
+    street.book("coop/roof", first..first + 2, || -20_000);
+    street.book("grid/depot", first..first + 2, || 8000);
+    let period = "--from 2021-07-01 --to 2021-07-02 --wait --timeout 60 --complete --key own.key";
+    says(coop, &format!("bill coop/roof {period}"), 0, "due: -1.00");
+
+    // The first day now leaves 7 kWh for the second, which got only 2.
+    street.book("grid/depot", first..first + 1, || 3000);
+    says(
+        grid,
+        &format!("bill grid/depot {period}"),
+        1,
+        "Ask the operator of `coop/roof`",
+    );
+    let said = says(
+        coop,
+        &format!("bill coop/roof {period}"),
+        1,
+        "has room under its lifetime cap",
+    );
+    let seal = said
+        .split('`')
+        .find_map(|part| part.strip_prefix("gridseal seal "))
+        .expect(&said);
+
+    says(coop, &format!("seal {seal}"), 0, "");
+    says(coop, &format!("bill coop/roof {period}"), 0, "due: -1.00");
+    says(grid, &format!("bill grid/depot {period}"), 0, "due: 1.00");
+}
