@@ -114,6 +114,7 @@ enum Command {
     /// Holds every small topology of links until the cluster has settled, on all cores, and checks that the
     /// nodes agree and make the promised progress. With --steps, injects faults at every step of a seal
     /// instead.
+    #[command(after_help = "Example:\n  gridseal-sim exhaust --nodes 3")]
     Exhaust(exhaust::Arguments),
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
@@ -127,6 +128,7 @@ enum Command {
     },
     /// Runs scenario files or built-in examples, and reports whether the nodes agree and which expectations
     /// are met.
+    #[command(after_help = "Example:\n  gridseal-sim scenario ppa-partition")]
     Scenario {
         #[command(flatten)]
         args: WithHistory<ForFile<commands::ScenarioArgs>>,
@@ -143,6 +145,7 @@ enum Command {
     },
     /// Measures the speed of the simulation.
     Bench(bench::BenchArgs),
+    #[command(after_help = "Example:\n  gridseal-sim chaos ppa-partition")]
     Chaos(chaos::Options),
     /// Plants known bugs one at a time and checks that a checker detects each. Needs a checkout of the
     /// sources.
@@ -238,6 +241,7 @@ pub fn main() -> ExitCode {
         None => examples::write(&cli.example.unwrap_or_default()),
     };
     match result {
+        Ok(true) if server::base::output::has_failed() => ExitCode::from(2),
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(e) => {

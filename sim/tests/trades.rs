@@ -200,3 +200,33 @@ fn a_wrong_node_is_honest_until_its_time_and_the_report_explains_the_rest() {
         ],
     );
 }
+
+/// A roof with 3 kWh, whose first and last PPA have these further keys, and whose second is `matched`.
+fn shared_roof(first: &str, last: &str, rest: &str) -> String {
+    let terms = "seller = 'roof', energy = '9kWh', price = '10ct'";
+    format!(
+        "nodes = 3\nduration = '4s'\n\
+         meter = [{{ name = 'roof', node = 1, wh = [-3000] }}, {{ name = 'ann', node = 2, wh = [2000] }},\n\
+                  {{ name = 'ben', node = 2, wh = [9000] }}, {{ name = 'cyd', node = 3, wh = [4000] }}]\n\
+         ppa = [{{ buyer = 'ann', {terms}, {first} }}, {{ buyer = 'ben', {terms} }}, {{ buyer = 'cyd', {terms}, {last} }}]\n{rest}"
+    )
+}
+
+#[test]
+fn a_sellers_shared_ppas_form_one_pool() {
+    for (first, last, [ann, ben, cyd]) in [
+        ("", "", [100_000, 0, 200_000]),
+        (
+            ", share = '50%'",
+            ", share = '12.5 %'",
+            [150_000, 112_500, 37_500],
+        ),
+    ] {
+        let [first, last] = [first, last].map(|share| format!("delivery = 'shared'{share}"));
+        let folder = Folder::with(&[("s.toml", &shared_roof(&first, &last, ""))]);
+        assert_eq!(
+            folder.json("scenario s.toml", 0)["trade"]["bills"],
+            json!({"roof": -300_000, "ann": ann, "ben": ben, "cyd": cyd})
+        );
+    }
+}

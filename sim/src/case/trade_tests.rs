@@ -418,3 +418,29 @@ fn times_of_day_follow_the_clock_when_it_changes_and_a_saved_case_needs_no_file(
         assert_eq!(values(case), Vec::from_iter((0..epochs.cast_signed()).map(wh)));
     }
 }
+
+#[test]
+fn a_pool_is_saved_as_it_was_read_and_nothing_splits_or_overbooks_it() {
+    let parse = |first: &str, second: &str, rest: &str| {
+        let terms = "seller = 'pv', buyer = 'ann', energy = '1kWh', price = '9ct', delivery = 'shared'";
+        let text = format!(
+            "meter = [{{ name = 'pv', node = 1, wh = -5 }}, {{ name = 'ann', node = 1, wh = 5 }}]
+            ppa = [{{ {terms}{first} }}, {{ {terms}{second} }}]\n{rest}"
+        );
+        RunSpec::parse("s.toml", &text)
+    };
+    let case = parse(", share = '33.3333%'", ", share = '66.6667%'", "").unwrap();
+    assert_eq!(RunSpec::parse("s.toml", &case.to_toml()), Ok(case));
+
+    let order = "change = [{ at = '1s', node = 1, from_epoch = 2, order = ['ppa-2'] }]";
+    for (first, second, rest, expected) in [
+        (", share = '60%'", "", "", "two pools"),
+        ("", ", share = '60%'", "", "two pools"),
+        (", share = '60%'", ", share = '41%'", "", "add up to 101 %"),
+        (", share = 0.6", "", "", "such as 60%"),
+        ("", "", order, "would split the pool"),
+    ] {
+        let mistake = parse(first, second, rest).unwrap_err().what;
+        assert!(mistake.contains(expected), "{mistake}");
+    }
+}

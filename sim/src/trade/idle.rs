@@ -25,10 +25,15 @@ impl Trade {
             return format!("{seller} feeds in only while the PPA has ended or its `energy` is 0");
         }
 
-        if ppa.delivery == Delivery::Matched {
+        if matches!(ppa.delivery, Delivery::Matched | Delivery::Shared) {
             let drawing = self.epochs_with(buyer, i64::is_positive);
             if drawing.is_empty() {
-                return format!("{buyer} never draws energy, which a `matched` PPA needs");
+                let kind = if ppa.delivery == Delivery::Shared {
+                    "shared"
+                } else {
+                    "matched"
+                };
+                return format!("{buyer} never draws energy, which a `{kind}` PPA needs");
             }
             if drawing.is_disjoint(&offered) {
                 return format!("{buyer} never draws energy while {seller} offers some");

@@ -100,6 +100,8 @@ pub(crate) struct Ppa {
     /// In millionths of the currency per kWh.
     pub(crate) price: i64,
     pub(crate) delivery: Delivery,
+    /// A shared PPA's fixed share, in millionths.
+    pub(crate) share: Option<u32>,
 }
 
 /// How a PPA's quantity is determined. The names are those of the API.
@@ -110,6 +112,7 @@ pub(crate) enum Delivery {
     Matched,
     AsAvailable,
     Firm,
+    Shared,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -206,6 +209,12 @@ impl Trade {
             let meter = self.meters.iter().find(|meter| meter.name == *name)?;
             meter.upstream.as_deref()
         })
+    }
+
+    /// A seller's shared PPAs, with their positions. They form one pool.
+    fn pool<'a>(&'a self, seller: &'a str) -> impl Iterator<Item = (usize, &'a Ppa)> {
+        let all = self.ppas.iter().enumerate();
+        all.filter(move |(_, ppa)| ppa.seller == seller && ppa.delivery == Delivery::Shared)
     }
 
     fn subject(&self, change: &Change) -> Subject<'_> {

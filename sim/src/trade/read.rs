@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use ledger::model::contract::WHOLE_SHARE;
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
@@ -37,6 +38,7 @@ pub(crate) struct PpaEntry {
     price: Value,
     #[serde(default)]
     delivery: Delivery,
+    share: Option<Value>,
     /// Never valid. It is read so that the error can give the reason.
     energy_total: Option<Value>,
 }
@@ -286,7 +288,42 @@ fn read_ppa(id: String, entry: &PpaEntry, trade: &Trade) -> Result<Ppa, String> 
         energy_wh: read_ppa_energy(&entry.energy)?,
         price: read_price(&entry.price)?,
         delivery: entry.delivery,
+        share: read_share(entry, trade)?,
     })
+}
+
+/// Also checks that a shared PPA fits its seller's pool, as `gridseal ppa add` does.
+fn read_share(entry: &PpaEntry, trade: &Trade) -> Result<Option<u32>, String> {
+    let read = |value: &Value| {
+        let share = server::base::quantity::share(value.as_str().unwrap_or_default());
+        share.map_err(|why| format!("`share` is {value}; {why}, in quotes"))
+    };
+    let share = entry.share.as_ref().map(read).transpose()?;
+    if entry.delivery != Delivery::Shared {
+        return match share {
+            Some(_) => Err("`share` needs `delivery = \"shared\"`".to_owned()),
+            None => Ok(None),
+        };
+    }
+
+    let mut total = share.unwrap_or(0);
+    for (_, member) in trade.pool(&entry.seller) {
+        if member.share.is_some() != share.is_some() {
+            return Err(format!(
+                "this PPA and {:?} would form two pools; give all shared PPAs of a seller a `share`, or none",
+                member.id
+            ));
+        }
+        total += member.share.unwrap_or(0);
+    }
+    if total > WHOLE_SHARE {
+        return Err(format!(
+            "the shares of {:?} add up to {} %; expected at most 100 %",
+            entry.seller,
+            formatting::short_decimal(total, 4, 0)
+        ));
+    }
+    Ok(share)
 }
 
 fn read_kind(entry: &ChangeEntry, trade: &Trade) -> Result<ChangeKind, String> {
@@ -308,6 +345,12 @@ fn read_order(ids: &[String], trade: &Trade) -> Result<ChangeKind, String> {
         .first()
         .ok_or("`order` is empty; expected the PPAs that come first")?;
     let seller = &trade.ppas[trade.find_ppa(first)?].seller;
+    if let [(_, one), (_, other), ..] = Vec::from_iter(trade.pool(seller))[..] {
+        return Err(format!(
+            "any `order` of {seller:?} would split the pool of {:?} and {:?}; remove this change, and list the PPAs in the order that you want",
+            one.id, other.id
+        ));
+    }
 
     let mut order = Vec::new();
     for id in ids {

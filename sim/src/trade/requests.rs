@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use checkers::history::Reported;
+use ledger::model::contract::WHOLE_SHARE;
 use serde_json::{Value, json};
 
-use super::{Change, ChangeKind, Ppa, Subject, Trade};
+use super::{Change, ChangeKind, Delivery, Ppa, Subject, Trade};
 
 /// The actions with which the sites report their meter values and seal them.
 const REPORT: &str = "balancing.addSettlements";
@@ -89,11 +90,20 @@ impl Trade {
             return None;
         }
 
-        let items = self.ppas.iter().zip(1_u64..).map(|(ppa, priority)| {
-            json!({
+        let items = self.ppas.iter().enumerate().map(|(position, ppa)| {
+            // A pool has the priority of its first PPA.
+            let place = match self.pool(&ppa.seller).next() {
+                Some((first, _)) if ppa.delivery == Delivery::Shared => first,
+                _ => position,
+            };
+            let mut item = json!({
                 "contractId": ppa.id, "assetId": ppa.seller, "partnerId": ppa.buyer, "direction": "to", "delivery": ppa.delivery,
-                "energy": ppa.energy_wh, "price": ppa.price, "priority": priority, "valid_from": 1, "valid_until": self.epochs,
-            })
+                "energy": ppa.energy_wh, "price": ppa.price, "priority": place + 1, "valid_from": 1, "valid_until": self.epochs,
+            });
+            if let Some(share) = ppa.share {
+                item["share"] = json!(f64::from(share) / f64::from(WHOLE_SHARE));
+            }
+            item
         });
         Some(Request::new("contract.addMany", items.collect()))
     }

@@ -72,7 +72,7 @@ fn meter_fields(meter: &Meter) -> String {
 }
 
 fn ppa_fields(ppa: &Ppa) -> String {
-    format!(
+    let mut fields = format!(
         "id = {}, seller = {}, buyer = {}, {}, {}, delivery = {}",
         quoted(&ppa.id),
         quoted(&ppa.seller),
@@ -80,7 +80,11 @@ fn ppa_fields(ppa: &Ppa) -> String {
         energy_field(ppa.energy_wh),
         price_field(ppa.price),
         json!(ppa.delivery)
-    )
+    );
+    if let Some(share) = ppa.share {
+        fields += &format!(", share = \"{}%\"", short_decimal(share, 4, 0));
+    }
+    fields
 }
 
 fn energy_field(wh: i64) -> String {
