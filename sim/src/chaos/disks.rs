@@ -94,8 +94,30 @@ pub(super) fn cut(layout: &Layout, id: u64) -> io::Result<()> {
 /// Remounts a node's disk after a power cut. The node's process must have exited.
 pub(super) async fn restore(layout: &Layout, id: u64) -> io::Result<()> {
     let disk = layout.disk(id);
-    unmount(&disk).await?;
-    mount(&image(layout, id), &disk).await
+    let remount = async {
+        unmount(&disk).await?;
+        mount(&image(layout, id), &disk).await?;
+        check_alive(&disk)
+    };
+
+    remount.await.map_err(|error| {
+        io::Error::other(format!(
+            "can't bring the disk of n{id} back after its power cut: {error}. This is a failure of the test bed, and not of the node"
+        ))
+    })
+}
+
+/// While another mount namespace has a copy of a mount, unmounting leaves its file system in place. Mounting
+/// the image then succeeds, but gives the file system that was shut down.
+fn check_alive(disk: &Path) -> io::Result<()> {
+    match tempfile::tempfile_in(disk) {
+        Err(error) if error.kind() != io::ErrorKind::StorageFull => Err(io::Error::other(format!(
+            "{} is still shut down ({error}); a container or another program with its own mount namespace may hold it",
+            disk.display()
+        ))),
+        // `full-disk` may be in force.
+        _ => Ok(()),
+    }
 }
 
 /// Fills all free space on a node's disk.

@@ -1,10 +1,12 @@
 //! Each word of a scenario takes effect on real processes. Times have only lower bounds, which a busy machine
 //! keeps too.
 
+use std::process::Command;
+
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::{chaos, folder_with, wrap_node};
+use super::{chaos, folder_with, simulator, wrap_node};
 
 /// A trade whose two nodes both have to confirm each write.
 fn trade(keys: &str) -> TempDir {
@@ -147,4 +149,25 @@ fn root_a_process_that_ignores_a_failed_sync_or_exits_without_one_is_reported() 
         assert_eq!(violation["checker"], "fail-stop");
         assert!(violation["what"].to_string().contains(expected), "{violation}");
     }
+}
+
+#[test]
+#[ignore = "needs root: run by `.ci/release sim`"]
+fn root_a_disk_that_stays_shut_down_is_no_fault_of_its_node() {
+    // A second mount keeps the file system in place, as its copy in a container would.
+    let folder = trade("fault = [{ at = '1s', do = 'power-cut', node = 2, for = '1s' }]");
+    wrap_node(folder.path(), "mkdir held && mount --bind data/node-2/disk held");
+
+    let arguments = "chaos s.toml --data data --gridseal 2=wrapper --gridseal";
+    let output = simulator(folder.path())
+        .args(arguments.split(' '))
+        .arg(env!("CARGO_BIN_EXE_gridseal"))
+        .output();
+    let unmounted = Command::new("umount").arg(folder.path().join("held")).status();
+
+    let output = output.expect("the simulator starts");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{errors}");
+    assert!(errors.contains("can't bring the disk of n2 back"), "{errors}");
+    assert!(unmounted.expect("umount starts").success());
 }
