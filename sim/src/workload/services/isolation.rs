@@ -11,7 +11,7 @@ use futures::stream::FuturesUnordered;
 
 use crate::faults::timeline;
 use crate::workload::operations::journal_within;
-use crate::workload::{FIRST_EPOCH, Workload};
+use crate::workload::{FIRST_EPOCH, IN_FLIGHT_MS, Workload};
 
 /// The time between two reads from the same node.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -37,7 +37,8 @@ impl Workload {
         let mut http = self.http("isolation");
         let now = || self.time.now_ms();
         let journal_id = (self.community.meters[0].id.as_str(), FIRST_EPOCH);
-        let timeout = Duration::from_millis(self.load.request_ms + 500);
+        // A node may refuse a read over half a second after its own timeout.
+        let timeout = Duration::from_millis(self.load.request_ms + IN_FLIGHT_MS);
         let read = journal_within(&self.history, now, &mut http, node, journal_id, false, timeout).await;
         self.history.lock().reads.extend(read);
     }
