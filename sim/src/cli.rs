@@ -231,6 +231,7 @@ fn execute(command: Command) -> std::io::Result<bool> {
 /// Runs the command line. The program should use mimalloc as its allocator.
 pub fn main() -> ExitCode {
     keep_memory();
+    crate::support::terminal::escape_all_output();
     let matches = match help::grouped(Cli::command()).try_get_matches() {
         Ok(matches) => matches,
         Err(message) => return server::base::help::print(&message, str::to_owned),
@@ -246,7 +247,7 @@ pub fn main() -> ExitCode {
         Ok(false) => ExitCode::FAILURE,
         Err(e) => {
             let called = PathBuf::from(std::env::args_os().next().unwrap_or_default());
-            eprintln!("{}: {e}", called.file_name().unwrap_or("sim".as_ref()).display());
+            server::errln!("{}: {e}", called.file_name().unwrap_or("sim".as_ref()).display());
             ExitCode::from(2)
         }
     }

@@ -57,7 +57,7 @@ impl Drop for Cleanup {
                 }
                 Step::Remove(directory) => {
                     if let Err(e) = std::fs::remove_dir_all(&directory) {
-                        eprintln!("sim: can't remove {}: {e}", directory.display());
+                        server::errln!("sim: can't remove {}: {e}", directory.display());
                     }
                 }
             }

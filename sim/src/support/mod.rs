@@ -11,6 +11,7 @@ pub(crate) mod overwrite;
 pub mod program;
 pub(crate) mod program_report;
 pub mod rng;
+pub(crate) mod terminal;
 pub mod trace;
 pub(crate) mod warnings;
 pub mod watchdog;

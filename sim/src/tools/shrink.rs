@@ -133,7 +133,7 @@ impl ShrinkArgs {
             }
             return Ok(None);
         };
-        eprintln!("shrinking to what is needed to {goal}");
+        server::errln!("shrinking to what is needed to {goal}");
         let at_ms = goal.failed_at(&case, &first).unwrap_or(case.duration_ms);
         let original = std::mem::replace(&mut case.expect, vec![goal.expectation()]);
         let needs_faults = goal.needs_faults(&case, &draft, budget)?;
@@ -142,7 +142,7 @@ impl ShrinkArgs {
 
         let mut smallest = goal.regression_test(&case, &original, &first);
         let save = |test: &RunSpec| output::replace(&out, &test.to_toml_for(&out));
-        eprintln!("each smaller case is saved to {}", out.display());
+        server::errln!("each smaller case is saved to {}", out.display());
 
         let mut error = None;
         let mut tried = 0;
