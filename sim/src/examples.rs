@@ -101,6 +101,11 @@ fn format_line(&(name, text): &(&str, &str)) -> String {
     format!("  {name:<38} {}\n", title.unwrap_or_default())
 }
 
+fn has_trade(scenario: &str) -> bool {
+    let table: toml::Table = scenario.parse().unwrap_or_default();
+    table.contains_key("meter")
+}
+
 /// Lists every example once, with its title.
 fn list() -> String {
     let program = [(PROGRAM.0, PROGRAM.1[0].1)];
@@ -113,11 +118,15 @@ fn list() -> String {
         let others = examples.iter().filter(|(name, _)| !FOR_NEWCOMERS.contains(name));
         String::from_iter(others.map(format_line))
     };
+
+    let (trades, with_clients): (Vec<_>, Vec<_>) = SCENARIOS.iter().partition(|(_, text)| has_trade(text));
     format!(
-        "Start with these:\n{first}\nMore with a community of twenty houses:\n{}\nMore with the built-in clients:\n{}\n\
+        "Start with these:\n{first}\nMore with a trade:\n{}\nMore with a community of twenty houses:\n{}\n\
+         More with the built-in clients:\n{}\n\
          `{name} scenario NAME` runs an example, and `{name} --example NAME` writes it here for you to edit.",
+        others(&trades),
         others(COMMUNITIES),
-        others(SCENARIOS),
+        others(&with_clients),
         name = program::name()
     )
 }
@@ -227,6 +236,9 @@ mod tests {
         assert_eq!(names[..FOR_NEWCOMERS.len()], FOR_NEWCOMERS);
         assert_eq!(names.len(), SCENARIOS.len() + COMMUNITIES.len() + 1);
         assert!(names.iter().all(|name| files(name).is_some()));
+
+        let (before, with_clients) = list.split_once("built-in clients:").unwrap();
+        assert!(before.contains("ppa-bad-day") && !with_clients.contains("ppa-"));
     }
 
     #[test]

@@ -49,7 +49,7 @@ fn faults_that_never_struck_are_reported_and_one_node_agrees_with_nobody() {
             "transfer of n1 at 0.600 s: the node was already the leader",
             "? every node shows the same: not checked: there was nothing to check",
             " acknowledged writes found on 1 node\n",
-            "FAILED: 1 of 2 expectations met, 1 not checked; ",
+            "FAILED: 2 of 3 expectations met, 1 not checked; ",
             "; agreement not checked; 3 faults never struck\n",
         ],
     );
@@ -128,7 +128,10 @@ fn a_cut_off_node_falls_behind_and_then_has_the_same_digest() {
         Value::Null,
         "two of three voters can certify"
     );
-    assert_contains(&result["expectations"][1]["evidence"].to_string(), &["by 6500ms"]);
+    assert_contains(
+        &result["expectations"][1]["evidence"].to_string(),
+        &["from 5500ms"],
+    );
     assert_timeline_agrees(&scenario.read("run.html"));
     let digest = fault["after"]["1"]["digest"].as_str().expect("a digest");
     assert_contains(

@@ -132,13 +132,16 @@ fn an_outage_after_a_calm_time_is_measured_at_once_and_judged_beyond_the_duratio
     let folder = Folder::with(&[("s.toml", &format!("{SMALL_TRADE}{keys}"))]);
     let result = folder.json("scenario s.toml --nodes 1 --history history", 1);
 
+    let outage = &result["availability"]["longest_outage"];
     assert_eq!(
-        result["availability"]["longest_outage"],
-        json!({"from_ms": 6_500, "ms": 500, "ongoing": true})
+        [&outage["from_ms"], &outage["ongoing"]],
+        [&json!(6_500), &json!(false)]
     );
+    assert!(outage["ms"].as_u64() > Some(500), "{outage}");
+    assert_eq!(&result["expectations"][1]["wait"], outage);
     assert_contains(
         &result["expectations"][1]["why"].to_string(),
-        &["no test write was confirmed", "the step at 6450ms"],
+        &["the longest wait of the test writes", "the step at 6450ms"],
     );
 
     let history = folder.read("history");

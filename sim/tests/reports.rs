@@ -27,11 +27,10 @@ fn only_the_limits_and_dishonest_nodes_without_an_effect_never_struck() {
             " mtu of n2",
             "tunnel-mtu of n1",
             "; 3 faults never struck",
-            "The timing is \"lan\"",
         ],
     );
     assert!(
-        !text.contains("founding") && !text.contains("on purpose"),
+        !text.contains("founding") && !text.contains("The timing"),
         "{text}"
     );
 }
@@ -78,13 +77,16 @@ fn an_implied_timing_and_a_fault_in_the_founding_are_noted() {
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_day_is_reported_on_its_clock_and_values_wait_from_when_they_were_due() {
-    let scenario = "title = 't'\nnodes = 3\nday = 2025-07-01\ntime_zone = 'UTC'
+    let scenario = r#"nodes = 3
+        day = 2025-07-01
+        time_zone = 'UTC'
         meter = [{ name = 'pv', node = 1, wh = -900 }, { name = 'ann', node = 2, wh = 500 }]
         ppa = [{ id = 'sun', seller = 'pv', buyer = 'ann', energy = '1kWh', price = '20ct' }]
+        expect = ["writes resume within 15m on the day's clock", 'node 2 catches up within 4s']
         fault = [
             { at = '05:00', do = 'partition', nodes = [3], for = '6s' },
             { at = '11:00', do = 'partition', nodes = [2], for = '3h' },
-        ]";
+        ]"#;
     let folder = Folder::with(&[("s.toml", scenario)]);
 
     let text = folder.run("scenario s.toml --html s.html", 0);
@@ -93,10 +95,22 @@ fn gate_a_day_is_reported_on_its_clock_and_values_wait_from_when_they_were_due()
         &[
             "from 11:00 to 14:00, n2 is cut off",
             "Warning: the `partition` at 05:00 lasts only 6 ms",
+            "✓ writes resume within 15m on the day's clock: the longest wait",
+            "the limit is 1s (15m on the day's clock)",
+            "the limit is 4s (1h on the day's clock)",
         ],
     );
     assert!(
         text.matches("Warning").count() == 1 && !text.contains("44.000 s"),
+        "{text}"
+    );
+
+    let waits = text
+        .lines()
+        .filter(|line| line.contains("wait") || line.contains("median"));
+    let waits = Vec::from_iter(waits);
+    assert!(
+        waits.len() >= 5 && waits.iter().all(|line| line.contains(" on the day's clock)")),
         "{text}"
     );
 
@@ -108,4 +122,63 @@ fn gate_a_day_is_reported_on_its_clock_and_values_wait_from_when_they_were_due()
         .filter_map(|rest| rest.split_once(" ms<")?.0.parse::<u64>().ok());
     assert!(waits.filter(|ms| *ms > 10_000).count() >= 2, "{picture}");
     assert_contains(picture, &[">12:00</text>"]);
+}
+
+#[test]
+fn a_first_scenario_gets_a_report_without_defaults_advice_or_terminal_codes() {
+    let scenario = "title = \"\\u001b[2Jmine\"\nnodes = 3\nclients = 1\nduration = '3s'
+        expect = ['the nodes agree']
+        fault = [
+            { at = '1s', do = 'partition', node = 3, for = '1s' },
+            { at = '1500ms', do = 'power-cut', node = 3, for = '1s' },
+        ]";
+    let folder = Folder::with(&[("\u{1b}[31m.toml", scenario)]);
+
+    let text = folder.run("scenario \u{1b}[31m.toml --html s.html", 0);
+    assert_contains(&text, &["✓ the nodes agree: ", "PASSED: 2 of 2 expectations met"]);
+    assert_eq!(text.matches('✓').count(), 2, "{text}");
+    for absent in [
+        "\u{1b}",
+        "settlement rules",
+        "ettings",
+        "The timing",
+        "`gridseal ",
+    ] {
+        assert!(!text.contains(absent), "{absent}: {text}");
+    }
+
+    let page = folder.read("s.html");
+    assert_contains(
+        page.split("</svg>").next().expect("a picture"),
+        &[
+            ">n3 is cut off from the other nodes</text>",
+            ">n3 loses power; all unsynced writes are lost</text>",
+        ],
+    );
+}
+
+#[test]
+fn only_a_difference_between_honest_nodes_violates_their_agreement() {
+    // In the first run, the deceived node lacks all values of the last epoch, and makes no block of it.
+    for (what, status) in [("two-logs", "violated"), ("drops-writes", "met")] {
+        let scenario = format!(
+            "nodes = 3\nduration = '3s'
+            meter = [{{ name = 'pv', node = 1, wh = -900 }}, {{ name = 'ann', node = 2, wh = 500 }}]
+            ppa = [{{ seller = 'pv', buyer = 'ann', energy = '1kWh', price = '20ct' }}]
+            corrupt = [{{ node = 1, from_entry = 17, what = '{what}' }}]
+            fault = [{{ at = '600ms', do = 'transfer', node = 1 }}]
+            expect = ['the nodes agree']"
+        );
+        let folder = Folder::with(&[("s.toml", &scenario)]);
+        let result = folder.json("scenario s.toml --log log --html s.html", 1);
+
+        assert_eq!(result["expectations"][1]["status"], status, "{result}");
+        assert_eq!(result["nodes_agree"], status == "met");
+        assert_eq!(result["never_struck"], serde_json::json!([]));
+        assert_eq!(
+            folder.read("log").contains("VIOLATION agreement"),
+            status == "violated"
+        );
+        assert_contains(&folder.read("s.html"), &["PPA energy sealed on each node"]);
+    }
 }

@@ -109,7 +109,7 @@ fn replay_reports_an_unmet_expectation_and_a_passing_case_is_not_shrunk() {
         "{printed}"
     );
     let page = std::fs::read_to_string(&html).expect("the report");
-    assert!(page.contains("FAILED: 0 of 1 expectation met"));
+    assert!(page.contains("FAILED: 1 of 2 expectations met"));
 
     // Without a failure there is nothing to shrink, and no file is left behind.
     std::fs::write(&file, case.replace("alarm on node 1", "every promise holds")).expect("a file");

@@ -18,9 +18,14 @@ fn a_run_that_passes_without_writes_says_so() {
     let result = Folder::with(&[("s.toml", &scenario)]).json("scenario s.toml", 0);
     let availability = &result["availability"];
     // The first probe after the fault is sent at 3 s.
+    let outage = &availability["longest_outage"];
     assert_eq!(
-        availability["longest_outage"],
-        json!({"from_ms": 3_000, "ms": 6_000, "ongoing": true})
+        [&outage["from_ms"], &outage["ongoing"]],
+        [&json!(3_000), &json!(false)]
+    );
+    assert!(
+        outage["ms"].as_u64() > Some(6_000),
+        "it ends after the fault: {outage}"
     );
     assert_eq!(availability["longest_certificate_wait"]["ongoing"], false);
     assert_eq!(availability["elections"], 1);

@@ -89,7 +89,7 @@ fn changes_apply_from_their_epochs_and_a_wrong_amount_fails() {
         &[
             "✗ bill of <ann> is 0.14: 1 node billed 0.13",
             "epoch 4 was first sealed before",
-            "FAILED: 2 of 3 expectations met",
+            "FAILED: 3 of 4 expectations met",
         ],
     );
 
@@ -152,11 +152,8 @@ fn gate_exhaust_says_what_it_compared_and_names_its_worst_run() {
 
 #[test]
 fn a_file_takes_precedence_over_an_example_and_an_unknown_name_points_to_the_list() {
-    let folder = Folder::with(&[("ppa-partition", "nodes = 3")]);
-    assert_contains(
-        &folder.run("scenario ppa-partition", 2),
-        &["missing field `title`"],
-    );
+    let folder = Folder::with(&[("ppa-partition", "nodes = 10")]);
+    assert_contains(&folder.run("scenario ppa-partition", 2), &["`nodes` is 10"]);
     assert_contains(
         &folder.run("scenario ppa", 2),
         &["no such file or example", "--example`"],
@@ -180,7 +177,7 @@ fn the_lesson_serves_its_buyers_in_merit_order_and_shows_the_statements() {
   seller1     → buyer3      100 Wh  contract
   bigbalancer → seller1     100 Wh  counter
   seller1     → bigbalancer 500 Wh  residual\n\n",
-            "4 of 4 expectations met",
+            "5 of 5 expectations met",
         ],
     );
 }

@@ -82,14 +82,7 @@ fn every_service_is_used_under_the_newest_rules() {
     let report = run(include_str!("../planted/cases/services.toml"));
     assert_eq!((report.counts["rules"], report.counts["a month billed"]), (5, 2));
     let text = report.to_text();
-    for part in [
-        "current settlement rules (version 5).",
-        "✓ audit",
-        "✓ billing",
-        "✓ bills",
-        "✓ events",
-        "✓ readings",
-    ] {
+    for part in ["✓ audit", "✓ billing", "✓ bills", "✓ events", "✓ readings"] {
         assert!(text.contains(part), "`{part}` in {text}");
     }
 }

@@ -20,7 +20,7 @@ use crate::faults::moments::Moments;
 use crate::faults::timeline::EventKind;
 use crate::faults::{Fault, LEADER};
 use crate::program::ProgramReport;
-use crate::support::availability::Availability;
+use crate::support::availability::{Availability, Wait};
 use crate::support::latency::Latency;
 
 /// A planned fault that had no effect.
@@ -33,6 +33,13 @@ pub(crate) struct Missed {
     pub(crate) why: &'static str,
 }
 
+/// The limit of an expectation with `within`, and the wait that was compared with it.
+#[derive(Clone, Copy)]
+struct Deadline {
+    limit_ms: u64,
+    wait: Option<Wait>,
+}
+
 /// The verdicts on a run, with their evidence.
 pub(crate) struct Assessment<'a> {
     pub(crate) report: &'a Report,
@@ -43,6 +50,8 @@ pub(crate) struct Assessment<'a> {
     pub(crate) wrong_sealers: BTreeSet<u64>,
     /// The first is the implicit one, that no unexpected violation occurred.
     pub(crate) expectations: Vec<(String, Verdict)>,
+    /// For each expectation after the implicit one.
+    deadlines: Vec<Option<Deadline>>,
     pub(crate) agreement: Option<Agreement>,
     pub(crate) availability: Availability,
     /// `None` without a trade.
@@ -129,18 +138,22 @@ impl<'a> Assessment<'a> {
             .corrupt
             .iter()
             .filter(|(_, how)| how.what == Misbehaviour::Seals);
+        let deadlines = case.expect.iter().map(|expect| {
+            Some(Deadline {
+                limit_ms: expect.limit_ms()?,
+                wait: expect.wait(case, report),
+            })
+        });
         Assessment {
             report,
+            deadlines: deadlines.collect(),
             moments: Moments::of(&report.timeline.events),
             wrong_sealers: wrong_sealers.map(|(node, _)| *node).collect(),
             programs: &run.programs,
             trade: run.trade.as_ref(),
             lacks_bills: case.lacks_bills(report),
             drawn_settings: &run.drawn_settings,
-            availability: Availability {
-                is_of_trade: case.trade.is_some(),
-                ..run.availability()
-            },
+            availability: run.availability(case.trade.as_ref()),
             latency: case.trade.is_some().then(|| run.latency(case.duration_ms)),
             agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
             ok,
@@ -169,7 +182,7 @@ impl<'a> Assessment<'a> {
     pub(crate) fn nodes_agree(&self) -> Option<bool> {
         match self.guarantees.verdict("agreement") {
             Verdict::Violated(..) => Some(false),
-            Verdict::Met(_) if self.guarantees.evidence.seals_compared > 0 => Some(true),
+            Verdict::Met(_) if self.report.has_ledger() => Some(true),
             _ => None,
         }
     }
@@ -181,11 +194,6 @@ impl<'a> Assessment<'a> {
         } else {
             "it has stopped signing"
         }
-    }
-
-    /// Whether the nodes have a ledger, which those of `sim raft` don't.
-    pub(crate) fn has_ledger(&self) -> bool {
-        self.report.counts.contains_key("rules")
     }
 
     /// The overall verdict, in one line.
@@ -208,11 +216,11 @@ impl<'a> Assessment<'a> {
         }
         parts.extend(self.guarantees.shortage.map(|shortage| shortage.describe()));
 
-        parts.extend(tally(self.expectations[1..].iter().map(|(_, verdict)| verdict)));
+        parts.extend(tally(self.expectations.iter().map(|(_, verdict)| verdict)));
         if all_hold {
             parts.push("no guarantee violated".to_owned());
         }
-        if all_hold && self.has_ledger() && self.nodes_agree().is_none() {
+        if all_hold && self.report.has_ledger() && self.nodes_agree().is_none() {
             parts.push("agreement not checked".to_owned());
         }
         if !self.missed.is_empty() {
@@ -259,6 +267,13 @@ impl<'a> Assessment<'a> {
         object["expectations"] = expectations
             .map(|(what, verdict)| verdict_json(what, verdict))
             .collect();
+        for (position, deadline) in self.deadlines.iter().enumerate() {
+            if let Some(Deadline { limit_ms, wait }) = deadline {
+                let entry = &mut object["expectations"][1 + position];
+                entry["limit_ms"] = json!(limit_ms);
+                entry["wait"] = json!(wait);
+            }
+        }
         object["guarantees"] = self.guarantee_verdicts().into_iter().map(guarantee).collect();
         object["left_out"] = left_out
             .map(|(node, why)| json!({"node": node, "why": why}))
@@ -275,7 +290,8 @@ impl<'a> Assessment<'a> {
     }
 }
 
-/// Counts verdicts, as in `3 of 4 expectations met, 1 not checked`. Returns `None` if there are none.
+/// Counts verdicts, as in `3 of 4 expectations met, 1 not checked`. Returns `None` if there is only the
+/// implicit one, which the verdict on the guarantees repeats.
 fn tally<'v>(verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
     let mut all = 0;
     let mut met = 0;
@@ -287,7 +303,7 @@ fn tally<'v>(verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
     }
     let text = format!("{met} of {} met", counted(all, "expectation(s)"));
     match (all, unchecked) {
-        (0, _) => None,
+        (..=1, _) => None,
         (_, 0) => Some(text),
         _ => Some(format!("{text}, {unchecked} not checked")),
     }

@@ -62,10 +62,18 @@ impl<'a> Guarantees<'a> {
             self.evidence.describe(checker),
             &self.evidence.left_out_of(checker)[..],
         ) {
+            // Equal journals without a seal say nothing about the nodes' results.
+            (Ok(_), _) if checker == "agreement" && self.has_compared_no_seal() => {
+                Verdict::NotChecked("no seal was compared between nodes".into())
+            }
             (Ok(counts), []) => Verdict::Met(counts),
             (Ok(counts), nodes) => Verdict::Met(format!("{counts}; {} left out", wording::nodes(nodes))),
             (Err(why), _) => Verdict::NotChecked(why.to_string()),
         }
+    }
+
+    fn has_compared_no_seal(&self) -> bool {
+        self.report.has_ledger() && self.evidence.seals_compared == 0
     }
 
     fn had_unsupported_line(&self) -> bool {

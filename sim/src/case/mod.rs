@@ -26,6 +26,7 @@ pub(crate) mod trade_result;
 mod trade_tests;
 pub(crate) mod uncertified;
 pub(crate) mod verdict;
+mod waits;
 mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -361,7 +362,12 @@ impl RunSpec {
 
     /// Whether a node may forge the log, in which case the run has no final checks.
     pub(crate) fn has_log_forger(&self) -> bool {
-        self.corrupt.values().any(|how| how.what.forges_log())
+        !self.log_forgers().is_empty()
+    }
+
+    pub(crate) fn log_forgers(&self) -> BTreeSet<u64> {
+        let forgers = self.corrupt.iter().filter(|(_, how)| how.what.forges_log());
+        forgers.map(|(node, _)| *node).collect()
     }
 
     pub(crate) fn has_programs(&self) -> bool {

@@ -3,12 +3,12 @@
 use super::RunSpec;
 use super::availability::outage::has_fault_before;
 use super::report::Report;
+use super::settings::{self, NodeSettings};
 use crate::faults::moments::Moments;
 use crate::faults::shortage::Shortage;
 use crate::faults::timeline::{EventKind, Role};
 
 const FOUNDING: &str = "A fault hit the founding of the cluster, before it had its first leader. To test a running cluster, let the fault begin later.";
-const IMPATIENT_CLIENTS: &str = "The built-in clients give some requests up early and misuse idempotency keys on purpose, so some writes fail even in a healthy cluster.";
 const FORGED_LOG: &str =
     "A dishonest node was set to forge the log, so the run had no final checks, in which the bills are read.";
 
@@ -21,13 +21,16 @@ impl RunSpec {
         if has_disturbed_founding(report) {
             notes.push(FOUNDING.to_owned());
         }
-        if !self.parties && (self.clients > 0 || self.mix.probes_from_ms.is_some()) {
-            notes.push(IMPATIENT_CLIENTS.to_owned());
-        }
         if self.trade.is_some() && self.has_log_forger() {
             notes.push(FORGED_LOG.to_owned());
         }
         notes
+    }
+
+    /// How to make the nodes of a scenario file more like real ones. A random run has no file to edit.
+    pub(crate) fn advice(&self) -> Vec<String> {
+        let of_settings = (self.settings == NodeSettings::Drawn).then(|| settings::ADVICE.to_owned());
+        self.rules_note().into_iter().chain(of_settings).collect()
     }
 
     /// A user who writes `for = "6s"` with a time of day may well mean virtual seconds.

@@ -65,23 +65,19 @@ struct Raw {
     probes_from: Option<Spanned<DurationText>>,
     #[serde(default)]
     rough: bool,
-    #[serde(default)]
-    drawn: bool,
+    drawn: Option<bool>,
     #[serde(default)]
     lying_disks: bool,
     parties: Option<Spanned<bool>>,
     #[serde(default)]
     generated_logs: bool,
-    #[serde(default)]
-    thorough: bool,
-    #[serde(default)]
-    corrupt: Vec<Spanned<Corrupt>>,
+    thorough: Option<bool>,
+    corrupt: Option<Vec<Spanned<Corrupt>>>,
     rules: Option<Spanned<u64>>,
     network: Option<Spanned<toml::Value>>,
     timing: Option<Spanned<toml::Value>>,
     workload: Option<Spanned<Mix>>,
-    #[serde(default)]
-    mute: Vec<Spanned<String>>,
+    mute: Option<Vec<Spanned<String>>>,
     #[serde(default, rename = "program")]
     programs: Vec<Spanned<ProgramTable>>,
     #[serde(default, rename = "fault")]
@@ -105,7 +101,33 @@ struct Raw {
     _parameters: IgnoredAny,
 }
 
+/// What a file gets that says nothing about the rules, the settings or the built-in clients' work.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PlainDefaults {
+    /// The newest rules and a real node's settings.
+    RealCluster,
+    /// Rules 1 and drawn settings, which are all that a public [`Case`](super::Case) can hold.
+    Released,
+}
+
 impl Raw {
+    /// Whether the file has none of the keys whose effect depends on the rules and the settings.
+    fn is_plain(&self) -> bool {
+        let given = [
+            self.rules.is_some(),
+            self.settings.is_some(),
+            self.workload.is_some(),
+            self.corrupt.is_some(),
+            self.mute.is_some(),
+            self.thorough.is_some(),
+            self.drawn.is_some(),
+            self.parties.is_some(),
+            self.probes_from.is_some(),
+            !self.programs.is_empty(),
+        ];
+        !given.contains(&true)
+    }
+
     /// Refuses the keys that could change a trade's result.
     fn check_keys_beside_trade(&self) -> Result<(), Mistake> {
         let clients = self.clients.as_ref().filter(|clients| *clients.get_ref() > 0);
@@ -116,7 +138,7 @@ impl Raw {
             ("workload", self.workload.as_ref().map(Spanned::span)),
             ("probes_from", self.probes_from.as_ref().map(Spanned::span)),
             ("program", self.programs.first().map(Spanned::span)),
-            ("mute", self.mute.first().map(Spanned::span)),
+            ("mute", self.mute.iter().flatten().next().map(Spanned::span)),
         ] {
             if let Some(span) = span {
                 let what =
@@ -142,7 +164,7 @@ impl Raw {
         let Some(given) = &self.test_writes else {
             let limits_outage = expect
                 .iter()
-                .any(|expect| matches!(expect, Expect::WritesResume(_)));
+                .any(|expect| matches!(expect.in_virtual_time(), Expect::WritesResume(_)));
             return Ok(limits_outage.then_some(true));
         };
 
@@ -204,6 +226,39 @@ fn read_trade_expectation(trade: Option<&Trade>, sentence: &str) -> Option<Resul
         let claim = Claim::Within(expectation.allowed);
         Expect::Community(Box::new(CommunityExpectation { sentence, claim }))
     }))
+}
+
+/// Parses any other sentence with `read_virtual`, after converting a limit on the day's clock.
+fn read_expectation(
+    sentence: &str,
+    day: Option<&Day>,
+    duration_ms: u64,
+    read_virtual: impl Fn(&str) -> Result<Expect, String>,
+) -> Result<Expect, String> {
+    let sentence = sentence.trim();
+    let translated = day::to_virtual_limit(day, sentence).map_err(|what| format!("`{sentence}`: {what}"))?;
+    let expect = read_virtual(translated.as_deref().unwrap_or(sentence))?;
+
+    // A day's faults are written in hours, so such a limit was meant for its clock too.
+    if day.is_some() && expect.limit_ms() >= Some(duration_ms) {
+        let advice = if translated.is_some() {
+            "shorten it"
+        } else {
+            "shorten it, or add `on the day's clock`"
+        };
+        return Err(format!(
+            "`{sentence}` can't fail in {} of virtual time; {advice}",
+            duration(duration_ms)
+        ));
+    }
+
+    if translated.is_none() {
+        return Ok(expect);
+    }
+    Ok(Expect::Community(Box::new(CommunityExpectation {
+        sentence: sentence.to_owned(),
+        claim: Claim::Translated(expect),
+    })))
 }
 
 /// An entry of `corrupt`.
@@ -273,27 +328,35 @@ impl RunSpec {
         parameters: &[(String, String)],
     ) -> Result<Self, CaseError> {
         let file = path.display().to_string();
-        match study::toml_file::read(path) {
-            Ok(text) => parse(&file, &text, nodes, parameters),
-            Err(e) => Err(CaseError {
-                file,
-                line: 0,
-                what: format!("can't read the file: {e}"),
-            }),
-        }
+        parse(
+            &file,
+            &read_file(path)?,
+            nodes,
+            parameters,
+            PlainDefaults::RealCluster,
+        )
     }
 
     /// Parses a case from `text`. `file` is the name to use in errors.
     pub(crate) fn parse(file: &str, text: &str) -> Result<Self, CaseError> {
-        parse(file, text, None, &[])
+        parse(file, text, None, &[], PlainDefaults::RealCluster)
     }
 }
 
-fn parse(
+pub(super) fn read_file(path: &Path) -> Result<String, CaseError> {
+    study::toml_file::read(path).map_err(|error| CaseError {
+        file: path.display().to_string(),
+        line: 0,
+        what: format!("can't read the file: {error}"),
+    })
+}
+
+pub(super) fn parse(
     file: &str,
     text: &str,
     given_nodes: Option<u64>,
     given_parameters: &[(String, String)],
+    plain_defaults: PlainDefaults,
 ) -> Result<RunSpec, CaseError> {
     let error_at = |at: usize, what: String| CaseError {
         file: file.to_owned(),
@@ -335,20 +398,25 @@ fn parse(
         return Err(error_at(given.span().start, what.to_owned()));
     }
     let mut rules = raw.rules.as_ref().and(u32::try_from(rules).ok());
+    let mut settings = defaults.settings;
+    if raw.is_plain() && plain_defaults == PlainDefaults::RealCluster {
+        rules = Some(NEWEST);
+        settings = NodeSettings::Default;
+    }
+
     let (listed, at) = raw
         .workload
         .as_ref()
         .map(|mix| (*mix.get_ref(), mix.span().start))
         .unzip();
     let mut mix = Mix::of_scenario(listed, rules).map_err(|what| error_at(at.unwrap_or(0), what))?;
-    let mut settings = defaults.settings;
     if has_trade {
         mix = Mix::of_trade();
         rules = rules.or(Some(NEWEST));
         settings = NodeSettings::Default;
     }
     mix.generated_logs = raw.generated_logs;
-    mix.thorough = raw.thorough;
+    mix.thorough = raw.thorough == Some(true);
     let timing = raw.timing.as_ref().or(raw.network.as_ref()).map(|given| {
         let [network, timing] = [&raw.network, &raw.timing].map(|key| key.as_ref().map(Spanned::get_ref));
         OwnTiming::read(network, timing).map_err(|what| error_at(given.span().start, what))
@@ -379,11 +447,12 @@ fn parse(
         };
         mix.probes_from_ms = Some(from_ms.ok_or_else(|| error_at(from.span().start, what()))?);
     }
+    let listed_corrupt = raw.corrupt.as_deref().unwrap_or_default();
     let mut corrupt =
-        read_corrupt(&raw.corrupt, nodes, Misbehaviour::Books).map_err(|(at, what)| error_at(at, what))?;
+        read_corrupt(listed_corrupt, nodes, Misbehaviour::Books).map_err(|(at, what)| error_at(at, what))?;
     let is_no_forger =
         |entry: &&Spanned<Corrupt>| !entry.get_ref().what.is_some_and(Misbehaviour::forges_snapshots);
-    if let Some(entry) = raw.corrupt.iter().find(is_no_forger).filter(|_| parties) {
+    if let Some(entry) = listed_corrupt.iter().find(is_no_forger).filter(|_| parties) {
         let what = "with `parties`, a node in `corrupt` can only forge snapshots; expected a `what` such as `forged-balance`";
         return Err(error_at(entry.span().start, what.to_owned()));
     }
@@ -392,7 +461,12 @@ fn parse(
         .iter()
         .flat_map(|step| step.get_ref().joiners())
         .collect();
-    if let Some(key) = raw.mute.iter().find(|key| !is_operation_key(key.get_ref())) {
+    if let Some(key) = raw
+        .mute
+        .iter()
+        .flatten()
+        .find(|key| !is_operation_key(key.get_ref()))
+    {
         let what = format!(
             "invalid operation key `{}`; expected the form `c1-17`",
             key.get_ref()
@@ -453,8 +527,9 @@ fn parse(
     let mut expect = Vec::new();
     for sentence in &raw.expect {
         let error_here = |what| error_at(sentence.span().start, what);
+        let read_virtual = |text: &str| Expect::read(text, nodes, &known);
         let expectation = read_trade_expectation(trade.as_ref(), sentence.get_ref())
-            .unwrap_or_else(|| Expect::read(sentence.get_ref(), nodes, &known))
+            .unwrap_or_else(|| read_expectation(sentence.get_ref(), day.as_ref(), duration_ms, read_virtual))
             .map_err(error_here)?;
         if expectation.begins_ms() >= duration_ms {
             let what = format!(
@@ -481,12 +556,12 @@ fn parse(
         clients,
         duration_ms,
         rough: raw.rough,
-        drawn: raw.drawn,
+        drawn: raw.drawn == Some(true),
         lying_disks: raw.lying_disks,
         parties,
         corrupt,
         mix,
-        mute: raw.mute.into_iter().map(Spanned::into_inner).collect(),
+        mute: raw.mute.into_iter().flatten().map(Spanned::into_inner).collect(),
         steps,
         expect,
         rules,
@@ -587,14 +662,72 @@ mod tests {
     }
 
     #[test]
-    fn omitted_fields_get_their_defaults() {
-        let case = RunSpec::parse("my.toml", "title = \"calm\"").unwrap();
+    fn a_plain_file_tests_a_real_cluster() {
+        let plain = "fault = [{ at = '2s', do = 'partition', node = 3 }]\nexpect = ['the nodes agree']";
+        let in_full = format!("title = '{UNTITLED}'\nrules = {NEWEST}\nsettings = 'default'\n{plain}");
+        let case = RunSpec::parse("my.toml", plain).unwrap();
+        assert_eq!(Ok(&case), RunSpec::parse("my.toml", &in_full).as_ref());
+        assert_eq!(case.steps, [(2_000, Fault::Partition([3].into()))]);
+        assert_eq!(RunSpec::parse("my.toml", &case.to_toml()), Ok(case));
+    }
+
+    #[test]
+    fn other_files_and_the_public_functions_keep_the_released_defaults() {
+        for key in [
+            "settings = 'drawn'",
+            "workload = { settle = 1 }",
+            "corrupt = []",
+            "mute = []",
+            "thorough = false",
+            "drawn = true",
+            "parties = true",
+            "probes_from = '1s'",
+            "program = [{ command = ['true'] }]",
+        ] {
+            let case = RunSpec::parse("my.toml", key).unwrap();
+            assert_eq!((case.rules, case.settings), (None, NodeSettings::Drawn), "{key}");
+        }
         assert_eq!(
-            case,
-            RunSpec {
-                title: "calm".into(),
-                ..RunSpec::default()
-            }
+            RunSpec::parse("my.toml", "rules = 5").unwrap().settings,
+            NodeSettings::Drawn
         );
+
+        let released = crate::case::parse("my.toml", "title = ''").unwrap();
+        assert_eq!(RunSpec::from(&released), RunSpec::default());
+    }
+
+    #[test]
+    fn a_day_takes_limits_on_its_clock_and_refuses_those_that_cannot_fail() {
+        const DAY: &str = "day = 2025-05-06\ntime_zone = 'UTC'\nmeter = [{ name = 'pv', node = 1, wh = -5 }]";
+        let parse = |keys: &str, sentence: &str| {
+            RunSpec::parse("my.toml", &format!("{keys}\nexpect = [{sentence:?}]")).map_err(|error| error.what)
+        };
+
+        for template in [
+            "writes resume within TIME",
+            "certificates within TIME",
+            "leader within TIME of heal",
+            "node 1 answers within TIME",
+            "node 1 catches up within TIME",
+        ] {
+            let with = |limit: &str| template.replace("TIME", limit);
+            let refusal = parse(DAY, &with("97s")).unwrap_err();
+            assert!(refusal.ends_with("or add `on the day's clock`"), "{refusal}");
+            assert!(parse(DAY, &with("96999ms")).is_ok() && parse("", &with("1h")).is_ok());
+
+            for clock in ["day", "community"] {
+                let on_clock = |limit| format!("{} on the {clock}'s clock", with(limit));
+                let case = parse(DAY, &on_clock("15m")).unwrap();
+                assert_eq!(case.expect[0].to_string(), on_clock("15m"));
+                assert_eq!(case.to_toml(), parse(DAY, &with("1s")).unwrap().to_toml());
+
+                assert!(parse(DAY, &on_clock("25h")).unwrap_err().ends_with("shorten it"));
+                assert!(
+                    parse("", &on_clock("15m"))
+                        .unwrap_err()
+                        .contains("needs the scenario's day")
+                );
+            }
+        }
     }
 }

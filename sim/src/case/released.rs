@@ -6,6 +6,7 @@ use std::path::Path;
 
 use server::byzantine::ByzantineConfig;
 
+use super::read::{self, PlainDefaults};
 use super::report::Report;
 use super::settings::NodeSettings;
 use super::{CaseError, Expect, RunSpec};
@@ -176,14 +177,16 @@ impl Default for Case {
     }
 }
 
-/// Reads and parses a case file.
+/// Reads and parses a case file; see [`parse`].
 pub fn load(path: &Path) -> Result<Case, CaseError> {
-    Case::of_file(&path.display().to_string(), RunSpec::load(path)?)
+    parse(&path.display().to_string(), &read::read_file(path)?)
 }
 
-/// Parses a case from `text`. `file` is the name to use in errors.
+/// Parses a case from `text`. `file` is the name to use in errors. Unlike the commands, it gives every file
+/// without `rules` the oldest ones, and drawn settings.
 pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
-    Case::of_file(file, RunSpec::parse(file, text)?)
+    let case = read::parse(file, text, None, &[], PlainDefaults::Released)?;
+    Case::of_file(file, case)
 }
 
 impl Expect {

@@ -126,13 +126,12 @@ impl RunSpec {
         self.steps.iter().filter(is_beyond).count() as u64
     }
 
-    fn describe_timing(&self) -> String {
+    /// Returns `None` for the default timing.
+    fn describe_timing(&self) -> Option<String> {
         let Some(timing) = self.timing else {
-            if self.is_wide_area() {
-                return "The timing is \"wan\", because a fault sets a round trip, delay, packet loss or bandwidth. A failover then takes seconds; \
-                        `network = \"lan\"` keeps the short timeouts.".to_owned();
-            }
-            return "The timing is \"lan\", the default.".to_owned();
+            let implied = "The timing is \"wan\", because a fault sets a round trip, delay, packet loss or bandwidth. A failover then takes seconds; \
+                           `network = \"lan\"` keeps the short timeouts.";
+            return self.is_wide_area().then(|| implied.to_owned());
         };
 
         let is_same =
@@ -146,12 +145,12 @@ impl RunSpec {
         if percent > 100 {
             text += &format!(" With it, the promises of progress allow {percent} % of their usual time.");
         }
-        text
+        Some(text)
     }
 
     /// Sentences about the cluster's timing.
     pub(crate) fn timing_notes(&self) -> Vec<String> {
-        let mut notes = vec![self.describe_timing()];
+        let mut notes = Vec::from_iter(self.describe_timing());
         if self.lines_beyond_timing() > 0 {
             notes.push(
                 "A fault makes the network worse than this timing supports, so no progress is promised while it lasts. \

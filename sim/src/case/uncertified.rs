@@ -5,6 +5,7 @@ use std::ops::Range;
 use checkers::oracle::book::quorum;
 use serde::Serialize;
 
+use super::waits::certified_index;
 use crate::faults::timeline::{Event, EventKind, Topology};
 
 /// A seal that has waited for less than this, among enough voters, was only about to be certified.
@@ -27,8 +28,8 @@ impl Uncertified {
         let mut topology = None;
         let mut blocks = Vec::new();
         for event in events.iter().take_while(|event| event.at_ms < lasts.end) {
+            certified = certified.max(certified_index(event).unwrap_or(0));
             match &event.what {
-                EventKind::Certified(index, _) => certified = certified.max(*index),
                 EventKind::Topology(now) => topology = Some(&**now),
                 EventKind::NewestBlock { index, new_seals, .. }
                     if *new_seals > 0 && event.at_ms >= lasts.start =>
@@ -42,8 +43,7 @@ impl Uncertified {
         let &(first_ms, ..) = blocks.first()?;
         let &(_, newest, _) = blocks.last()?;
         let why = topology.and_then(lack_of_signers);
-        let covers_all =
-            |event: &&Event| matches!(event.what, EventKind::Certified(index, _) if index >= newest);
+        let covers_all = |event: &&Event| certified_index(event) >= Some(newest);
         (why.is_some() || first_ms + USUAL_WAIT_MS <= lasts.end).then(|| Uncertified {
             seals: blocks.iter().map(|(.., seals)| seals).sum(),
             certified_ms: events.iter().find(covers_all).map(|event| event.at_ms),

@@ -84,7 +84,13 @@ impl RunSpec {
         if !self.expect.is_empty() {
             line(format_args!("expect = ["));
             for expect in &self.expect {
-                line(format_args!("    {},", quoted(&expect.to_string())));
+                // A saved trade has no day, and so no clock.
+                let written = if self.trade.is_some() {
+                    expect.in_virtual_time()
+                } else {
+                    expect
+                };
+                line(format_args!("    {},", quoted(&written.to_string())));
             }
             line(format_args!("]"));
         }

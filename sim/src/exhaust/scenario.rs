@@ -125,7 +125,7 @@ impl Template {
         let of_trade = given
             .expect
             .iter()
-            .filter(|expect| matches!(expect, Expect::Community(_)));
+            .filter(|expect| matches!(expect.in_virtual_time(), Expect::Community(_)));
         let case = RunSpec {
             title: given.title.clone(),
             seed: seed.unwrap_or(given.seed),

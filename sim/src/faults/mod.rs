@@ -386,7 +386,9 @@ impl fmt::Display for Fault {
             Fault::Crash { node, silent, loss } => {
                 let how = if *silent { "loses power" } else { "is killed" };
                 match loss {
-                    Some(loss) => write!(f, "n{node} {how}; unsynced writes lost: {loss:?}"),
+                    Some(Loss::Everything) => write!(f, "n{node} {how}; all unsynced writes are lost"),
+                    Some(Loss::Some) => write!(f, "n{node} {how}; some unsynced writes are lost"),
+                    Some(Loss::Nothing) => write!(f, "n{node} {how}; no unsynced write is lost"),
                     None => write!(f, "n{node} {how}; the page cache survives"),
                 }
             }

@@ -1,8 +1,10 @@
 //! How a report gives a moment of a run: in virtual seconds, or in a scenario with a `day` as that day's
-//! time. Waits are always virtual.
+//! time. The waits of a day are given on both clocks.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
+
+use formatting::short_decimal;
 
 use super::clock::Clock;
 use super::duration::duration;
@@ -54,6 +56,11 @@ impl Moments {
         }
     }
 
+    /// A wait or a limit as a scenario would write it: `12s`, or `12s (3h on the day's clock)`.
+    pub(crate) fn length(&self, ms: u64) -> String {
+        format!("{}{}", duration(ms), self.on_day_clock(ms))
+    }
+
     /// The labels of the day's whole hours within a window, for a time axis.
     pub(crate) fn hours(&self, window: &RangeInclusive<u64>) -> Vec<(u64, String)> {
         let Some(clock) = &self.0 else {
@@ -71,6 +78,32 @@ impl MomentFormat for Moments {
     fn moment(&self, at_ms: u64) -> String {
         self.at(at_ms)
     }
+
+    fn on_day_clock(&self, ms: u64) -> String {
+        match &self.0 {
+            Some(clock) => format!(" ({} on the day's clock)", in_hours(clock.to_community(ms))),
+            None => String::new(),
+        }
+    }
+}
+
+/// A length such as `2h 5m 0.9s`, without the parts that are 0.
+fn in_hours(ms: u64) -> String {
+    let hours = ms / 3_600_000;
+    let minutes = ms / 60_000 % 60;
+    let rest_ms = ms % 60_000;
+
+    let mut parts = Vec::new();
+    if hours > 0 {
+        parts.push(format!("{hours}h"));
+    }
+    if minutes > 0 {
+        parts.push(format!("{minutes}m"));
+    }
+    if rest_ms > 0 || parts.is_empty() {
+        parts.push(format!("{}s", short_decimal(rest_ms, 3, 0)));
+    }
+    parts.join(" ")
 }
 
 #[cfg(test)]
@@ -94,5 +127,15 @@ mod tests {
         assert_eq!(others, ["00:00 - 0.500 s", "00:00:09", "24:00 + 0.250 s"]);
         assert_eq!(moments.starting_at(0).at(4_000), "01:00");
         assert_eq!(Moments::default().at(48_000), "48.000 s");
+    }
+
+    #[test]
+    fn a_length_is_given_on_both_clocks_of_a_day() {
+        let moments = Moments::on(Clock::new(1, (0..1_440).step_by(15).collect(), 1_000));
+        for (ms, on_clock) in [(0, "0s"), (1, "0.9s"), (12_000, "3h"), (4_101, "1h 1m 30.9s")] {
+            let expected = format!("{} ({on_clock} on the day's clock)", duration(ms));
+            assert_eq!(moments.length(ms), expected);
+        }
+        assert_eq!(Moments::default().length(1_500), "1500ms");
     }
 }

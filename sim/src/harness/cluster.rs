@@ -4,7 +4,7 @@
 //! - Each node's process samples its own state into the [`ClusterView`].
 //! - Nodes with a correct ledger must have the same running digest at the same log index, and must raise no
 //!   alarm. A node with a corrupt ledger is compared with them, never the reverse, and must raise one in
-//!   time.
+//!   time. A node that forges the log is compared with none, because it sends the others different entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -130,7 +130,7 @@ impl ClusterView {
 
     /// Checks that a node's applied index never decreases and that all nodes have the same state at the same
     /// index.
-    fn observe(&mut self, node: u64, applied: Option<u64>, state: String) {
+    pub(super) fn observe(&mut self, node: u64, applied: Option<u64>, state: String) {
         let Some(applied) = applied else { return };
 
         let before = self.applied.insert(node, applied);
@@ -542,6 +542,7 @@ impl LastRecorded {
 struct Sampler<'a> {
     node: u64,
     is_corrupt: bool,
+    forges_log: bool,
     gateway: &'a Gateway,
     view: &'a Shared,
     recorded: LastRecorded,
@@ -569,7 +570,7 @@ impl Sampler<'_> {
         let mut view = self.view.lock();
         if self.is_corrupt {
             view.observe_corrupt(node, applied, &state.to_string(), has_alarm);
-        } else if self.compared != Some((applied, state)) {
+        } else if !self.forges_log && self.compared != Some((applied, state)) {
             self.compared = Some((applied, state));
             view.observe(node, applied, state.to_string());
         }
@@ -579,7 +580,7 @@ impl Sampler<'_> {
         };
         view.leaders.insert(node, leadership);
 
-        if has_alarm && !self.is_corrupt {
+        if has_alarm && !self.is_corrupt && !self.forges_log {
             let what = format!(
                 "n{node} is healthy, but raised an alarm: {}",
                 status.alarms.join("; ")
@@ -603,6 +604,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     }
 
     let is_corrupt = has_corrupt_ledger(&config);
+    let forges_log = config.falsify.is_some_and(|how| how.what.forges_log());
     view.lock().note_start(&config);
 
     let synced = machine.disk.synced();
@@ -625,6 +627,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     let mut sampler = Sampler {
         node: id,
         is_corrupt,
+        forges_log,
         gateway: &gateway,
         view: &view,
         recorded: LastRecorded::default(),

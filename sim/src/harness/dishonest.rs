@@ -1,15 +1,15 @@
 //! Observes what a node achieves that forges the snapshots or the log entries that it sends.
 //!
 //! Its own ledger is correct, so the others' are compared with it. A forged log breaks the assumptions of all
-//! other checkers, and a run with one has only these.
+//! other checkers, and a run with one has only these and the honest nodes' agreement.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use checkers::Violation;
 use checkers::consensus::raft::Finding;
 use checkers::signatures::chains::Chains;
 use checkers::{wal, wording};
-use ledger::{Digest, Ledger};
+use ledger::Ledger;
 use server::gateway::{Backend as _, Gateway};
 
 use crate::case::RunSpec;
@@ -144,7 +144,6 @@ impl Dishonest {
         let clocks = world.nodes().iter().map(|host| host.clock().now_ms());
         let latest_clock_ms = clocks.max().unwrap_or(0);
 
-        let mut first_seen = BTreeMap::new();
         let mut uncertified = Vec::new();
         for &(node, gateway) in honest {
             if let Some(alarm) = gateway.status().alarms.first() {
@@ -170,7 +169,7 @@ impl Dishonest {
 
             let blocks = ledger.blocks(0, usize::MAX);
             uncertified.push(blocks.filter(|block| !block.certified).count());
-            self.check_blocks(node, &ledger, honest, &mut first_seen, found);
+            self.check_blocks(&ledger, honest, found);
         }
         self.uncertified = uncertified.into_iter().min().unwrap_or(0);
 
@@ -186,30 +185,13 @@ impl Dishonest {
         }
     }
 
-    /// Compares a node's blocks with those of the other honest nodes, and checks the newest for which a
-    /// forger could present a certificate. `first_seen` has, by index, the first node of this sample that had
-    /// a block there, and that block's digest.
-    fn check_blocks(
-        &mut self,
-        node: u64,
-        ledger: &Ledger,
-        honest: &[(u64, &Gateway)],
-        first_seen: &mut BTreeMap<u64, (u64, Digest)>,
-        found: &mut Vec<Finding>,
-    ) {
+    /// Checks the newest of a node's blocks for which a forger could present a certificate.
+    fn check_blocks(&mut self, ledger: &Ledger, honest: &[(u64, &Gateway)], found: &mut Vec<Finding>) {
         let mut certifiable = None;
         for block in ledger.blocks(0, usize::MAX) {
             let index = block.header.index;
             self.compared.insert(index);
             self.chains.add(index, block.digest.0, block.header.previous.0);
-
-            let (other, digest) = *first_seen.entry(index).or_insert((node, block.digest));
-            if digest != block.digest {
-                found.push((
-                    "agreement",
-                    format!("block {index} differs between n{other} and n{node}"),
-                ));
-            }
 
             // A forger can add its own signature to any header, and those that it received but never logged.
             let mut signers: BTreeSet<u64> = honest.iter().map(|(node, _)| *node).collect();
@@ -234,7 +216,7 @@ impl Dishonest {
         report.count(REFUSED, refused.count() as u64);
 
         let checkers: &[&'static str] = if self.forges_log {
-            &["forgery", "agreement", "one history"]
+            &["forgery", "one history"]
         } else if self.forgers.is_empty() {
             &[]
         } else {

@@ -287,16 +287,27 @@ impl<'a> Run<'a> {
 
     /// Runs a case whose leader forges the log to its end, without the final checks; see [`Dishonest`].
     fn with_forged_log(mut self) -> io::Result<RunReport> {
+        let forgers = self.case.log_forgers();
         let mut violations = Vec::new();
+        let mut have_disagreed = false;
         while self.world.now_ms() < self.case.duration_ms {
             self.world.step()?;
             let has_leader = || self.view.lock().leader().is_some();
             violations.extend(self.programs.step(&self.world, has_leader)?);
-            self.observer.look_at_topology(&self.world);
             violations.extend(self.dishonest.look(&self.world, &self.view.lock()));
+
+            // Nodes that have diverged differ at every later entry too.
+            let disagreement = self.observer.look_at_forged_log(&self.world, &forgers);
+            if !have_disagreed {
+                have_disagreed = disagreement.is_some();
+                violations.extend(disagreement);
+            }
         }
 
         let mut result = self.begin_report();
+        result
+            .report
+            .add_evidence(self.observer.evidence_of_forged_log(&forgers));
         result.report.violations = violations;
         Ok(result)
     }

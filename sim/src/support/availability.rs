@@ -1,28 +1,27 @@
 //! What faults cost the clients of a run, and the worst of many runs.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use checkers::wording::nodes;
+use checkers::wording::{counted, nodes};
 use serde::{Deserialize, Serialize};
 
 /// The names of the kinds of [`Wait`].
 const OUTAGE: &str = "longest wait for the cluster to confirm any write";
 const OWN_CLIENTS: &str = "longest wait of the run's own clients for the cluster to confirm any write";
-const CERTIFICATE: &str = "longest wait for a certificate after a seal";
+const CERTIFICATE: &str = "longest wait for a certificate";
 
-/// How a report gives a moment of a run.
+/// How a report gives the moments and waits of a run.
 pub(crate) trait MomentFormat {
     fn moment(&self, at_ms: u64) -> String;
+
+    /// What follows a length in virtual time: that on the day's clock in parentheses, or nothing.
+    fn on_day_clock(&self, ms: u64) -> String;
 }
 
 /// Formats a time as seconds with three decimals.
 pub(crate) fn seconds(ms: u64) -> String {
     format!("{}.{:03} s", ms / 1_000, ms % 1_000)
 }
-
-const TEST_WRITES: &str =
-    "test writes measured that to within 100 ms; they add load, so a run without them can differ";
 
 /// Replaces the wait of a trade's own clients, which is mostly the pause between their writes.
 const NOT_MEASURED: &str = "the outage was not measured; `test_writes = true` does that";
@@ -48,18 +47,18 @@ impl Wait {
     }
 
     fn describe(self, moments: &impl MomentFormat) -> String {
-        format!("{}, {}", seconds(self.ms), self.period(moments))
+        format!(
+            "{}{}, {}",
+            seconds(self.ms),
+            moments.on_day_clock(self.ms),
+            self.period(moments)
+        )
     }
 
     fn period(self, moments: &impl MomentFormat) -> String {
         let until = if self.ongoing { " to the end" } else { "" };
         format!("from {}{until}", moments.moment(self.from_ms))
     }
-}
-
-/// The first of the longest waits.
-pub(crate) fn longest(waits: &[Wait]) -> Option<Wait> {
-    waits.iter().copied().min_by_key(|wait| Reverse(wait.ms))
 }
 
 /// A time in which one node confirmed none of its clients' writes.
@@ -77,7 +76,7 @@ pub(crate) struct Warning {
     pub(crate) count: u64,
 }
 
-/// A run's availability before its final checks.
+/// A run's availability. A wait that began before the final checks counts in full.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Availability {
     /// `None` if no client wrote.
@@ -117,9 +116,6 @@ impl Availability {
             )),
             None => {}
         }
-        if self.test_writes && self.longest_outage.is_some() {
-            lines.push(TEST_WRITES.to_owned());
-        }
 
         if let Some(WaitAtNode { node, wait }) = self.longest_cut_off_wait {
             lines.push(format!(
@@ -128,25 +124,39 @@ impl Availability {
             ));
         }
         match self.longest_certificate_wait {
-            Some(wait) if self.is_real => lines.push(format!(
-                "{CERTIFICATE}: up to {} ms, {}",
+            Some(wait) if self.is_real && !wait.ongoing => lines.push(format!(
+                "{CERTIFICATE}: up to {} ms{}, {}",
                 wait.ms,
+                moments.on_day_clock(wait.ms),
                 wait.period(moments)
             )),
             Some(wait) => lines.push(format!("{CERTIFICATE}: {}", wait.describe(moments))),
             None => {}
         }
 
-        lines.push(format!("elections, including the first: {}", self.elections));
+        lines.push(counted(self.elections, "election(s)"));
         if let Some(Warning { message, count }) = &self.commonest_warning {
-            let message = message.replace(char::is_control, " ");
             lines.push(format!(
-                "most frequent warning in the nodes' logs: {message} ({count} ×)"
+                "most frequent warning in the nodes' logs: {} ({count} ×)",
+                first_clause(message).replace(char::is_control, " ")
             ));
-        } else if !self.is_real {
-            lines.push("the nodes logged no warning".to_owned());
         }
         lines
+    }
+}
+
+/// The part of a node's warning that says what happened. The rest advises its operator, and a simulated node
+/// has none.
+fn first_clause(message: &str) -> &str {
+    let ends = [". ", "; ", ": "]
+        .into_iter()
+        .filter_map(|mark| message.find(mark));
+    let clause = &message[..ends.min().unwrap_or(message.len())];
+
+    // The end may lie within a parenthesis.
+    match clause.rsplit_once(" (") {
+        Some((before, within)) if !within.contains(')') => before,
+        _ => clause,
     }
 }
 
@@ -201,9 +211,6 @@ impl Worst {
                 outage_name(self.test_writes),
                 wait.describe(moments)
             ));
-            if self.test_writes {
-                lines.push(TEST_WRITES.to_owned());
-            }
         }
 
         if let Some(WaitOfRun { run, wait }) = &self.longest_certificate_wait {
@@ -216,6 +223,24 @@ impl Worst {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_warning_is_reported_without_its_advice() {
+        for (message, clause) in [
+            ("no connection to a peer", "no connection to a peer"),
+            (
+                "the log is full (3 GB); run `gridseal compact`",
+                "the log is full (3 GB)",
+            ),
+            (
+                "1 asset is held (\"pv\": late). `gridseal seal` says why",
+                "1 asset is held",
+            ),
+            ("this node was removed: stop it", "this node was removed"),
+        ] {
+            assert_eq!(first_clause(message), clause);
+        }
+    }
 
     #[test]
     fn the_worst_run_is_the_same_in_any_order() {

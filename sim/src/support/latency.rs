@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::availability::MomentFormat;
+
 /// The interval at which real processes are asked for their blocks and certificates.
 pub(crate) const POLL_INTERVAL_MS: u64 = 100;
 
@@ -54,14 +56,15 @@ impl Distribution {
         }
     }
 
-    fn line(&self, what: &str) -> Option<String> {
-        let median_ms = self.median_ms?;
-        let p95_ms = self.p95_ms?;
+    fn line(&self, what: &str, moments: &impl MomentFormat) -> Option<String> {
+        let length = |ms: u64| format!("{ms} ms{}", moments.on_day_clock(ms));
+        let median = length(self.median_ms?);
+        let p95 = length(self.p95_ms?);
         let count = self.count;
         Some(match self.resolution_ms {
-            None => format!("{what}: median {median_ms} ms, 95th percentile {p95_ms} ms, of {count}"),
+            None => format!("{what}: median {median}, 95th percentile {p95}, of {count}"),
             Some(ms) => format!(
-                "{what}: median up to {median_ms} ms, 95th percentile up to {p95_ms} ms, of {count}; the nodes were polled every {ms} ms"
+                "{what}: median up to {median}, 95th percentile up to {p95}, of {count}; the nodes were polled every {ms} ms"
             ),
         })
     }
@@ -92,10 +95,10 @@ impl Latency {
     }
 
     /// One line for each kind that has samples.
-    pub(crate) fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self, moments: &impl MomentFormat) -> Vec<String> {
         let lines = [
-            self.write.line("meter values"),
-            self.certificate.line("certificates"),
+            self.write.line("meter values", moments),
+            self.certificate.line("certificates", moments),
         ];
         lines.into_iter().flatten().collect()
     }
@@ -110,7 +113,9 @@ mod tests {
         let polled = Distribution::from_iter([0, 0, 103]).polled();
         assert_eq!(polled.samples_ms, [100, 100, 200]);
         assert_eq!(
-            polled.line("certificates").unwrap(),
+            polled
+                .line("certificates", &crate::faults::moments::Moments::default())
+                .unwrap(),
             "certificates: median up to 100 ms, 95th percentile up to 200 ms, of 3; the nodes were polled every 100 ms"
         );
     }

@@ -10,11 +10,9 @@ use super::trade_findings;
 use crate::case::agreement::{Agreement, AroundFault, Blocks, Newest};
 use crate::case::assessment::{Assessment, Missed};
 use crate::case::related::{self, Line};
-use crate::case::settings;
 use crate::case::verdict::Verdict;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::EventKind;
-use crate::support::latency::Latency;
 use crate::support::trace::Origin;
 
 /// Follows the number of deliveries that were compared.
@@ -111,21 +109,18 @@ pub(crate) fn sections(assessment: &Assessment, detail: Detail) -> String {
     out
 }
 
-/// Names the rules in force at the end, in a run that has a ledger.
+/// Names the rules in force at the end, unless they are the current ones.
 fn rules(assessment: &Assessment) -> String {
     match assessment.report.counts.get("rules") {
-        None | Some(0) => String::new(),
-        Some(rules) if *rules == u64::from(NEWEST) => {
-            format!("The cluster used the current settlement rules (version {rules}).\n\n")
+        Some(rules) if (1..u64::from(NEWEST)).contains(rules) => {
+            format!("The cluster used older settlement rules (version {rules}).\n\n")
         }
-        Some(rules) => format!(
-            "The cluster used older settlement rules (version {rules}). To test the current ones, write `rules = {NEWEST}` at the top of a scenario.\n\n"
-        ),
+        _ => String::new(),
     }
 }
 
 fn line(what: &str, verdict: &Verdict) -> String {
-    format!("{} {what}: {}", verdict.mark(), shortened(&verdict.detail(), 400))
+    format!("{} {what}: {}", verdict.mark(), shortened(&verdict.detail(), 500))
 }
 
 /// Counts the guarantees by verdict.
@@ -218,19 +213,18 @@ pub(super) fn alarms(assessment: &Assessment) -> Vec<String> {
 pub(super) const LATENCY: &str = "Latency";
 
 pub(super) fn latency(assessment: &Assessment) -> Vec<String> {
-    assessment.latency.iter().flat_map(Latency::lines).collect()
+    let latency = assessment.latency.iter();
+    latency
+        .flat_map(|latency| latency.lines(&assessment.moments))
+        .collect()
 }
 
 /// The heading of [`drawn_settings`].
 pub(super) const SETTINGS: &str = "Settings that the seed chose";
 
-/// The settings that differ from a real node's, and how to avoid that.
+/// The settings that differ from a real node's.
 pub(super) fn drawn_settings(assessment: &Assessment) -> Vec<String> {
-    let mut lines = Vec::from_iter(assessment.drawn_settings.iter().map(ToString::to_string));
-    if !lines.is_empty() {
-        lines.push(settings::ADVICE.to_owned());
-    }
-    lines
+    Vec::from_iter(assessment.drawn_settings.iter().map(ToString::to_string))
 }
 
 /// What each PPA delivered, if they are the scenario's own or there are only a few.
@@ -249,7 +243,7 @@ pub(super) fn trades(assessment: &Assessment) -> Vec<String> {
 
 fn agreement_tables(assessment: &Assessment, agreement: &Agreement) -> Vec<String> {
     let moments = &assessment.moments;
-    let mut lines = table_legend(assessment, agreement);
+    let mut lines = alarmed_nodes(assessment, agreement);
     for fault in &agreement.faults {
         lines.push(fault_heading(fault, moments));
         lines.extend(aligned(&fault_table(fault, moments)));
@@ -281,7 +275,7 @@ pub(super) fn agreement_summary(assessment: &Assessment) -> Vec<String> {
         left_out => format!("apart from {}, the nodes", wording::nodes(left_out)),
     };
     lines.extend(match assessment.nodes_agree() {
-        _ if !assessment.has_ledger() => None,
+        _ if !assessment.report.has_ledger() => None,
         Some(true) => Some(format!(
             "{which} agree: each computed the seals itself, and got the same results"
         )),
@@ -292,26 +286,11 @@ pub(super) fn agreement_summary(assessment: &Assessment) -> Vec<String> {
     lines
 }
 
-/// Explains the cells of the tables, if they have deliveries or alarms.
-pub(super) fn table_legend(assessment: &Assessment, agreement: &Agreement) -> Vec<String> {
-    let mut lines = Vec::new();
-    if agreement
-        .at_end
-        .values()
-        .any(|newest| newest.delivered_wh.is_some())
-    {
-        lines.push(
-            "the tables show each node's newest block of seals, the start of its hash, and the energy that PPAs had delivered".to_owned(),
-        );
-    }
-
-    for (node, _) in agreement.at_end.iter().filter(|(_, newest)| newest.alarm) {
-        lines.push(format!(
-            "ALARM on n{node}: {}",
-            assessment.meaning_of_alarm(*node)
-        ));
-    }
-    lines
+/// Says what each alarm in the tables means for its node.
+pub(super) fn alarmed_nodes(assessment: &Assessment, agreement: &Agreement) -> Vec<String> {
+    let alarmed = agreement.at_end.iter().filter(|(_, newest)| newest.alarm);
+    let lines = alarmed.map(|(node, _)| format!("ALARM on n{node}: {}", assessment.meaning_of_alarm(*node)));
+    lines.collect()
 }
 
 /// A fault, its duration, and how many seals were made during it.

@@ -25,6 +25,7 @@ pub(crate) fn print(
     let file = file.display().to_string();
     let title = &case.title;
     notes.extend(case.notes(&run.report));
+    notes.extend(case.advice());
     if as_json {
         outln!(
             "{}",
@@ -48,7 +49,9 @@ pub(crate) fn print(
     } else if !case.about.is_empty() {
         outln!("{}", case.about.trim_end());
     }
-    outln!("\n{}", notes.join("\n"));
+    if !notes.is_empty() {
+        outln!("\n{}", notes.join("\n"));
+    }
     outln!("\n{}", findings::render(&assessment, detail));
     assessment.ok
 }

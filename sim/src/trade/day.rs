@@ -8,7 +8,7 @@ use toml::{Spanned, Value};
 
 use super::mistake::Mistake;
 use super::{EPOCH_INTERVAL_MS, FaultOnClock};
-use crate::faults::clock::{Clock, is_time_of_day, read_day_value, read_times};
+use crate::faults::clock::{Clock, LimitOnClock, is_time_of_day, read_day_value, read_times};
 use crate::faults::duration::read_duration;
 use crate::faults::moments::Moments;
 use crate::faults::syntax::Step;
@@ -93,7 +93,7 @@ impl Day {
     /// Says how the report's epochs and seconds relate to the day.
     pub(super) fn note(&self) -> String {
         format!(
-            "The epochs 1 to {} are the quarter-hours of {} in {}. Each lasts one second, so an hour lasts four. Waits are given in those virtual seconds.",
+            "The epochs 1 to {} are the quarter-hours of {} in {}. Each lasts one second, so an hour lasts four.",
             self.epochs(),
             self.date,
             self.zone
@@ -113,6 +113,15 @@ pub(crate) fn to_virtual_step(day: Option<&Day>, step: &Step) -> Result<Step, St
     }
     let (step, _) = required(day, "a time of day")?.clock.to_virtual_step(step)?;
     Ok(step)
+}
+
+/// Rewrites an expectation in virtual time, if its limit is on the day's clock.
+pub(crate) fn to_virtual_limit(day: Option<&Day>, sentence: &str) -> Result<Option<String>, String> {
+    let Some(on_clock) = LimitOnClock::find(sentence) else {
+        return Ok(None);
+    };
+    let day = required(day, "a limit on a clock")?;
+    on_clock.in_virtual_time(&day.clock).map(Some)
 }
 
 /// Describes a step if its length is on the day's clock. `in_virtual_time` is the result of

@@ -26,6 +26,8 @@ use crate::faults::moments::Moments;
 
 /// The time from one epoch's meter values to the next.
 pub(crate) const EPOCH_INTERVAL_MS: u64 = 1_000;
+/// The time from an epoch's meter values to its seal.
+const SEAL_DELAY_MS: u64 = 500;
 /// How the names of the clients that send a trade's changes begin, and so the keys of their requests.
 pub(crate) const CHANGE_CLIENT: &str = "change";
 /// One GWh. Together with the limits of prices and of the lists' lengths, it keeps every sum within the
@@ -163,6 +165,11 @@ impl Trade {
     /// When an epoch's meter values are due.
     pub(crate) fn report_ms(&self, epoch: u64) -> u64 {
         self.start_ms + epoch * EPOCH_INTERVAL_MS
+    }
+
+    /// When an epoch's first seal is due.
+    pub(crate) fn seal_ms(&self, epoch: u64) -> u64 {
+        self.report_ms(epoch) + SEAL_DELAY_MS
     }
 
     /// When the last meter value or change is due. The scenario must last longer.

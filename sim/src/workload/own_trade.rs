@@ -28,8 +28,6 @@ use crate::trade::{CHANGE_CLIENT, Change, EPOCH_INTERVAL_MS, Trade};
 
 /// How long the creation of the PPAs waits for a node to be ready.
 const START_MS: u64 = 500;
-/// The time from an epoch's meter values to its seal.
-const SEAL_DELAY_MS: u64 = 500;
 /// How long a client waits for the response to its first attempt.
 const FIRST_TIMEOUT_MS: u64 = 2_000;
 
@@ -136,7 +134,7 @@ impl Client {
                 self.confirm(request).await?;
                 timeline::note(EventKind::ValuesConfirmed { epoch, due_ms, count });
             }
-            self.sleep_until(trade.report_ms(epoch) + SEAL_DELAY_MS).await;
+            self.sleep_until(trade.seal_ms(epoch)).await;
             self.confirm(Request::seal(epoch)).await?;
         }
 

@@ -1,10 +1,14 @@
-//! Computes the waits of a run's test writes. A tick waits until a test write of that or a later tick is
-//! confirmed.
+//! Finds the periods in which writes waited for the cluster. A tick waits until a test write of that or a
+//! later tick is confirmed, and a run's own clients wait until any of their writes is.
 
 use std::collections::BTreeSet;
 
-use crate::faults::timeline::{Event, EventKind};
+use super::sidelined::Write;
+use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
 use crate::support::availability::Wait;
+
+/// After a failed write, clients count as still trying if one of them sends another within this time.
+const RETRY_MS: u64 = 5_000;
 
 pub(in crate::case) fn has_test_writes(events: &[Event]) -> bool {
     events
@@ -45,6 +49,66 @@ pub(in crate::case) fn tick_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
     waits
 }
 
+/// What happens to a write. Of simultaneous steps, the earlier variant comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Step {
+    Sent,
+    Failed,
+    Acknowledged,
+}
+
+/// The clients' writes, each with the time and the kind of its end.
+pub(super) fn endings(writes: &[Write]) -> impl Iterator<Item = (&Attempt, u64, Step)> {
+    writes.iter().filter_map(|(ended_ms, attempt)| {
+        let ending = match attempt.heard {
+            AttemptResult::Done => Step::Acknowledged,
+            AttemptResult::Refused(429 | 500.., _) | AttemptResult::Unsure(_) | AttemptResult::NoResponse => {
+                Step::Failed
+            }
+            // The request itself was wrong.
+            AttemptResult::Refused(..) => return None,
+        };
+        Some((attempt, *ended_ms, ending))
+    })
+}
+
+/// The periods before `end_ms` in which clients tried to write and no write was acknowledged.
+pub(in crate::case) fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
+    let steps = endings(writes)
+        .flat_map(|(attempt, ended_ms, ending)| [(attempt.asked_ms, Step::Sent), (ended_ms, ending)]);
+    let mut steps = Vec::from_iter(steps);
+    steps.retain(|(at_ms, _)| *at_ms < end_ms);
+    steps.sort_unstable();
+    let mut outages = Vec::new();
+    let mut since_ms = None;
+    let mut open = 0_u64;
+    let mut previous_ms = 0;
+    for (at_ms, step) in steps {
+        if open == 0 && at_ms > previous_ms + RETRY_MS {
+            outages.extend(
+                since_ms
+                    .take()
+                    .map(|since_ms| Wait::between(since_ms, previous_ms, false)),
+            );
+        }
+        let began_ms = *since_ms.get_or_insert(at_ms);
+        open = if step == Step::Sent {
+            open + 1
+        } else {
+            open.saturating_sub(1)
+        };
+        if step == Step::Acknowledged {
+            outages.push(Wait::between(began_ms, at_ms, false));
+            since_ms = (open > 0).then_some(at_ms);
+        }
+        previous_ms = at_ms;
+    }
+    let ongoing = open > 0 || end_ms <= previous_ms + RETRY_MS;
+    let until_ms = if ongoing { end_ms } else { previous_ms };
+    outages.extend(since_ms.map(|since_ms| Wait::between(since_ms, until_ms, ongoing)));
+    outages
+}
+
 pub(in crate::case) fn has_fault_before(events: &[Event], until_ms: u64) -> bool {
     steps_that_struck(events, until_ms)
         .iter()
@@ -71,10 +135,84 @@ pub(in crate::case) fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec
 
 #[cfg(test)]
 mod tests {
+    use super::AttemptResult::{Done, NoResponse, Refused};
     use super::EventKind::{TickConfirmed, TickSent};
     use super::*;
     use crate::faults::Fault;
     use crate::support::trace::Origin;
+
+    /// The longest outage of writes with these starts, ends and results, as far as it was known at 60 s.
+    fn outage(writes: &[(u64, u64, AttemptResult)]) -> Option<Wait> {
+        let write = |(asked_ms, at_ms, heard): &(u64, u64, AttemptResult)| {
+            let attempt = Attempt {
+                key: String::new(),
+                node: 1,
+                action: "balancing.addSettlement".into(),
+                asked_ms: *asked_ms,
+                heard: heard.clone(),
+            };
+            (*at_ms, attempt)
+        };
+        let outages = outages(&Vec::from_iter(writes.iter().map(write)), 60_000);
+        outages.into_iter().max_by_key(|wait| wait.ms)
+    }
+
+    #[test]
+    fn an_outage_lasts_while_clients_try_and_ends_with_any_acknowledgement() {
+        for (writes, expected) in [
+            (vec![], None),
+            (vec![(10, 900, Refused(409, String::new()))], None),
+            // Idle clients are no outage, even after a failure.
+            (
+                vec![(0, 5, Done), (30_000, 30_008, Done)],
+                Some(Wait::between(30_000, 30_008, false)),
+            ),
+            (
+                vec![(100, 300, NoResponse), (30_000, 30_008, Done)],
+                Some(Wait::between(100, 300, false)),
+            ),
+            (vec![(100, 300, NoResponse)], Some(Wait::between(100, 300, false))),
+            // The pauses between retries count.
+            (
+                vec![
+                    (100, 101, NoResponse),
+                    (3_000, 3_001, NoResponse),
+                    (6_000, 6_010, Done),
+                ],
+                Some(Wait::between(100, 6_010, false)),
+            ),
+            (
+                vec![(1_000, 1_005, Done), (0, 4_000, NoResponse), (3_990, 4_000, Done)],
+                Some(Wait::between(1_005, 4_000, false)),
+            ),
+            (
+                vec![(7_000, 61_000, Done), (61_000, 200_000, Done)],
+                Some(Wait::between(7_000, 60_000, true)),
+            ),
+        ] {
+            assert_eq!(outage(&writes), expected, "{writes:?}");
+        }
+    }
+
+    #[test]
+    fn a_fault_that_never_struck_is_no_step() {
+        let (due_ms, fault, who) = (1_000, Fault::CrashAtChange, Origin::World);
+        let injected = EventKind::Fault(fault.clone());
+        let events = [
+            (due_ms, injected),
+            (
+                9_000,
+                EventKind::Missed {
+                    due_ms,
+                    fault,
+                    why: "",
+                },
+            ),
+        ];
+        let events = events.map(|(at_ms, what)| Event { at_ms, who, what });
+        assert_eq!(steps_that_struck(&events[..1], 9_000).len(), 1);
+        assert_eq!(steps_that_struck(&events, 9_000), []);
+    }
 
     fn waits(fault_ms: u64) -> Vec<(u64, u64, bool)> {
         let mut events = [

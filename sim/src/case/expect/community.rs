@@ -26,6 +26,18 @@ pub(crate) enum Claim {
     Translated(Expect),
 }
 
+impl Expect {
+    /// This expectation, without its wording on the clock of a community or a day.
+    pub(crate) fn in_virtual_time(&self) -> &Expect {
+        if let Expect::Community(expectation) = self
+            && let Claim::Translated(translated) = &expectation.claim
+        {
+            return translated;
+        }
+        self
+    }
+}
+
 impl CommunityExpectation {
     pub(super) fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
         match &self.claim {
@@ -44,6 +56,8 @@ impl CommunityExpectation {
                     None => Verdict::NotChecked("the run produced no bills".into()),
                 }
             }
+            // A day's verdicts give both clocks anyway.
+            Claim::Translated(expect) if case.moments().has_day() => expect.verdict(case, report),
             Claim::Translated(expect) => {
                 let mut verdict = expect.verdict(case, report);
                 if let Verdict::Met(text) | Verdict::Violated(_, text) | Verdict::NotChecked(text) =

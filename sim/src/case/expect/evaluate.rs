@@ -10,7 +10,6 @@ use crate::case::RunSpec;
 use crate::case::roles::Roles;
 use crate::case::verdict::Verdict;
 use crate::faults::Fault;
-use crate::faults::duration::duration;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind, Role, Topology};
 use crate::support::trace::Origin;
@@ -100,133 +99,12 @@ pub(super) fn first_event(
     }
 }
 
-/// Checks that `node` responded to writes within `within_ms`. Writes whose deadline is after `end_ms` are
-/// ignored, because the final checks take nodes down on purpose.
-///
-/// A client may give up before the deadline. Its write is left out only if the node responded to another one
-/// in that time.
-pub(super) fn check_response_time(events: &[Event], node: u64, within_ms: u64, end_ms: u64) -> Verdict {
-    let responses = writes(events, node).filter(|(_, write)| write.heard != AttemptResult::NoResponse);
-    let responses_ms: Vec<u64> = responses.map(|(at_ms, _)| at_ms).collect();
-    let mut answered = 0;
-    let mut abandoned = 0;
-    let mut longest_ms = 0;
-    let mut undecided = None;
-    for (at_ms, write) in writes(events, node).filter(|(_, write)| write.asked_ms + within_ms <= end_ms) {
-        let waited_ms = at_ms.saturating_sub(write.asked_ms);
-        let subject = format!(
-            "{}, sent at {},",
-            write.key,
-            Moments::of(events).as_written(write.asked_ms)
-        );
-        let waited = duration(waited_ms);
-        if write.heard != AttemptResult::NoResponse {
-            if waited_ms > within_ms {
-                return Verdict::wrong(format!("{subject} waited {waited}"));
-            }
-            answered += 1;
-            longest_ms = waited_ms.max(longest_ms);
-        } else if waited_ms >= within_ms {
-            return Verdict::missing(format!("{subject} got no response in {waited}"));
-        } else if is_down(events, node, write.asked_ms) || is_down(events, node, at_ms) {
-            return Verdict::missing(format!("{subject} got no response, because the node was down"));
-        } else {
-            abandoned += 1;
-            let next = responses_ms.get(responses_ms.partition_point(|ms| *ms <= write.asked_ms));
-            if undecided.is_none() && next.is_none_or(|ms| *ms > write.asked_ms + within_ms) {
-                undecided = Some(format!(
-                    "{subject} ended without a response after {waited}, and the node answered no other write in time"
-                ));
-            }
-        }
-    }
-    let evidence = format!(
-        "{}, the longest wait {}",
-        counted(answered, "write(s)"),
-        duration(longest_ms)
-    );
-    match (undecided, answered, abandoned) {
-        (Some(why), _, _) => Verdict::NotChecked(why),
-        (None, 0, _) => Verdict::NotChecked("no client waited for the node's response to a write".into()),
-        (None, _, 0) => Verdict::Met(evidence),
-        (None, _, _) => Verdict::Met(format!(
-            "{evidence}; {abandoned} more were abandoned before the limit"
-        )),
-    }
-}
-
-/// Whether the node's process had ended by `at_ms`, and had not been restarted.
-fn is_down(events: &[Event], node: u64, at_ms: u64) -> bool {
-    let latest_first = events.iter().rev();
-    let mut own = latest_first.filter(|event| event.at_ms <= at_ms && event.who == Origin::Node(node));
-    own.find(|event| {
-        matches!(
-            event.what,
-            EventKind::Up | EventKind::Down | EventKind::Stopped(_)
-        )
-    })
-    .is_some_and(|event| event.what != EventKind::Up)
-}
-
 fn topology_at(events: &[Event], at_ms: u64) -> Topology {
     let latest = events.iter().rev().find_map(|event| match &event.what {
         EventKind::Topology(topology) if event.at_ms <= at_ms => Some(Topology::clone(topology)),
         _ => None,
     });
     latest.unwrap_or_default()
-}
-
-/// Checks that `node` reported as certified every block that any other node had reported [`GRACE_MS`]
-/// earlier, `within_ms` after its last start or after `hindered_until_ms`, whichever is later.
-pub(super) fn check_caught_up(
-    events: &[Event],
-    node: u64,
-    within_ms: u64,
-    hindered_until_ms: u64,
-    end_ms: u64,
-) -> Verdict {
-    // Ignore starts after the end, because the final checks may cut the node's power again.
-    let starts = events.iter().filter(|event| event.at_ms <= end_ms);
-    let starts = starts.filter(|event| (event.who, &event.what) == (Origin::Node(node), &EventKind::Up));
-    let up_ms = starts.map(|event| event.at_ms).next_back().unwrap_or(0);
-    let until_ms = up_ms.max(hindered_until_ms).saturating_add(within_ms);
-    let certified_index = |event: &Event| match event.what {
-        EventKind::Certified(index, _) => Some(index),
-        _ => None,
-    };
-    let newest = events
-        .iter()
-        .take_while(|event| event.at_ms + GRACE_MS <= until_ms)
-        .filter(|event| event.who != Origin::Node(node))
-        .filter_map(certified_index)
-        .max();
-    let own = events
-        .iter()
-        .take_while(|event| event.at_ms <= until_ms)
-        .filter(|event| event.who == Origin::Node(node) && event.at_ms >= up_ms)
-        .filter_map(certified_index)
-        .last();
-    let until = Moments::of(events).as_written(until_ms);
-    let is_cut_short = events.iter().any(|event| {
-        (event.who, &event.what) == (Origin::Node(node), &EventKind::Down)
-            && end_ms < event.at_ms
-            && event.at_ms <= until_ms
-    });
-    match (own, newest) {
-        (Some(own), _) if Some(own) >= newest => {
-            Verdict::Met(format!("it had certified block {own} by {until}"))
-        }
-        _ if is_cut_short => {
-            Verdict::NotChecked(format!("the final checks took the node down before {until}"))
-        }
-        (_, Some(newest)) => {
-            let own = own.map_or("none".to_owned(), |own| format!("block {own}"));
-            Verdict::wrong(format!(
-                "by {until} the node had certified {own}, other nodes block {newest}"
-            ))
-        }
-        (_, None) => Verdict::NotChecked(format!("no node had certified a block by {until}")),
-    }
 }
 
 /// Returns the leader at `at_ms` and the number of followers that it reaches.
@@ -260,47 +138,6 @@ pub(super) fn check_leads(events: &[Event], node: u64, at_ms: u64) -> Verdict {
         Ok((leader, _)) => Verdict::wrong(format!("n{leader} is the leader")),
         Err(why) => Verdict::missing(why),
     }
-}
-
-/// Checks that there was a leader at some moment within `ms` of the scenario's last heal. Without a heal, the
-/// time counts from the last restart, and without that from the scenario's end.
-pub(super) fn check_leader_after_heal(case: &RunSpec, events: &[Event], ms: u64) -> Verdict {
-    // The automatic heal at the end doesn't count as one of the scenario's heals, and the final checks after
-    // it cut power again.
-    let before_end = events.iter().take_while(|event| event.at_ms < case.duration_ms);
-    let heals =
-        before_end.filter(|event| matches!(event.what, EventKind::Fault(Fault::Heal | Fault::Ends(_))));
-    let healed_ms = heals.map(|event| event.at_ms).last();
-    let healed_ms = healed_ms
-        .or(last_restart_ms(events, case.duration_ms))
-        .unwrap_or(case.duration_ms);
-    let last_ms = healed_ms + ms;
-    let changes = events
-        .iter()
-        .filter(|event| matches!(event.what, EventKind::Role { .. } | EventKind::Topology(_)))
-        .map(|event| event.at_ms)
-        .filter(|at_ms| (healed_ms..last_ms).contains(at_ms));
-    let mut moments = std::iter::once(healed_ms).chain(changes);
-    let led_ms = moments
-        .find(|at_ms| leader_at(events, *at_ms).is_ok())
-        .unwrap_or(last_ms);
-    leader_at(events, led_ms).map_or_else(Verdict::missing, |(leader, followers)| {
-        let followers = counted(followers, "follower(s)");
-        let after = duration(led_ms - healed_ms);
-        Verdict::Met(format!("n{leader} leads {followers} after {after}"))
-    })
-}
-
-/// When a node last started again, up to `end_ms`.
-fn last_restart_ms(events: &[Event], end_ms: u64) -> Option<u64> {
-    let mut started = BTreeSet::new();
-    let mut last_ms = None;
-    for event in events.iter().take_while(|event| event.at_ms <= end_ms) {
-        if event.what == EventKind::Up && !started.insert(event.who) {
-            last_ms = Some(event.at_ms);
-        }
-    }
-    last_ms
 }
 
 /// Checks that every member ends with its newest block certified. Nodes with a damaged disk or a corrupt
@@ -428,74 +265,6 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_response_fails_the_expectation() {
-        let attempts = [
-            attempt(1_900, 2, 1_000, AttemptResult::Done),
-            attempt(5_001, 2, 3_000, AttemptResult::Unsure(503)),
-            attempt(9_000, 3, 1_000, AttemptResult::NoResponse),
-        ];
-        assert_eq!(
-            check_response_time(&attempts, 2, 2_001, 9_000).to_result(),
-            Ok(())
-        );
-        assert_eq!(
-            check_response_time(&attempts, 2, 2_000, 4_999).to_result(),
-            Ok(()),
-            "the deadline is after the end"
-        );
-        let late = check_response_time(&attempts, 2, 2_000, 5_000)
-            .to_result()
-            .unwrap_err();
-        assert_eq!(late, "c1-1, sent at 3s, waited 2001ms");
-        assert!(
-            check_response_time(&attempts, 1, 100, 9_000).to_result().is_err(),
-            "no write was sent to n1"
-        );
-    }
-
-    #[test]
-    fn a_lagging_node_has_not_caught_up() {
-        let certified = |at, node, index| event(at, Origin::Node(node), EventKind::Certified(index, index));
-        let events = [
-            certified(4_000, 1, 7),
-            certified(4_000, 2, 7),
-            event(5_000, Origin::Node(2), EventKind::Up),
-            certified(5_100, 2, 7),
-            certified(5_500, 1, 9),
-            certified(7_000, 2, 9),
-            certified(9_500, 1, 11),
-        ];
-        assert_eq!(
-            check_caught_up(&events, 2, 1_000, 0, 9_000).to_result(),
-            Ok(()),
-            "n2 has what the others had a second earlier"
-        );
-        let why = check_caught_up(&events, 2, 1_900, 0, 9_000)
-            .to_result()
-            .unwrap_err();
-        assert_eq!(
-            why,
-            "by 6900ms the node had certified block 7, other nodes block 9"
-        );
-        assert_eq!(check_caught_up(&events, 2, 2_000, 0, 9_000).to_result(), Ok(()));
-        assert!(
-            check_caught_up(&events, 3, 2_000, 0, 9_000).to_result().is_err(),
-            "n3 reports no block"
-        );
-        assert_eq!(
-            check_caught_up(&events, 2, 2_000, 8_500, 9_000).detail(),
-            "by 10500ms the node had certified block 9, other nodes block 11",
-            "the time counts from the end of its last fault"
-        );
-        let mut cut_short = events.to_vec();
-        cut_short.push(event(9_600, Origin::Node(2), EventKind::Down));
-        assert_eq!(
-            check_caught_up(&cut_short, 2, 2_000, 8_500, 9_000).status(),
-            "not checked"
-        );
-    }
-
-    #[test]
     fn only_a_write_acknowledged_by_a_partitioned_minority_fails() {
         let cut = event(5_000, Origin::Node(1), EventKind::CutOff(true));
         let heal = event(9_000, Origin::Node(1), EventKind::CutOff(false));
@@ -563,21 +332,6 @@ mod tests {
     }
 
     #[test]
-    fn giving_up_is_not_a_response() {
-        let judge = |gave_up_ms: u64, next_ms: u64| {
-            let events = [
-                attempt(510, 2, 500, AttemptResult::Done),
-                attempt(gave_up_ms, 2, 1_000, AttemptResult::NoResponse),
-                attempt(next_ms, 2, next_ms - 10, AttemptResult::Done),
-            ];
-            check_response_time(&events, 2, 2_000, 9_000).status()
-        };
-        assert_eq!(judge(1_050, 3_000), "met");
-        assert_eq!(judge(1_050, 3_001), "not checked");
-        assert_eq!(judge(3_000, 3_000), "violated");
-    }
-
-    #[test]
     fn a_voter_that_lacks_a_block_or_its_certificate_is_not_certified() {
         let judge = |index: u64, head: u64| {
             let block = EventKind::NewestBlock {
@@ -605,37 +359,6 @@ mod tests {
         assert_eq!(
             [judge(9, 9), judge(7, 9), judge(7, 7)],
             ["met", "violated", "violated"]
-        );
-    }
-
-    #[test]
-    fn the_leader_deadline_starts_at_the_last_heal_of_the_scenario() {
-        let case = RunSpec {
-            nodes: 3,
-            duration_ms: 10_000,
-            ..RunSpec::default()
-        };
-        let role = |at, node, role| event(at, Origin::Node(node), EventKind::Role { role, term: 2 });
-        let heal = |at| event(at, Origin::World, EventKind::Fault(Fault::Heal));
-        let events = [
-            topology(0, &[], &[]),
-            heal(5_000),
-            role(6_000, 1, Role::Leads),
-            role(6_000, 2, Role::Follows),
-            heal(10_000),
-            event(10_000, Origin::Node(1), EventKind::Down),
-        ];
-        assert_eq!(
-            check_leader_after_heal(&case, &events, 1_000).detail(),
-            "n1 leads 1 follower after 1s"
-        );
-        assert!(
-            check_leader_after_heal(&case, &events, 999).is_violated(),
-            "the election is after the deadline"
-        );
-        assert!(
-            check_leader_after_heal(&case, &events[4..], 999).is_violated(),
-            "no leader was ever elected"
         );
     }
 }

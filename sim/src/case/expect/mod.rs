@@ -1,8 +1,9 @@
 //! Scenario expectations: the sentences allowed in `expect`, their parser, and their evaluation.
 
 mod community;
+mod counters;
+mod deadline;
 mod evaluate;
-mod limits;
 
 use std::fmt;
 
@@ -10,16 +11,17 @@ use checkers::evidence::Unchecked;
 
 pub(crate) use self::community::Claim;
 pub use self::community::CommunityExpectation;
+use self::counters::{check_at_most, unknown_counter};
 use self::evaluate::{
-    check_acknowledges, check_acknowledges_none, check_all_certified, check_caught_up,
-    check_leader_after_heal, check_leads, check_minority_refuses, check_response_time, first_event,
+    check_acknowledges, check_acknowledges_none, check_all_certified, check_leads, check_minority_refuses,
+    first_event,
 };
-use self::limits::{check_at_most, check_certificates, check_writes_resume, unknown_counter};
 use super::RunSpec;
 use super::guarantees::Guarantees;
 use super::verdict::Verdict;
 use crate::case::report::{Report, only_simulated};
 use crate::faults::duration::{duration, read_duration};
+use crate::faults::moments::Moments;
 use crate::faults::timeline::EventKind;
 use crate::program::ProgramSpec;
 
@@ -97,7 +99,7 @@ pub const SENTENCES: [&str; 15] = [
 ];
 
 /// The other templates. They are separate because the length of [`SENTENCES`] is part of its public type.
-const MORE_SENTENCES: &str = "at most N of COUNT; node N refuses a forgery of node N; writes resume within TIME; certificates within TIME; bill of MEMBER is AMOUNT; delivery from SELLER to BUYER is ENERGY";
+const MORE_SENTENCES: &str = "the nodes agree; at most N of COUNT; node N refuses a forgery of node N; writes resume within TIME; certificates within TIME; bill of MEMBER is AMOUNT; delivery from SELLER to BUYER is ENERGY";
 
 /// An expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -128,14 +130,14 @@ pub enum Expect {
         /// The end of the window, in virtual milliseconds.
         to_ms: u64,
     },
-    /// `(node, ms)`: until the scenario ends, the node responds to writes within `ms`.
+    /// `(node, ms)`: the node responds within `ms` to the writes that are sent before the scenario ends.
     Answers(u64, u64),
     /// This node raises an alarm.
     Alarm(u64),
     /// This node's process exits by itself.
     Stops(u64),
-    /// `(node, ms)`: `ms` after its last start or the end of its last fault, the node reports as certified
-    /// every block that any other node had reported a second earlier.
+    /// `(node, ms)`: `ms` after its last start or the end of its last fault, the node has the newest
+    /// block that another honest node had at that moment.
     CatchesUp(u64, u64),
     /// `(node, at_ms)`: at that time, the node is the leader and a majority of the voters follows it and can
     /// be reached.
@@ -144,8 +146,7 @@ pub enum Expect {
     AtLeast(u64, String),
     /// `(n, counter)`: the report's counter of that name is at most `n`.
     AtMost(u64, String),
-    /// After every fault, clients wait at most this many milliseconds until some node acknowledges a new
-    /// write.
+    /// Clients wait at most this many milliseconds until some node acknowledges a write.
     WritesResume(u64),
     /// `(node, sender)`: a notice of the node says that it has refused a snapshot or an archive file of the
     /// sender.
@@ -156,8 +157,10 @@ pub enum Expect {
     /// [`Case`](super::Case) holds it in this form.
     Program(Box<ProgramSpec>),
     /// No seal that is made before the scenario ends waits longer than this many milliseconds for its
-    /// certificate.
+    /// certificate. The first seal of a trade's epoch waits from when it is due.
     CertificatesWithin(u64),
+    /// Another wording of [`Expect::Agreement`].
+    NodesAgree,
 }
 
 impl fmt::Display for Expect {
@@ -167,6 +170,7 @@ impl fmt::Display for Expect {
             Expect::Breaks(checker) => write!(f, "breaks {checker}"),
             Expect::NothingLost => f.write_str("no acknowledged write is lost"),
             Expect::Agreement => f.write_str("every node shows the same"),
+            Expect::NodesAgree => f.write_str("the nodes agree"),
             Expect::Certified => f.write_str("every block is certified"),
             Expect::Leader(ms) => write!(f, "leader within {} of heal", duration(*ms)),
             Expect::MinorityRefuses => f.write_str("minority refuses writes"),
@@ -225,6 +229,7 @@ impl Expect {
             ["breaks", _, ..] => Expect::Breaks(words[1..].join(" ")),
             ["no", "acknowledged", "write", "is", "lost"] => Expect::NothingLost,
             ["every", "node", "shows", "the", "same"] => Expect::Agreement,
+            ["the", "nodes", "agree"] => Expect::NodesAgree,
             ["every", "block", "is", "certified"] => Expect::Certified,
             ["leader", "within", within, "of", "heal"] => Expect::Leader(time(within)?),
             ["minority", "refuses", "writes"] => Expect::MinorityRefuses,
@@ -321,21 +326,24 @@ impl Expect {
     fn is_decided(&self, verdict: &Verdict, case: &RunSpec, end_ms: u64) -> bool {
         let reached = |ms: u64| end_ms >= ms.min(case.duration_ms);
         match self {
-            Expect::Promises | Expect::Breaks(_) | Expect::NothingLost | Expect::Agreement => true,
+            Expect::Promises
+            | Expect::Breaks(_)
+            | Expect::NothingLost
+            | Expect::Agreement
+            | Expect::NodesAgree => true,
             Expect::Alarm(_) | Expect::Refuses(..) | Expect::Stops(_) | Expect::AtLeast(..) => {
                 verdict.is_met()
             }
             Expect::Acknowledges { yes: true, to_ms, .. } => verdict.is_met() || reached(*to_ms),
             Expect::Acknowledges { to_ms, .. } => verdict.is_violated() || reached(*to_ms),
-            Expect::MinorityRefuses | Expect::Answers(..) => verdict.is_violated() || reached(u64::MAX),
+            Expect::MinorityRefuses
+            | Expect::Answers(..)
+            | Expect::WritesResume(_)
+            | Expect::CertificatesWithin(_) => verdict.is_violated() || reached(u64::MAX),
             Expect::Leads(_, at_ms) => reached(*at_ms),
-            Expect::Leader(ms) | Expect::CatchesUp(_, ms) => {
-                end_ms >= case.duration_ms + if verdict.is_met() { 0 } else { *ms }
-            }
+            // A later fault would have moved the start of the wait.
+            Expect::Leader(_) | Expect::CatchesUp(..) => reached(u64::MAX),
             Expect::AtMost(..) => verdict.is_violated(),
-            Expect::WritesResume(_) | Expect::CertificatesWithin(_) => {
-                verdict.is_violated() || reached(u64::MAX)
-            }
             // It has already taken an early end into account.
             Expect::Community(_) => true,
             // The others are about the final state.
@@ -363,9 +371,15 @@ impl Expect {
             },
             Expect::NothingLost => guarantees.verdict("durability"),
             Expect::Program(_) => guarantees.verdict("program"),
-            Expect::Agreement => guarantees.verdict("agreement"),
+            Expect::Agreement | Expect::NodesAgree => guarantees.verdict("agreement"),
             Expect::Certified => check_all_certified(case, events),
-            Expect::Leader(ms) => check_leader_after_heal(case, events, *ms),
+            Expect::Leader(limit_ms)
+            | Expect::Answers(_, limit_ms)
+            | Expect::CatchesUp(_, limit_ms)
+            | Expect::WritesResume(limit_ms)
+            | Expect::CertificatesWithin(limit_ms) => {
+                deadline::judge(self.measure(case, report), *limit_ms, &Moments::of(events))
+            }
             Expect::Leads(node, at_ms) => check_leads(events, *node, *at_ms),
             Expect::MinorityRefuses => check_minority_refuses(events),
             Expect::Acknowledges {
@@ -380,7 +394,6 @@ impl Expect {
                     check_acknowledges_none(events, &[(*node, *from_ms..*to_ms)])
                 }
             }
-            Expect::Answers(node, ms) => check_response_time(events, *node, *ms, case.duration_ms),
             Expect::Alarm(node) => {
                 let is_alarm = |what: &EventKind| matches!(what, EventKind::Alarm(_));
                 first_event(events, *node, is_alarm, "alarm(s)", "the node raised no alarm")
@@ -403,15 +416,7 @@ impl Expect {
                 let is_exit = |what: &EventKind| matches!(what, EventKind::Stopped(_));
                 first_event(events, *node, is_exit, "exit(s)", "the node never stopped")
             }
-            Expect::CatchesUp(node, ms) => {
-                let hindered_until_ms = report.timeline.hindered_until_ms(*node);
-                check_caught_up(events, *node, *ms, hindered_until_ms, case.duration_ms)
-            }
             Expect::AtMost(n, counter) => check_at_most(case, report, *n, counter),
-            Expect::WritesResume(ms) => check_writes_resume(events, *ms, case.duration_ms),
-            Expect::CertificatesWithin(ms) => {
-                check_certificates(events, *ms, case.duration_ms, report.is_real())
-            }
             Expect::Community(expectation) => expectation.verdict(case, report),
             Expect::AtLeast(n, counter) => {
                 let mut counts = report.counts.iter().chain(&report.reached);
@@ -436,6 +441,7 @@ mod tests {
             "breaks linearizable reads",
             "no acknowledged write is lost",
             "every node shows the same",
+            "the nodes agree",
             "every block is certified",
             "leader within 3s of heal",
             "minority refuses writes",

@@ -141,6 +141,11 @@ impl Report {
         self.counts.contains_key(REAL_PROCESSES)
     }
 
+    /// Whether the nodes have a ledger, which those of `sim raft` don't.
+    pub(crate) fn has_ledger(&self) -> bool {
+        self.counts.contains_key("rules")
+    }
+
     /// Adds `n` to the counter named `what`.
     pub fn count(&mut self, what: &'static str, n: u64) {
         *self.counts.entry(what).or_default() += n;
@@ -215,6 +220,11 @@ impl Report {
     #[expect(clippy::cast_sign_loss, reason = "time is not negative")]
     pub(crate) fn end_ms(&self) -> u64 {
         (self.virtual_s * 1_000.0).round() as u64
+    }
+
+    /// When the final checks began, or else when the run ended.
+    pub(crate) fn faults_end_ms(&self) -> u64 {
+        self.timeline.quiet_ms().unwrap_or(self.end_ms())
     }
 
     /// Completes the report with the trace's summary and the elapsed real time, and sets `ok`.

@@ -280,7 +280,7 @@ impl Fields<'_> {
 
     /// Reads the nodes on one side of a partition or a tunnel.
     fn side(&self, of: &str) -> Result<BTreeSet<u64>, String> {
-        if self.step.nodes.as_ref().is_none_or(Vec::is_empty) {
+        if self.step.node.is_none() && self.step.nodes.as_ref().is_none_or(Vec::is_empty) {
             return Err(format!(
                 "`{}` needs `nodes`, the ids on one side of the {of}",
                 self.step.name

@@ -13,6 +13,7 @@ mod blocks;
 mod changes;
 mod connectivity;
 mod correctable;
+mod forged_log;
 mod hung_disks;
 mod lasting;
 mod progress;
@@ -235,18 +236,6 @@ impl Observer {
 
         self.trace_violations(self.watch.violations());
         self.violations_traced = self.watch.violations().len();
-    }
-
-    /// Records the topology and checks nothing. A run with a forged log calls this instead of
-    /// [`Observer::look`].
-    pub(crate) fn look_at_topology(&mut self, world: &World) {
-        let has_news = self.changes.look(world);
-        if self.changes.take_due(world.now_ms(), has_news) {
-            let view = self.cluster_view.lock();
-            let leader = view.leader().and_then(|leader| view.gateway(leader));
-            let voters = leader.map(|leader| leader.status().configs).unwrap_or_default();
-            self.topology.look(world, &voters);
-        }
     }
 
     /// Counts the running nodes that know that their link with the leader is broken.

@@ -52,7 +52,7 @@ pub(super) fn agreement(assessment: &Assessment) -> String {
     out += &section(findings::ALARMS, "", items(findings::alarms(assessment)));
     let mut summary = findings::agreement_summary(assessment);
     let tables = assessment.agreement.iter();
-    summary.extend(tables.flat_map(|agreement| findings::table_legend(assessment, agreement)));
+    summary.extend(tables.flat_map(|agreement| findings::alarmed_nodes(assessment, agreement)));
     out += &section("Agreement", "", items(summary));
     let Some(agreement) = &assessment.agreement else {
         return out;

@@ -2,6 +2,7 @@
 //! one time axis.
 
 mod canvas;
+mod faults;
 mod gap;
 mod latency;
 mod leaders;
@@ -10,19 +11,14 @@ mod series;
 
 use formatting::short_decimal;
 
-use self::canvas::{Anchor, Canvas, GREY, LEFT, PURPLE, WIDTH, round_step, text_width};
+use self::canvas::{Anchor, Canvas, GREY, LEFT, WIDTH, round_step, text_width};
+use self::faults::Strips;
 use self::gap::Gap;
 use self::sealed::Alarm;
 use crate::case::RunSpec;
 use crate::case::assessment::Assessment;
 use crate::case::run_report::RunReport;
-use crate::faults::moments::Moments;
-use crate::faults::spans::Span;
 use crate::faults::timeline::EventKind;
-use crate::tools::findings::shortened;
-
-/// The height of the strip that names a fault.
-const STRIP_HEIGHT: f64 = 24.0;
 
 /// Draws the picture as SVG. `axis` replaces the time axis's labels, which are seconds or a day's hours
 /// otherwise.
@@ -39,7 +35,9 @@ pub(super) fn draw(
     let spans = timeline.spans();
     let end_ms = end_ms(case, run, gap.as_ref());
 
-    let mut panels = Canvas::new(end_ms, if spans.is_empty() { 0.0 } else { STRIP_HEIGHT });
+    let strips = Strips::arrange(&spans, end_ms);
+
+    let mut panels = Canvas::new(end_ms, strips.height());
     let mut shown = timeline.events.iter().take_while(|event| event.at_ms <= end_ms);
     if shown.any(|event| matches!(event.what, EventKind::NewestBlock { .. })) {
         let series = series::sample(&timeline.events, &run.deliveries, &left_out, end_ms);
@@ -49,13 +47,14 @@ pub(super) fn draw(
             run.deliveries.last_change_ms().is_some(),
             gap.as_ref(),
             &alarms(case, assessment),
+            &assessment.moments,
         );
     }
     leaders::draw(&mut panels, timeline, &timeline.nodes(case.nodes));
     latency::draw(&mut panels, timeline);
 
     let mut background = Canvas::new(end_ms, panels.y);
-    shade_faults(&mut background, &spans, gap.as_ref(), &assessment.moments);
+    strips.draw(&mut background, gap.as_ref(), &assessment.moments);
     let own_axis = if assessment.moments.has_day() {
         assessment.moments.hours(&(0..=end_ms))
     } else {
@@ -104,46 +103,6 @@ fn end_ms(case: &RunSpec, run: &RunReport, gap: Option<&Gap>) -> u64 {
         .max(with_margin_ms)
         .min(run.report.end_ms())
         .max(1)
-}
-
-/// Shades all faults down to the canvas's cursor. Names the one with the widest gap, or else the longest.
-fn shade_faults(canvas: &mut Canvas, spans: &[Span], gap: Option<&Gap>, moments: &Moments) {
-    let named = match gap {
-        Some(gap) => spans
-            .iter()
-            .find(|span| span.lasts == (gap.fault.from_ms..gap.fault.until_ms)),
-        None => spans.iter().max_by_key(|span| span.lasts.end - span.lasts.start),
-    };
-    let Some(named) = named else { return };
-
-    let title = |span: &Span| {
-        format!(
-            "{}, {} to {}",
-            span.describe(),
-            moments.at(span.lasts.start),
-            moments.at(span.lasts.end)
-        )
-    };
-    for span in spans {
-        canvas.bar(
-            &span.lasts,
-            STRIP_HEIGHT,
-            canvas.y - STRIP_HEIGHT,
-            "#f7f3fb",
-            &title(span),
-        );
-    }
-    canvas.bar(&named.lasts, 0.0, canvas.y, "#efe7f7", &title(named));
-    canvas.bar(&named.lasts, 0.0, STRIP_HEIGHT, "#dfd0ee", &title(named));
-
-    let middle = canvas.x(named.lasts.start.midpoint(named.lasts.end));
-    canvas.label(
-        middle,
-        16.5,
-        Anchor::Middle,
-        PURPLE,
-        &shortened(&named.describe(), 110),
-    );
 }
 
 fn in_seconds(end_ms: u64) -> Vec<(u64, String)> {

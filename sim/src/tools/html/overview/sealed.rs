@@ -8,6 +8,8 @@ use formatting::short_decimal;
 use super::canvas::{Anchor, BLUE, Canvas, PURPLE, RED, RIGHT, label_width, round_step, swatch};
 use super::gap::Gap;
 use super::series::{Sample, Standing, plotted};
+use crate::faults::moments::Moments;
+use crate::support::availability::MomentFormat as _;
 use crate::tools::html::svg::{to_f64, tooltip};
 
 const HEIGHT: f64 = 220.0;
@@ -69,6 +71,7 @@ pub(super) fn draw(
     is_energy: bool,
     gap: Option<&Gap>,
     alarms: &[Alarm],
+    moments: &Moments,
 ) {
     let samples = || series.values().flatten();
     let used = LINES
@@ -117,7 +120,7 @@ pub(super) fn draw(
     }
 
     if let Some(gap) = gap {
-        annotate_gap(canvas, &scale, gap);
+        annotate_gap(canvas, &scale, gap, moments);
     }
     annotate_difference(canvas, &scale, series);
     annotate_alarms(canvas, &scale, series, alarms);
@@ -149,7 +152,7 @@ fn path(canvas: &Canvas, scale: &Scale, samples: &[Sample], standing: Standing) 
     path
 }
 
-fn annotate_gap(canvas: &mut Canvas, scale: &Scale, gap: &Gap) {
+fn annotate_gap(canvas: &mut Canvas, scale: &Scale, gap: &Gap, moments: &Moments) {
     let fault = gap.fault;
     // After a correction, the nodes that are ahead may have less.
     let mut groups = [(&gap.behind, PURPLE), (&gap.ahead, BLUE)];
@@ -173,9 +176,12 @@ fn annotate_gap(canvas: &mut Canvas, scale: &Scale, gap: &Gap) {
         let y = scale.y(plotted(newest.delivered_wh, newest.block));
         canvas.place(x, y, &ring(GREEN));
 
+        // This is not the wait of `catches up`, because the others may have made further blocks meanwhile.
+        let waited_ms = fault.after_ms - fault.until_ms;
         let text = format!(
-            "caught up in {} s",
-            short_decimal(fault.after_ms - fault.until_ms, 3, 0)
+            "all agree after {} s{}",
+            short_decimal(waited_ms, 3, 0),
+            moments.on_day_clock(waited_ms)
         );
         // Near the edge, the label moves to the left, and must stay below the other two.
         let fits_beside = canvas.x(fault.until_ms) + label_width(&text) <= RIGHT;
