@@ -12,6 +12,7 @@ mod outages;
 mod own_scenarios;
 mod programs;
 mod promises;
+mod random_deadlines;
 mod random_trades;
 mod regression_files;
 mod reports;

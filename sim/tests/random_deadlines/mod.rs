@@ -1,0 +1,139 @@
+//! In generated scenarios, each deadline's wait agrees with the history and the nodes' logs, and decides the
+//! verdict to the millisecond.
+
+mod records;
+mod scenario;
+mod waits;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::process::Command;
+
+use serde_json::Value;
+
+use self::records::Records;
+use self::scenario::{Deadline, Load, Scenario};
+use self::waits::Expected;
+use crate::folder::Folder;
+
+/// No limit changes a run, so the first one can have any.
+const ANY_LIMIT_MS: u64 = 60_000;
+
+/// Runs a scenario with these limits, and returns its result, and the verdicts on them.
+fn run(folder: &Folder, scenario: &Scenario, limits: &[(Deadline, u64)]) -> (Value, Vec<Value>) {
+    let text = scenario.to_toml(limits);
+    folder.write("s.toml", &text);
+
+    let binary = std::env::var_os("GRIDSEAL_SIM_BINARY").unwrap_or(env!("CARGO_BIN_EXE_sim").into());
+    let output = Command::new(binary)
+        .args("scenario s.toml --json --log log --history history".split(' '))
+        .current_dir(folder.path(""))
+        .output()
+        .expect("the simulator runs");
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let result: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{errors}\n{text}"));
+
+    let verdicts = result["expectations"].as_array().expect("a list");
+    assert_eq!(verdicts[0]["status"], "met", "{}\n{text}", verdicts[0]);
+    assert_eq!(verdicts.len(), 1 + limits.len());
+    let verdicts = verdicts[1..].to_vec();
+    (result, verdicts)
+}
+
+/// Checks one scenario, and returns the deadlines that had a finished wait above zero.
+fn check(scenario: &Scenario) -> Vec<Deadline> {
+    let folder = Folder::with(&[]);
+    let any_limits = Vec::from_iter(scenario.deadlines().map(|deadline| (deadline, ANY_LIMIT_MS)));
+    let (result, verdicts) = run(&folder, scenario, &any_limits);
+    let records = Records::read(&folder.read("log"), &folder.read("history"));
+    let text = scenario.to_toml(&any_limits);
+
+    // The first keeps the test writes, which are part of the run.
+    let mut limits = vec![(Deadline::Writes, ANY_LIMIT_MS)];
+    for (deadline, verdict) in scenario.deadlines().zip(&verdicts) {
+        let wait = &verdict["wait"];
+        let expected = waits::expected(deadline, scenario, &records);
+        let context = format!("expected {expected:?}, but got {verdict}\n{text}");
+        match expected {
+            Expected::Nothing => assert!(wait.is_null() && verdict["status"] == "not checked", "{context}"),
+            Expected::Unfinished => assert!(wait["ongoing"] == true && verdict["met"] == false, "{context}"),
+            Expected::BeforeFault(ms) => assert!(
+                wait["ms"] == ms && verdict["status"] == "not checked",
+                "{context}"
+            ),
+            Expected::Finished(allowed_ms) => {
+                let ms = wait["ms"].as_u64().expect(&context);
+                assert!(wait["ongoing"] == false && allowed_ms.contains(&ms), "{context}");
+                if ms > 0 {
+                    assert_eq!(verdict["status"], "met", "{context}");
+                    limits.extend([(deadline, ms - 1), (deadline, ms)]);
+                }
+            }
+        }
+
+        match deadline {
+            Deadline::Writes => assert_eq!(&result["availability"]["longest_outage"], wait),
+            Deadline::Certificates => assert_eq!(&result["availability"]["longest_certificate_wait"], wait),
+            _ => {}
+        }
+    }
+
+    let (_, verdicts) = run(&folder, scenario, &limits);
+    for pair in verdicts[1..].chunks(2) {
+        let [below, at] = pair else { unreachable!() };
+        assert!(
+            below["met"] == false && at["met"] == true,
+            "{below}\n{at}\n{text}"
+        );
+    }
+    Vec::from_iter(limits[1..].iter().step_by(2).map(|(deadline, _)| *deadline))
+}
+
+/// Every kind of deadline must have had a wait in at least `min_count` cases.
+fn check_all(load: Load, seeds: Range<u64>, min_count: u64) {
+    let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+    for seed in seeds {
+        for deadline in check(&Scenario::draw(seed, load)) {
+            *counts.entry(deadline.kind()).or_default() += 1;
+        }
+    }
+
+    counts.retain(|_, count| *count >= min_count);
+    assert_eq!(counts.len(), Deadline::KINDS, "{counts:?}");
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_the_waits_of_trades_are_right() {
+    check_all(Load::Trade, 0..3, 1);
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_the_waits_of_built_in_clients_are_right() {
+    check_all(Load::Clients, 0..2, 1);
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_the_waits_of_a_day_are_right() {
+    assert!(check(&Scenario::draw(0, Load::Day)).contains(&Deadline::Certificates));
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn the_waits_of_many_trades_are_right() {
+    check_all(Load::Trade, 3..140, 20);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn the_waits_of_many_built_in_clients_are_right() {
+    check_all(Load::Clients, 2..140, 20);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn the_waits_of_many_days_are_right() {
+    check_all(Load::Day, 1..25, 3);
+}
