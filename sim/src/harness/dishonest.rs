@@ -17,6 +17,7 @@ use crate::case::report::Report;
 use crate::env::world::World;
 use crate::faults::timeline::{self, EventKind};
 use crate::harness::cluster::ClusterView;
+use crate::support::warnings::without_advice;
 
 /// The counter of refusals, by receiver and sender.
 pub(super) const REFUSED: &str = "a forgery refused";
@@ -155,7 +156,10 @@ impl Dishonest {
             if let Some(why) = gateway.checkpoint_problem() {
                 found.push((
                     "upkeep",
-                    format!("node {node}: the log can't be compacted: {why}"),
+                    format!(
+                        "node {node}: the log can't be compacted: {}",
+                        without_advice(&why)
+                    ),
                 ));
             }
 

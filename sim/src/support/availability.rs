@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use checkers::wording::{counted, nodes};
 use serde::{Deserialize, Serialize};
 
+use super::warnings::without_advice;
+
 /// The names of the kinds of [`Wait`].
 const OUTAGE: &str = "longest wait for the cluster to confirm any write";
 const OWN_CLIENTS: &str = "longest wait of the run's own clients for the cluster to confirm any write";
@@ -138,25 +140,10 @@ impl Availability {
         if let Some(Warning { message, count }) = &self.commonest_warning {
             lines.push(format!(
                 "most frequent warning in the nodes' logs: {} ({count} ×)",
-                first_clause(message).replace(char::is_control, " ")
+                without_advice(message).replace(char::is_control, " ")
             ));
         }
         lines
-    }
-}
-
-/// The part of a node's warning that says what happened. The rest advises its operator, and a simulated node
-/// has none.
-fn first_clause(message: &str) -> &str {
-    let ends = [". ", "; ", ": "]
-        .into_iter()
-        .filter_map(|mark| message.find(mark));
-    let clause = &message[..ends.min().unwrap_or(message.len())];
-
-    // The end may lie within a parenthesis.
-    match clause.rsplit_once(" (") {
-        Some((before, within)) if !within.contains(')') => before,
-        _ => clause,
     }
 }
 
@@ -223,24 +210,6 @@ impl Worst {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_warning_is_reported_without_its_advice() {
-        for (message, clause) in [
-            ("no connection to a peer", "no connection to a peer"),
-            (
-                "the log is full (3 GB); run `gridseal compact`",
-                "the log is full (3 GB)",
-            ),
-            (
-                "1 asset is held (\"pv\": late). `gridseal seal` says why",
-                "1 asset is held",
-            ),
-            ("this node was removed: stop it", "this node was removed"),
-        ] {
-            assert_eq!(first_clause(message), clause);
-        }
-    }
 
     #[test]
     fn the_worst_run_is_the_same_in_any_order() {

@@ -45,3 +45,41 @@ impl<S: Subscriber> tracing_subscriber::Layer<S> for Collector {
         });
     }
 }
+
+/// The first clause of a node's warning, which says what happened. The rest advises its operator, and a
+/// simulated node has none.
+pub(crate) fn without_advice(message: &str) -> &str {
+    let ends = [". ", "; ", ": "]
+        .into_iter()
+        .filter_map(|mark| message.find(mark));
+    let clause = &message[..ends.min().unwrap_or(message.len())];
+
+    // The end may lie within a parenthesis.
+    match clause.rsplit_once(" (") {
+        Some((before, within)) if !within.contains(')') => before,
+        _ => clause,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_warning_is_reported_without_its_advice() {
+        for (message, clause) in [
+            ("no connection to a peer", "no connection to a peer"),
+            (
+                "the log is full (3 GB); run `gridseal compact`",
+                "the log is full (3 GB)",
+            ),
+            (
+                "1 asset is held (\"pv\": late). `gridseal seal` says why",
+                "1 asset is held",
+            ),
+            ("this node was removed: stop it", "this node was removed"),
+        ] {
+            assert_eq!(without_advice(message), clause);
+        }
+    }
+}
