@@ -343,3 +343,17 @@ fn a_changed_letterhead_is_named_beside_a_page_of_the_same_period() {
     desk.edit_letterhead("7 %", "19 %");
     desk.quietly(&format!("{} --force", invoice("jan", "ben", 2)));
 }
+
+#[test]
+fn the_inherited_rate_of_an_idle_months_page_is_no_change_of_the_letterhead() {
+    let desk = Desk::with_months(2);
+    desk.correct("ben", 2, 0);
+    desk.quietly(&bill_command(1, "jan"));
+    desk.quietly(&invoice("jan", "ben", 1));
+
+    desk.edit_letterhead("19 %", "7 %");
+    desk.correct("ben", 1, 60_000);
+    desk.quietly(&bill_command(2, "feb"));
+    assert_eq!(desk.quietly(&invoice("feb", "ben", 2))["total"], "11.90");
+    desk.says(&invoice("feb", "ben", 3), 1, "nothing more is due");
+}

@@ -37,10 +37,13 @@ impl<'a> Outdated<'a> {
             recipient(&today.recipient),
         );
 
-        // A correction has no fee, and its rate isn't the letterhead's.
-        let epochs = |invoice: &Invoice| invoice.supply.billed.as_ref().map(|part| part.period.range());
-        if billed.is_some() && epochs(&page.invoice) == epochs(new) {
-            compare("VAT rate", percent(sent.vat_rate), percent(today.vat_rate));
+        let epochs = billed.map(|part| part.period.range());
+        let mut charges = Charge::all_of(page).filter(|charge| !charge.is_correction);
+        if let Some(charge) = charges.find(|charge| Some(charge.part.period.range()) == epochs) {
+            // A page that charges only a correction has the rate of the page that it amends.
+            if charge.is_first() {
+                compare("VAT rate", percent(sent.vat_rate), percent(today.vat_rate));
+            }
             if has_fee(&new.supply, sent.monthly_fee.max(today.monthly_fee)) {
                 compare(
                     "monthly fee",
