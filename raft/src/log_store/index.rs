@@ -144,6 +144,14 @@ impl Index {
         })
     }
 
+    /// Whether the log has this entry only in memory.
+    pub(super) fn awaits_sync(&self, log_id: LogId) -> bool {
+        match self.slots.get(self.position(log_id.index())) {
+            Some(slot) => slot.log_id == log_id && slot.place.is_none(),
+            None => false,
+        }
+    }
+
     /// Records the disk locations of entries, which may then be evicted from the cache.
     pub(super) fn written(&mut self, places: Vec<(LogId, FrameLocation)>) {
         for (log_id, place) in places {

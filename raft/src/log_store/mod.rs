@@ -26,7 +26,7 @@ use openraft::OptionalSend;
 use openraft::errors::LeaderChanged;
 use openraft::storage::{IOFlushed, LeaderBoundedStreamError, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
 use self::index::Index;
@@ -48,6 +48,8 @@ pub(crate) struct LogStore {
     /// The maximum payload size of one read, in bytes.
     chunk_bytes: usize,
     vote_write: Arc<Mutex<VoteWrite>>,
+    /// Wakes its waiters whenever the writer has synced a batch.
+    batch_synced: Arc<Notify>,
 }
 
 /// The latest write of a vote by this process.
@@ -85,13 +87,23 @@ impl LogStore {
             disk: new_disk,
         });
         let index = Arc::new(Mutex::new(Index::new(&mut recovered, policy.cache_bytes)));
-        let written = Arc::clone(&index);
+
+        let batch_synced = Arc::new(Notify::new());
+        let on_written = {
+            let index = Arc::clone(&index);
+            let batch_synced = Arc::clone(&batch_synced);
+            move |places| {
+                index.lock().written(places);
+                batch_synced.notify_waiters();
+            }
+        };
+
         let (writer, task) = Writer::open(
             Arc::clone(&disk),
             identity,
             policy.segment_bytes,
             &mut recovered,
-            Box::new(move |places| written.lock().written(places)),
+            Box::new(on_written),
             on_poison,
         )
         .await?;
@@ -102,6 +114,7 @@ impl LogStore {
             identity,
             chunk_bytes: policy.max_batch_bytes,
             vote_write: Arc::default(),
+            batch_synced,
         })
     }
 
@@ -167,6 +180,19 @@ impl LogStore {
         let (tx, rx) = oneshot::channel();
         self.writer.send(Op::Flush(tx))?;
         rx.await.map_err(|_| gone())?
+    }
+
+    /// Waits until an entry is on disk, or is no longer in the log. Unlike [`LogStore::flush`], it doesn't
+    /// wait for later entries. It never returns if the entry's write fails, which stops the replica.
+    pub(crate) async fn wait_until_synced(&self, log_id: LogId) {
+        loop {
+            // Subscribe first, or a sync between the check and the wait would be missed.
+            let next_sync = self.batch_synced.notified();
+            if !self.index.lock().awaits_sync(log_id) {
+                return;
+            }
+            next_sync.await;
+        }
     }
 
     /// Makes everything queued durable, commit mark included, and stops the writer.

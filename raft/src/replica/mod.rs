@@ -342,6 +342,13 @@ impl Replica {
         supervisor::to_status(&metrics, *self.0.applied.borrow())
     }
 
+    /// The term and the index of the last log entry, whether or not it is synced or committed.
+    #[doc(hidden)]
+    pub fn last_entry(&self) -> Option<(u64, u64)> {
+        let last = self.0.raft.data_metrics().borrow_watched().last_log?;
+        Some((last.leader_id.term, last.index()))
+    }
+
     /// Watches the status. Leader and membership changes appear immediately, progress within tens of
     /// milliseconds.
     pub fn watch_status(&self) -> watch::Receiver<Status> {

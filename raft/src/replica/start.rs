@@ -38,8 +38,8 @@ use crate::state_machine::StateMachine;
 use crate::status::Status;
 use crate::tls::PeerTls;
 use crate::transport::{
-    self, Addresses, AppendFailures, CallBacks, CallClient, ClientFactory, Context, Installer, LastHeard,
-    LateDials, Pacing, PreVoteConnections, Quarantine, Reachability, Rejections, Server, Stage, Vacancy,
+    self, Addresses, AppendFailures, CallBacks, CallClient, ClientFactory, Context, Installer, LastDials,
+    LastHeard, Pacing, PreVoteConnections, Quarantine, Reachability, Rejections, Server, Stage, Vacancy,
 };
 use crate::types::TypeConfig;
 
@@ -197,7 +197,7 @@ impl Replica {
                 vacancy: Vacancy::default(),
                 append_failures: AppendFailures::default(),
                 addresses: Addresses::new(config.addresses.clone()),
-                late_dials: LateDials::default(),
+                last_dials: LastDials::default(),
                 call_backs: CallBacks::default(),
                 rejections: Rejections::default(),
                 taps: transport::tap::Taps::new(log.identity().node, service.call_labeller()),
@@ -220,7 +220,12 @@ impl Replica {
             seeds.spawn(transport::repair_attachments(Arc::clone(&context), move || {
                 members.members()
             }));
-            let raft = start_openraft(openraft_config, &context, &log, &applier).await?;
+
+            let (status_tx, status) = watch::channel(Status {
+                id: config.node_id,
+                ..Status::default()
+            });
+            let raft = start_openraft(openraft_config, &context, &log, &applier, &status).await?;
 
             // Nothing fails or waits from here on.
             let server = serve_peers(listener, &context, &raft, &log, &applier, store, service);
@@ -229,10 +234,6 @@ impl Replica {
             let lease_gate = LeaseGate::new(raft.clone(), config.timing.election_max, config.timing.append);
             supervisor::trigger_snapshots(&seeds, raft.clone(), applier.clone());
 
-            let (status_tx, status) = watch::channel(Status {
-                id: config.node_id,
-                ..Status::default()
-            });
             let status_tx = Arc::new(status_tx);
             supervisor::mirror_status(
                 &seeds,
@@ -333,10 +334,12 @@ async fn start_openraft(
     context: &Arc<Context>,
     log: &LogStore,
     applier: &Applier,
+    status: &watch::Receiver<Status>,
 ) -> Result<Raft<TypeConfig, Applier>, StartError> {
     let clients = ClientFactory {
         context: Arc::clone(context),
         log: log.clone(),
+        status: status.clone(),
     };
     let starting = Raft::new(
         context.config.node_id,

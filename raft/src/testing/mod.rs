@@ -15,6 +15,7 @@ mod peer_port;
 mod replica_faults;
 mod routers;
 mod snapshots;
+mod stars;
 mod tls;
 
 use std::collections::BTreeMap;

@@ -22,6 +22,7 @@ use openraft::raft::{
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::append::{AppendLane, Session};
@@ -29,10 +30,12 @@ use super::dial::dial_with;
 use super::frame::Frames;
 use super::handshake::hello::Lane;
 use super::leader_failure::BROKEN;
+use super::unelectable::UnelectableGuard;
 use super::{Cause, Context, Stage, snapshot, wire, within};
 use crate::applier::SnapshotData;
 use crate::codec;
 use crate::log_store::LogStore;
+use crate::status::Status;
 use crate::types::{Entry, PeerAddr, Snapshot, TypeConfig, Vote};
 
 /// Request kinds of the control lane.
@@ -73,6 +76,7 @@ impl PreVoteConnections {
 pub(crate) struct ClientFactory {
     pub(crate) context: Arc<Context>,
     pub(crate) log: LogStore,
+    pub(crate) status: watch::Receiver<Status>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for ClientFactory {
@@ -96,6 +100,13 @@ impl RaftNetworkFactory<TypeConfig> for ClientFactory {
 impl ClientFactory {
     fn client(&self, target: u64, addr: &PeerAddr, append_timeout: Duration) -> PeerClient {
         let appends = AppendLane::new(Arc::clone(&self.context), target, addr.clone(), append_timeout);
+        let unelectable = UnelectableGuard {
+            context: Arc::clone(&self.context),
+            log: self.log.clone(),
+            status: self.status.clone(),
+            peer: target,
+        };
+
         PeerClient {
             context: Arc::clone(&self.context),
             log: self.log.clone(),
@@ -103,6 +114,7 @@ impl ClientFactory {
             addr: addr.clone(),
             appends: Mutex::new(appends),
             founding: None,
+            unelectable,
         }
     }
 }
@@ -119,6 +131,7 @@ pub(crate) struct PeerClient {
     appends: Mutex<AppendLane>,
     /// Entry 0, on a group's first leader; see [`with_founding_entry`].
     founding: Option<Entry>,
+    unelectable: UnelectableGuard,
 }
 
 impl PeerClient {
@@ -219,6 +232,10 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     {
         let founding = self.founding.clone();
         let requests = requests.map(move |request| with_founding_entry(request, founding.as_ref()));
+
+        let unelectable = self.unelectable.clone();
+        let requests = Box::pin(requests.then(move |request| unelectable.clone().hold(request)));
+
         let session = Session::new(self.appends.get_mut(), requests);
         let answers: BoxStream<'s, _> = Box::pin(stream::unfold(session, Session::next));
         Box::pin(std::future::ready(Ok(answers)))
@@ -230,6 +247,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
         let _open = self.context.pacing.open_request();
+        let request = self.unelectable.level_founding_entry(request);
         self.control(VOTE, &wire::VoteRequest::from(request), &option)
             .await
     }
@@ -245,6 +263,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             return Err(RPCError::Unreachable(Unreachable::from_string(why)));
         }
 
+        let request = self.unelectable.level_founding_entry(request);
         self.control(PRE_VOTE, &wire::VoteRequest::from(request), &option)
             .await
     }

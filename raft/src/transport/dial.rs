@@ -72,10 +72,39 @@ impl Addresses {
     }
 }
 
-/// The peers whose last dial has failed, or has used up its head start. A dial that succeeds removes its
-/// peer.
+/// The outcome of the last direct dial of each peer that has been dialled.
 #[derive(Default)]
-pub(crate) struct LateDials(Mutex<BTreeSet<u64>>);
+pub(crate) struct LastDials(Mutex<BTreeMap<u64, Outcome>>);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Succeeded,
+    /// The dial has failed, or has used up its head start.
+    Late,
+}
+
+impl LastDials {
+    fn note(&self, peer: u64, outcome: Outcome) {
+        self.0.lock().insert(peer, outcome);
+    }
+
+    fn is_late(&self, peer: u64) -> bool {
+        self.0.lock().get(&peer) == Some(&Outcome::Late)
+    }
+
+    pub(super) fn has_succeeded(&self, peer: u64) -> bool {
+        self.0.lock().get(&peer) == Some(&Outcome::Succeeded)
+    }
+
+    /// The peers whose last dial has succeeded.
+    pub(super) fn succeeded(&self) -> BTreeSet<u64> {
+        let dials = self.0.lock();
+        let succeeded = dials
+            .iter()
+            .filter(|(_, outcome)| **outcome == Outcome::Succeeded);
+        succeeded.map(|(peer, _)| *peer).collect()
+    }
+}
 
 /// A connection that this node has opened.
 pub(super) struct Direct {
@@ -139,13 +168,12 @@ async fn race(
     let dialling = dial_directly(context, target, added_at, lane, request.clone());
     let mut dialling: BoxFuture<'_, io::Result<Direct>> = Box::pin(dialling);
 
-    let is_late = context.late_dials.0.lock().contains(&target);
-    if !is_late {
+    if !context.last_dials.is_late(target) {
         match timeout(context.config.timing.heartbeat, &mut dialling).await {
             Ok(Ok(direct)) => return Ok(direct.frames),
             Ok(Err(error)) => dialling = Box::pin(ready(Err(error))),
             // Note this at once, because an election may give up before either way has finished.
-            Err(_) => drop(context.late_dials.0.lock().insert(target)),
+            Err(_) => context.last_dials.note(target, Outcome::Late),
         }
     }
 
@@ -198,11 +226,10 @@ pub(super) async fn dial_directly(
     let attempts = Vec::from_iter(context.addresses.of(target, added_at).into_iter().map(dial_at));
     let dialled = select_ok(attempts).await;
 
-    let mut late = context.late_dials.0.lock();
-    if dialled.is_ok() {
-        late.remove(&target);
-    } else {
-        late.insert(target);
-    }
+    let outcome = match dialled {
+        Ok(_) => Outcome::Succeeded,
+        Err(_) => Outcome::Late,
+    };
+    context.last_dials.note(target, outcome);
     dialled.map(|(direct, _)| direct)
 }

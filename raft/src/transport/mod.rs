@@ -76,6 +76,7 @@ mod standing;
 mod survey;
 pub mod tap;
 mod transfer;
+mod unelectable;
 mod vacancy;
 mod wire;
 
@@ -106,7 +107,7 @@ pub(crate) use attachment::repair::run as repair_attachments;
 pub(crate) use call::CallClient;
 pub(crate) use call_back::CallBacks;
 pub(crate) use client::{ClientFactory, PreVoteConnections};
-pub(crate) use dial::{Addresses, LateDials};
+pub(crate) use dial::{Addresses, LastDials};
 pub(crate) use greeting::{greet, run as greet_members};
 pub use handshake::rejection::Rejection;
 pub(crate) use handshake::rejection::Rejections;
@@ -152,7 +153,7 @@ pub(crate) struct Context {
     pub(crate) vacancy: Vacancy,
     pub(crate) append_failures: AppendFailures,
     pub(crate) addresses: Addresses,
-    pub(crate) late_dials: LateDials,
+    pub(crate) last_dials: LastDials,
     pub(crate) call_backs: CallBacks,
     pub(crate) rejections: Rejections,
     pub(crate) taps: tap::Taps,
