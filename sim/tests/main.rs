@@ -19,6 +19,7 @@ mod reports;
 mod routers;
 mod scenarios;
 mod single_faults;
+mod stars;
 mod steps;
 mod sweeps;
 mod timing;

@@ -223,6 +223,12 @@ impl Monitor {
         self.raft.written_to()
     }
 
+    /// Whether the log on a node's disk is newer than that on another's.
+    #[doc(hidden)]
+    pub fn has_newer_log(&self, node: u64, other: u64) -> bool {
+        self.raft.has_newer_log(node, other)
+    }
+
     /// Records the durable content of an archive file before it was deliberately corrupted. A snapshot may
     /// still refer to the file, because the node is expected to fetch it again.
     pub fn was_durable(&mut self, node: u64, name: &str, content: Bytes) {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use checkers::consensus::situation::MAX_SYNC_MS;
 
 use super::RunSpec;
-use crate::faults::{Fault, LineProperty, tunnel};
+use crate::faults::{Fault, LineProperty, star, tunnel};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were
@@ -65,6 +65,12 @@ impl RunSpec {
             first_steps.extend(tunnel::draw(rng, self.nodes, faulty));
         }
         first_steps.extend((!keeps_all && rng.chance(SMOOTHS)).then_some(Fault::Smooth));
+
+        // A heal would end the star, and a cut would void its promise.
+        if star::draw(self.seed, self.nodes, from_ms).is_some() {
+            first_steps = vec![Fault::Smooth];
+        }
+
         let position = self.steps.partition_point(|(at_ms, _)| *at_ms < from_ms);
         let first_steps = first_steps.into_iter().map(|step| (from_ms, step));
         self.steps.splice(position..position, first_steps);

@@ -20,6 +20,7 @@ pub mod report;
 mod roles;
 pub(crate) mod run_report;
 pub(crate) mod settings;
+mod star;
 pub(crate) mod timing;
 pub(crate) mod trade_result;
 #[cfg(test)]
@@ -194,6 +195,7 @@ impl RunSpec {
             ..RunSpec::default()
         }
         .with_forger()
+        .with_star()
     }
 
     /// Like [`RunSpec::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three
@@ -218,6 +220,7 @@ impl RunSpec {
             ..RunSpec::default()
         }
         .with_forger()
+        .with_star()
     }
 
     /// Whether the case describes links between sites, in which case its cluster runs with `network = "wan"`

@@ -22,6 +22,7 @@ mod rare;
 pub(crate) mod shortage;
 mod sites;
 pub(crate) mod spans;
+pub(crate) mod star;
 pub mod syntax;
 pub mod timeline;
 pub(crate) mod tunnel;

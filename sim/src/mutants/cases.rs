@@ -23,6 +23,7 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("blackout", &["truncation-below-commit"]),
     ("cornered-leader", &["cornered-leader-talks-on"]),
     ("two-firewalls", &["call-backs-dropped"]),
+    ("server-of-three-homes", &["sent-before-sync"]),
     ("leader-without-call-backs", &["undiallable-leader-stays"]),
     ("successor-without-a-majority", &["handover-to-a-loser"]),
     ("undiallable-leader-lacks-a-link", &["handover-needs-the-leaders-links"]),

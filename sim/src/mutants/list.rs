@@ -77,6 +77,7 @@ pub const MUTANTS: &[Mutant] = &[
     mutant(0, "hung-disk-unnoticed", &["liveness"], "a node doesn't notice that its disk hangs"),
     mutant(0, "hung-leader-stays", &["liveness"], "a leader whose disk hangs doesn't hand over"),
     mutant(0, "call-backs-dropped", &["certificate progress"], "a node ignores a peer's request to call it back"),
+    mutant(0, "sent-before-sync", &["majority progress"], "a leader sends entries that it hasn't synced to followers that can't be elected"),
     mutant(0, "undiallable-leader-stays", &[EXPECTATION], "a leader that nobody can connect to doesn't hand over"),
     mutant(0, "handover-to-a-loser", &[EXPECTATION], "a leader hands over to a node that can't dial a majority"),
     mutant(0, "handover-to-a-dead-node", &[EXPECTATION], "a leader hands over without checking its successor"),

@@ -100,6 +100,8 @@ pub struct Period {
 #[derive(Default)]
 struct Current {
     situation: Situation,
+    /// The server of a [star](super::star) to which writes are promised now.
+    star_server: Option<u64>,
     since_ms: u64,
     /// When the situation was last seen.
     seen_ms: u64,
@@ -123,6 +125,12 @@ struct Current {
     has_certified: bool,
     /// The checkers that have reported a violation.
     reported: BTreeSet<&'static str>,
+}
+
+impl Current {
+    fn promises_writes(&self) -> bool {
+        self.situation.promises_writes() || self.star_server.is_some()
+    }
 }
 
 /// How long a block may be uncertified. The limit that ends later applies.
@@ -168,6 +176,13 @@ impl Lasting {
         };
     }
 
+    /// Records the server of a [star](super::star) whose promise applies, provided that all voters are
+    /// healthy.
+    pub fn note_star(&mut self, server: Option<u64>) {
+        let now = &mut self.current;
+        now.star_server = server.filter(|server| now.situation.is_healthy_star(*server));
+    }
+
     /// Records a write that has ended. Call it in chronological order.
     pub fn note(&mut self, write: Write) {
         let (change_ms, silence_ms) = self.write_limits_ms();
@@ -182,7 +197,7 @@ impl Lasting {
             now.served_ms.insert(write.node, write.ended_ms);
             now.has_stalled = false;
             now.failing.clear();
-            self.writes_checked += u64::from(is_due && now.situation.promises_writes());
+            self.writes_checked += u64::from(is_due && now.promises_writes());
         } else if write.sent_ms >= now.acknowledged_ms.unwrap_or(now.since_ms) + silence_ms {
             now.has_stalled = true;
             if write.ending == Ending::GivenUp {
@@ -338,7 +353,11 @@ impl Lasting {
         let has_given_up = |node| now.failing.get(&node).is_some_and(|sent_ms| *sent_ms >= due_ms);
         let is_failing = |node| has_given_up(node) || self.closed_to_clients.contains(&node);
 
-        (now.situation.is_predictable() && now.situation.has_linked_majority(is_failing)).then(|| {
+        // Every write of a star passes through its server.
+        let has_failed =
+            now.situation.has_linked_majority(is_failing) || now.star_server.is_some_and(has_given_up);
+
+        (now.situation.is_predictable() && has_failed).then(|| {
             format!(
                 "a healthy majority has been linked since {} ms, but no write was acknowledged after {} ms; {} gave up on writes",
                 now.since_ms,
@@ -402,7 +421,7 @@ impl Lasting {
             until_ms: now.seen_ms,
             leaders: now.leaders.clone(),
             writes: Progress {
-                promised: now.situation.promises_writes(),
+                promised: now.promises_writes(),
                 went_on: now.acknowledged_ms.is_some() && !now.has_stalled,
             },
             certificates: Progress {
@@ -469,6 +488,26 @@ mod tests {
             );
             let certificates = lasting.periods()[0].certificates;
             assert!(certificates.promised && !certificates.went_on);
+        }
+    }
+
+    #[test]
+    fn a_star_owes_writes_only_with_its_promise_and_while_all_voters_are_healthy() {
+        let between_homes = [(2, 3), (2, 4), (3, 4)];
+        for (server, cut, unhealthy, expected) in [
+            (Some(1), None, &[][..], &[WRITES][..]),
+            (None, None, &[], &[]),
+            (Some(1), Some((1, 4)), &[], &[]),
+            (Some(1), None, &[(4, Condition::Unreachable)], &[]),
+        ] {
+            let cuts = Vec::from_iter(between_homes.into_iter().chain(cut));
+            let mut lasting = begun(Situation::with(4, &cuts, unhealthy));
+            lasting.note_star(server);
+
+            lasting.note(write(1, 15_999, GivenUp));
+            assert!(broken(&mut lasting, sample(17_000, 10, 10)).is_empty());
+            lasting.note(write(1, 16_000, GivenUp));
+            assert_eq!(broken(&mut lasting, sample(17_000, 10, 10)), expected);
         }
     }
 

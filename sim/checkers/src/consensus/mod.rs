@@ -10,4 +10,6 @@ pub mod recovery;
 pub mod replay;
 #[doc(hidden)]
 pub mod situation;
+#[doc(hidden)]
+pub mod star;
 pub mod states;

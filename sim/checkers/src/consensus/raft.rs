@@ -152,6 +152,18 @@ impl Raft {
         self.disks.values().filter_map(written_to).max()
     }
 
+    /// Whether the log on a node's disk is newer than that on another's, so that it wouldn't vote for the
+    /// other.
+    pub(crate) fn has_newer_log(&self, node: u64, other: u64) -> bool {
+        let end_of_log = |node: u64| {
+            let disk = self.disks.get(&node)?;
+            let covered = disk.covered.and_then(|index| self.committed.get(&index).copied());
+            // Each founder writes entry 0 under its own id, but with the same content.
+            disk.last_entry().max(covered).filter(|id| id.index > 0)
+        };
+        end_of_log(node) > end_of_log(other)
+    }
+
     /// The committed log, if all of it is known.
     pub fn committed_log(&self) -> Option<BTreeMap<u64, Payload>> {
         let mut log = BTreeMap::new();

@@ -124,6 +124,12 @@ impl Situation {
         self.network != Grade::Unsupported && self.has_linked_majority(|_| true)
     }
 
+    /// Whether all voters are healthy, and linked to this one over a supported network.
+    pub(super) fn is_healthy_star(&self, server: u64) -> bool {
+        let is_ready = |node: &u64| self.is_healthy(*node) && self.is_linked(server, *node);
+        self.network != Grade::Unsupported && self.is_healthy(server) && self.voters.keys().all(is_ready)
+    }
+
     /// Whether a majority of the voters are healthy or merely slow, `included` and all linked to each other.
     pub fn has_linked_majority(&self, included: impl Fn(u64) -> bool) -> bool {
         let writes = |node: &u64| matches!(self.voters[node], Condition::Healthy | Condition::Slow);

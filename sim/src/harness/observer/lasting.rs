@@ -96,6 +96,7 @@ impl Observer {
         if has_fault || has_restart || has_transfer || !checker.is_in(&situation) {
             checker.begin(situation, sample);
         }
+        checker.note_star(self.star.checker.promised_server());
 
         timeline::read_new(&mut lasting.cursor, |event| {
             if let Some(write) = write_of(event) {

@@ -7,7 +7,8 @@
 //!   make a *full check*, run when [`changes`] says that they are due.
 //! - An *excused* node has a disk that a fault has already damaged. It need not recover, but it must stop
 //!   instead of serving damaged data.
-//! - Progress is demanded only of a majority that is able to make it; see [`progress`] and [`lasting`].
+//! - Progress is demanded only of a majority that is able to make it; see [`progress`], [`lasting`] and
+//!   [`star`].
 
 mod blocks;
 mod changes;
@@ -19,6 +20,7 @@ mod lasting;
 mod progress;
 mod rest;
 mod soundness;
+mod star;
 mod storage;
 mod time;
 mod topology;
@@ -59,6 +61,7 @@ pub(crate) use self::correctable::CorrectableEpochs;
 use self::hung_disks::HungDisks;
 use self::lasting::LastingWatch;
 use self::soundness::Soundness;
+use self::star::StarWatch;
 use self::time::LedgerTime;
 use self::topology::TopologyLog;
 
@@ -83,6 +86,7 @@ pub struct Observer {
     dishonest: BTreeSet<u64>,
     soundness: Soundness,
     lasting: LastingWatch,
+    star: StarWatch,
     /// The majority that is able to elect a leader and commit.
     stable: Debounce<Option<Vec<u64>>>,
     /// The majority that is also healthy and has started, and must therefore serve clients.
@@ -163,6 +167,7 @@ impl Observer {
             dishonest: BTreeSet::new(),
             soundness: Soundness::default(),
             lasting: LastingWatch::default(),
+            star: StarWatch::new(founders),
             stable: Debounce::default(),
             serving: Debounce::default(),
             quiet: Debounce::default(),
@@ -300,6 +305,7 @@ impl Observer {
             self.hung_disks
                 .look(world, cluster_view, &mut self.watch, self.grace_ms);
             self.check_time(world, cluster_view, &statuses, latest);
+            self.check_star(world, cluster_view);
             self.check_lasting(world, cluster_view);
         }
     }

@@ -1,0 +1,108 @@
+//! Generates the plan of a star: one server, whose crashes are the main faults, and homes that only dial out.
+//!
+//! It replaces a seed's usual plan, because each heal of that plan would also end the star.
+
+use super::class::Bounds;
+use super::{Fault, Plan};
+use crate::support::rng::{PerMillion, Rng};
+
+/// With fewer nodes, a home can be elected, and the usual plans cover that.
+const MIN_NODES: u64 = 4;
+/// The share of the seeds with enough nodes that are stars.
+const STARS: PerMillion = PerMillion::percent(10);
+/// The mean time between two faults of the server.
+const INTERVAL_MS: u64 = 5_000;
+
+/// The plan of this seed, if it is a star.
+pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
+    let rng = &mut Rng::fork(seed, "faults of class star");
+    if nodes < MIN_NODES || !rng.chance(STARS) {
+        return None;
+    }
+
+    let bounds = Bounds::new(nodes, end_ms);
+    let server = bounds.draw_node(rng);
+    let homes = Vec::from_iter((1..=nodes).filter(|node| *node != server));
+    let mut plan = Plan {
+        steps: Vec::new(),
+        quiet_from_ms: end_ms,
+    };
+
+    // The homes refuse only their peers, because clients that wait for a home would hardly write.
+    for &home in &homes {
+        for peer in (1..=nodes).filter(|peer| *peer != home) {
+            plan.add(0, Fault::Refuse(peer, home));
+        }
+    }
+
+    // Each fault ends before the last millisecond, so that all voters are healthy in a frozen phase.
+    let draw_end = |rng: &mut Rng, at: u64| (at + rng.within(1..=3_000)).min(bounds.last_ms);
+
+    // Homes that start well before their server found the cluster without it.
+    if rng.chance(PerMillion::percent(25)) {
+        let restarted = draw_end(rng, bounds.start_ms);
+        plan.add_crash(rng, server, 1, restarted);
+    }
+
+    // A slow disk gives the homes more time to get ahead.
+    if rng.chance(PerMillion::percent(50)) {
+        plan.add(bounds.start_ms, Fault::SlowDisk(server, true));
+        plan.add(bounds.last_ms, Fault::SlowDisk(server, false));
+    }
+
+    for _ in 0..=end_ms / INTERVAL_MS {
+        let at = bounds.draw_time(rng);
+        if rng.chance(PerMillion::percent(30)) {
+            plan.add(at, Fault::FailSync(server));
+        } else {
+            let restarted = draw_end(rng, at);
+            plan.add_crash(rng, server, at, restarted);
+        }
+    }
+
+    let home = *rng.pick(&homes);
+    let at = bounds.draw_time(rng);
+    let restarted = draw_end(rng, at);
+    plan.add_crash(rng, home, at, restarted);
+
+    let partition = Fault::Partition([*rng.pick(&homes)].into());
+    let at = bounds.draw_time(rng);
+    plan.add(at, partition.clone());
+    plan.add(draw_end(rng, at), partition.ends());
+
+    plan.finish(nodes);
+    Some(plan)
+}
+
+#[cfg(test)]
+mod tests {
+    use checkers::consensus::star::Star;
+
+    use super::*;
+
+    #[test]
+    fn some_seeds_are_stars_to_the_end_and_their_servers_crash_and_fail_to_sync() {
+        assert!((0..300).all(|seed| draw(seed, 3, 30_000).is_none()));
+
+        let mut stars = 0;
+        let mut crashes = 0;
+        let mut failed_syncs = 0;
+        for seed in 0..300 {
+            let nodes = 4 + seed % 4;
+            let Some(plan) = draw(seed, nodes, 30_000) else {
+                continue;
+            };
+
+            let can_dial = |from, to| !plan.steps.contains(&(0, Fault::Refuse(from, to)));
+            let server = Star::of(&(1..=nodes).collect(), can_dial).expect("a star").server;
+            for (at_ms, fault) in &plan.steps {
+                assert!(*fault != Fault::Heal || *at_ms == 30_000, "seed {seed}");
+                crashes += u64::from(matches!(fault, Fault::Crash { node, .. } if *node == server));
+                failed_syncs += u64::from(*fault == Fault::FailSync(server));
+            }
+            stars += 1;
+        }
+        assert!((15..50).contains(&stars), "{stars}");
+        assert!(crashes > stars && failed_syncs > stars);
+    }
+}
