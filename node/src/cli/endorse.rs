@@ -3,6 +3,7 @@
 //! The signature would make a forged set trusted even if the ledger refused it, so no single node decides
 //! what is signed.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use protocol::request;
@@ -33,16 +34,25 @@ async fn unlinked(client: &Client, node_count: usize) -> Result<Unlinked, Failur
 }
 
 async fn majority_report(client: &Client, node_count: usize) -> Result<Unlinked, Failure> {
+    let statuses = client.fetch_local_all(&request::cluster::Status::new()).await?;
+    let responses = client.fetch_all(&request::cluster::Unlinked::new()).await?;
+
     let mut reports = Vec::new();
     let mut last_error = String::new();
-    for response in client.fetch_all(&request::cluster::Unlinked::new()).await? {
-        match response {
-            Ok(report) => reports.push(report),
-            Err(why) => last_error = format!(" ({why})"),
+    for (status, response) in statuses.into_iter().zip(responses) {
+        match (status, response) {
+            (Ok(status), Ok(report)) => reports.push((status.node, report)),
+            (_, Err(why)) | (Err(why), _) => last_error = format!(" ({why})"),
         }
     }
-    let agreed = |report: &&Unlinked| 2 * reports.iter().filter(|other| other == report).count() > node_count;
-    reports.iter().find(agreed).cloned().ok_or_else(|| {
+
+    // Two addresses may lead to one node, whose report must count only once.
+    let is_agreed = |report: &&Unlinked| {
+        let equal = reports.iter().filter(|(_, other)| other == *report);
+        2 * BTreeSet::from_iter(equal.map(|(node, _)| node)).len() > node_count
+    };
+    let agreed = reports.iter().map(|(_, report)| report).find(is_agreed);
+    agreed.cloned().ok_or_else(|| {
         Failure::Unavailable(format!(
             "more than half of the {node_count} nodes must report the same voters{last_error}; try again, or name the nodes you trust with --node"
         ))

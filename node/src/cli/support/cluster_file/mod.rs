@@ -46,9 +46,7 @@ pub(in crate::cli) fn find_with_data(
     let cluster = Cluster::read(path)?;
     let tls = Tls::read(path)?;
     HAS_READ_PRODUCTION.fetch_or(!cluster.development, Ordering::Relaxed);
-    for data in [data, &path.with_file_name(DATA)] {
-        own_node::reach_directly(&cluster, &tls, data);
-    }
+    own_node::reach_directly(&cluster, &tls, &[data, &path.with_file_name(DATA)]);
     if let Some(ca) = tls.ca {
         trust_ca_file(&ca).map_err(|why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source)))?;
     }

@@ -10,13 +10,26 @@ use server::base::config::{Cluster, Member, Tls, split_scheme};
 use server::keys::identity::host_certificate::https_files;
 use server::keys::identity::node_key_path;
 
-/// Makes this process's clients also try the listening addresses of the nodes whose keys are in `data`.
-pub(super) fn reach_directly(cluster: &Cluster, tls: &Tls, data: &Path) {
-    for node in &cluster.nodes {
-        if serves_https_here(node, tls, data) {
-            set_listening_addresses(split_scheme(&node.api).1, listening_addresses(node));
+/// Makes this process's clients also try the listening addresses of this host's node. Its key is in the first
+/// of these data directories that has any node's.
+pub(super) fn reach_directly(cluster: &Cluster, tls: &Tls, data_dirs: &[&Path]) {
+    if let Some(node) = own_node(cluster, tls, data_dirs) {
+        set_listening_addresses(split_scheme(&node.api).1, listening_addresses(node));
+    }
+}
+
+/// `None` if several nodes qualify. The host that has made the keys for other machines still has them, and
+/// its one listener would answer for all of those nodes.
+fn own_node<'a>(cluster: &'a Cluster, tls: &Tls, data_dirs: &[&Path]) -> Option<&'a Member> {
+    for data in data_dirs {
+        let nodes = cluster.nodes.iter();
+        match Vec::from_iter(nodes.filter(|node| serves_https_here(node, tls, data)))[..] {
+            [] => {}
+            [only] => return Some(only),
+            _ => return None,
         }
     }
+    None
 }
 
 /// Whether the node runs on this host with a certificate. Behind a proxy it has none, and a customer lacks
@@ -73,6 +86,34 @@ mod tests {
                 listening_addresses(&node("https://a.example:1", bind_api)),
                 expected
             );
+        }
+    }
+
+    #[test]
+    fn a_host_with_the_keys_of_several_nodes_has_no_own_node() {
+        let section = |id| format!("[[node]]\nid = {id}\napi = 'https://n{id}:1'\npeer = 'n{id}:2'\n");
+        let cluster = Cluster::parse("cluster.toml", &[1, 2, 3].map(section).concat()).expect("valid");
+        let with_keys = |ids: &[u64]| {
+            let data = tempfile::tempdir().expect("a directory");
+            fs::write(https_files(data.path()).key, "").expect("written");
+            for id in ids {
+                fs::create_dir(data.path().join(format!("node-{id}"))).expect("a directory");
+                fs::write(node_key_path(data.path(), *id), "").expect("written");
+            }
+            data
+        };
+
+        for (named, beside_file, expected) in [
+            (&[2][..], &[][..], Some(2)),
+            (&[], &[3], Some(3)),
+            (&[2], &[3], Some(2)),
+            (&[1, 2, 3], &[1, 2, 3], None),
+            (&[1, 2], &[3], None),
+            (&[], &[], None),
+        ] {
+            let dirs = [named, beside_file].map(with_keys);
+            let own = own_node(&cluster, &Tls::default(), &[dirs[0].path(), dirs[1].path()]);
+            assert_eq!(own.map(|node| node.id), expected, "{named:?} {beside_file:?}");
         }
     }
 
