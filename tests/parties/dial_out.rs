@@ -242,3 +242,60 @@ fn gate_a_copied_server_is_the_problem_that_status_reports() {
     fs::remove_dir_all(coop.dir.join("data/node-2/disk/copy")).expect("the mark");
     healthy(villa, "nodes 1 and 3 only dial out");
 }
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_one_of_three_homes_is_recovered_on_the_server_and_not_at_home() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let parties = [
+        with_card(dir.path(), "barn", 1, HOME),
+        with_card(dir.path(), "coop", 2, SERVER),
+        with_card(dir.path(), "mill", 3, HOME),
+        with_card(dir.path(), "villa", 4, HOME),
+    ];
+    for party in &parties {
+        party.ok(&[&["keys", "genesis", "../mill.card"], &CARDS[..]].concat());
+    }
+    let [barn, coop, mill, villa] = &parties;
+    let start = || parties.each_ref().map(|party| Running::start(party, &[]));
+
+    let nodes = start();
+    healthy(barn, "last entry");
+    let status: Value = serde_json::from_str(&barn.ok(&["status", "--json"])).expect("JSON");
+    let own = &status[0]["status"];
+    assert!(
+        own["last_entry"]["index"].as_u64() >= own["applied"].as_u64(),
+        "{own}"
+    );
+    assert_eq!(own["last_entry"]["term"], own["term"]);
+
+    // This waits until the home has stored what is committed.
+    let advice = barn.ok(&["backup", "../copy"]);
+    assert!(advice.contains("Copy it to the host of node 2"), "{advice}");
+    drop(nodes);
+
+    fs::remove_dir_all(coop.dir.join("data/node-2/disk")).expect("the disk");
+    refused(
+        barn,
+        &["recover", "--yes"],
+        1,
+        "gridseal backup DIR --allow-stale",
+    );
+    let recover = ["recover", "--from", "../copy", "--yes"];
+    refused(barn, &recover, 1, "to the host of node 2");
+    assert!(!barn.dir.join("data/recovery.json").exists());
+
+    coop.ok(&recover);
+    for signer in [barn, mill] {
+        signer.ok(&["recover", "--sign", "../coop/data/recovery.json", "--yes"]);
+    }
+    coop.ok(&[&recover[..], &["--signed", "data/recovery.json"]].concat());
+    for home in [barn, mill, villa] {
+        let file = "data/generation.json";
+        fs::copy(coop.dir.join(file), home.dir.join(file)).expect("copied");
+        fs::remove_dir_all(home.dir.join(format!("data/node-{}/disk", home.id))).expect("the disk");
+    }
+
+    let _nodes = start();
+    healthy(villa, "nodes 1, 3 and 4 only dial out");
+}

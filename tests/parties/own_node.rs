@@ -7,7 +7,7 @@ use std::path::Path;
 
 use local_cluster::free_address;
 
-use super::hosts::{Running, with_card};
+use super::hosts::{Running, refused, with_card};
 use crate::common::cluster::SOON;
 use crate::common::parties::Party;
 use crate::common::{copy, eventually};
@@ -47,6 +47,17 @@ fn its_commands_reach_the_listening_address_and_a_customers_copy_does_not() {
     copy(&coop.dir.join("data"), &shop.dir.join("data"));
     shop.ok(&["status"]);
     let text = fs::read_to_string(shop.dir.join("cluster.toml")).expect("the cluster file");
+
+    // A certificate may be valid for several nodes, so the answer must also come from the listed node.
+    fs::rename(shop.dir.join("data/node-1"), shop.dir.join("data/node-2")).expect("moved");
+    fs::write(
+        shop.dir.join("cluster.toml"),
+        text.replace("id = 1\n", "id = 2\n"),
+    )
+    .expect("written");
+    refused(&shop, &["status"], 3, "node 1 answered in place of node 2");
+    fs::rename(shop.dir.join("data/node-2"), shop.dir.join("data/node-1")).expect("moved");
+
     fs::write(
         shop.dir.join("cluster.toml"),
         text.replace("https://127.0.0.1", "https://localhost"),

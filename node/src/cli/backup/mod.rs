@@ -25,6 +25,7 @@ use self::host_files::HostFiles;
 use self::repair::Repairer;
 use self::staging::Staging;
 use super::printed_commands::{as_called, quoted};
+use super::support::dial_out::Unelectable;
 use super::support::disk_source::Manifest;
 use super::support::local_nodes::{self, at};
 use super::support::poll::Poll;
@@ -130,11 +131,15 @@ impl Backup {
         if self.json {
             return client::print(&manifest, false);
         }
-        self.report(&manifest, &host_files);
+
+        // Without a running node, the cluster file is the only hint at who votes.
+        let listed = Vec::from_iter(cluster.nodes.iter().map(|member| member.id));
+        let voters = if voters.is_empty() { listed } else { voters };
+        self.report(&manifest, &host_files, Unelectable::of(&cluster, &voters, node));
         Ok(())
     }
 
-    fn report(&self, manifest: &Manifest, host_files: &HostFiles) {
+    fn report(&self, manifest: &Manifest, host_files: &HostFiles, unelectable: Option<Unelectable>) {
         let to = self.to.display().to_string();
         outln!(
             "Backup of node {}, up to log entry {}, is in {to}.",
@@ -161,6 +166,17 @@ impl Backup {
                 "  {} (a directory; it stops a new host from founding an empty cluster)",
                 path.display()
             );
+        }
+
+        if let Some(unelectable) = unelectable {
+            outln!(
+                "Node {} only dials out and reaches no majority, so the backup can't be restored here. Copy it to {}.",
+                manifest.node,
+                unelectable.other_host()
+            );
+            let restore = as_called(&format!("gridseal recover --from {}", quoted(&to)));
+            outln!("To restore it there: {restore}");
+            return;
         }
 
         let options = cluster_file::options(&self.place);
@@ -201,8 +217,8 @@ impl Backup {
                 }
                 Some(status) => Ok((status.is_ready(), None, Some(status.committed))),
                 None => match Image::open(files).await {
-                    // A running node doesn't report its last log entry, so rank by that only if all nodes are
-                    // stopped.
+                    // Running nodes are ranked by their commit index, so the last entry counts only if all
+                    // nodes are stopped.
                     Ok(image) => Ok((
                         false,
                         image.last().filter(|_| running.is_empty()),

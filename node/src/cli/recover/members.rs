@@ -7,6 +7,7 @@ use ledger::{Ledger, NodeId, PublicKey};
 
 use super::Recover;
 use crate::cli::Failure;
+use crate::cli::support::dial_out::Unelectable;
 use crate::cli::support::local_nodes::is_loopback;
 use server::base::config::Cluster;
 use server::keys::identity;
@@ -165,4 +166,31 @@ pub(super) fn first(
                 )
             }),
     }
+}
+
+/// Refuses to give the ledger to a node that could never be elected.
+pub(super) fn check_electable(
+    command: &Recover,
+    cluster: &Cluster,
+    first: NodeId,
+    members: &[PlannedVoter],
+) -> Result<(), Failure> {
+    let voters = Vec::from_iter(members.iter().map(|member| member.node));
+    let Some(unelectable) = Unelectable::of(cluster, &voters, first) else {
+        return Ok(());
+    };
+
+    let source = match command.from {
+        Some(_) => "Take the directory of --from",
+        None => {
+            "Run `gridseal backup DIR --allow-stale` on the node that is furthest ahead, by the term and then the index of its last \
+             entry in `gridseal status`. Copy DIR"
+        }
+    };
+    Err(Failure::Refused(format!(
+        "node {first} only dials out, so it would reach no majority of the {} new voters, and the cluster would never elect a leader. \
+         Nothing was changed. {source} to {}, and run `gridseal recover --from DIR` there",
+        voters.len(),
+        unelectable.other_host()
+    )))
 }

@@ -48,6 +48,9 @@ use server::{errln, outln};
 /// --sign, and once a majority has signed, the first command is run again with --signed. A request works only
 /// once.
 ///
+/// A node that only dials out can't get the ledger unless it and the reachable nodes are a majority. Take its
+/// backup to a reachable node instead.
+///
 /// If the command is interrupted, repeat it.
 ///
 /// As long as a majority of the nodes has its data, you don't need this: replace the lost node with
@@ -152,6 +155,7 @@ impl Recover {
         cluster_check::against_members(&cluster, from, source.ledger().members(), !self.nodes.is_empty())?;
         let mut members = members::plan(&self, &cluster, source.ledger())?;
         let first = members::first(self.id, survivor, &members)?;
+        members::check_electable(&self, &cluster, first, &members)?;
 
         let mut warnings = source::newer_elsewhere(&disks, &running, &genesis, &source, last).await;
         warnings.extend(source::loss_warning(&path).await?);

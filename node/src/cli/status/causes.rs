@@ -1,6 +1,6 @@
-//! Known causes of broken links: injected faults, nodes of another cluster, and nodes that only dial out or
-//! don't vote yet. They are reported in place of their symptoms, whose remedies would send the user to the
-//! network.
+//! Known causes of broken links: injected faults, nodes of another cluster, and nodes that only dial out,
+//! don't vote yet or can't be elected. They are reported in place of their symptoms, whose remedies would
+//! send the user to the network.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,6 +13,7 @@ use tokio::time::timeout;
 
 use super::problems::Problem;
 use super::quarantine::Blocker;
+use super::stalemate::Stalemate;
 use crate::cli::Failure;
 use crate::cli::support::local_nodes::is_loopback;
 use server::fault_injection::FaultKind;
@@ -32,6 +33,7 @@ pub(super) struct Causes {
     pub(super) dial_outs: BTreeSet<NodeId>,
     /// The voters that wait for an election which can't be held without them.
     pub(super) blockers: Vec<Blocker>,
+    pub(super) stalemate: Option<Stalemate>,
 }
 
 /// A node that no leader of its own cluster has reached has applied no genesis, and is told apart only by its
@@ -63,6 +65,7 @@ impl Causes {
             foreign: foreign.collect(),
             dial_outs: BTreeSet::new(),
             blockers: Vec::new(),
+            stalemate: None,
         }
     }
 
@@ -111,6 +114,7 @@ impl Causes {
 
     /// The nodes that a cause keeps from a leader or from a majority.
     pub(super) fn cut_off(&self, statuses: &[&Status]) -> Vec<NodeId> {
+        let cannot_elect = !self.blockers.is_empty() || self.stalemate.is_some();
         let is_cut_off = |status: &&&Status| {
             let is_apart = |other: NodeId| self.separates(status.node, other);
             let reached = status.voters.iter().filter(|voter| !is_apart(**voter)).count();
@@ -121,7 +125,7 @@ impl Causes {
             };
             let leaders = statuses.iter().filter(|other| other.leads());
             let leader = leaders.max_by_key(|leader| leader.term);
-            !self.blockers.is_empty() || has_minority || leader.is_some_and(|leader| is_apart(leader.node))
+            cannot_elect || has_minority || leader.is_some_and(|leader| is_apart(leader.node))
         };
         statuses
             .iter()
@@ -132,6 +136,7 @@ impl Causes {
 
     pub(super) fn problems(&self) -> Vec<Problem> {
         let mut problems = Vec::from_iter(self.blockers.iter().map(Blocker::problem));
+        problems.extend(self.stalemate.as_ref().map(Stalemate::problem));
         if let Some((example, usual)) = self.usual {
             problems.extend(self.foreign.iter().map(|(node, cluster)| {
                 let what = format!("belongs to cluster {cluster}, but node {example} belongs to another one, {usual}");

@@ -2,7 +2,7 @@
 
 use billing::money::decimal;
 use formatting::counted;
-use protocol::response::node::status::{Actors, Status};
+use protocol::response::node::status::{Actors, LastEntry, Status};
 
 use super::causes::Causes;
 use super::links;
@@ -11,7 +11,7 @@ use crate::cli::table;
 const WIDTH: usize = 100;
 
 /// Each column's heading, and whether it is aligned to the right.
-const COLUMNS: [(&str, bool); 13] = [
+const COLUMNS: [(&str, bool); 14] = [
     ("node", true),
     ("api", false),
     ("state", false),
@@ -23,6 +23,7 @@ const COLUMNS: [(&str, bool); 13] = [
     ("signatures", true),
     ("alarms", false),
     ("free disk", true),
+    ("last entry", true),
     ("round trips", false),
     ("actors recomputed", false),
 ];
@@ -84,6 +85,7 @@ pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String
     });
     let free_bytes = status.host.as_ref().and_then(|host| host.disk_free_bytes);
     let gigabytes = |bytes: u64| decimal((i128::from(bytes) + 50_000_000) / 100_000_000, 1) + " GB";
+    let entry = |entry: LastEntry| format!("{} (term {})", entry.index, entry.term);
     vec![
         status.node.to_string(),
         address.to_owned(),
@@ -96,6 +98,7 @@ pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String
         or_dash(signatures),
         alarms,
         or_dash(free_bytes.map(gigabytes)),
+        or_dash(status.last_entry.map(entry)),
         links::round_trips(status, causes),
         or_dash(status.actors.map(actors)),
     ]

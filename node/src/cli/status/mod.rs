@@ -7,6 +7,7 @@ mod leadership;
 mod links;
 mod problems;
 mod quarantine;
+mod stalemate;
 mod unknown_keys;
 
 use std::collections::BTreeSet;
@@ -53,8 +54,8 @@ const RECHECK: Duration = Duration::from_millis(500);
 /// missing gateway key, an overdue epoch, blocks that former voters left uncertified, a lost archive file, or
 /// a wrong clock or ledger time; 3 no leader is confirmed by a majority, or a node sent no readable response,
 /// isn't ready, can't reach a voter, is stuck behind, has a hung disk, waits for an election that can't be
-/// held, refuses new values, was removed, belongs to another cluster, or has an injected fault that breaks a
-/// link.
+/// held, refuses new values, was removed, belongs to another cluster, answers in place of another node, or
+/// has an injected fault that breaks a link.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -288,7 +289,9 @@ impl Targets {
         for (place, address) in self.addresses.iter().enumerate() {
             let position = self.callable.iter().position(|callable| callable == address);
             let response = match position {
-                Some(position) => responses[position].clone(),
+                Some(position) => responses[position]
+                    .clone()
+                    .and_then(|response| self.check_sender(place, response)),
                 None => Err(format!(
                     "{address}: it only dials out, and no responding node has a link with it"
                 )),
@@ -304,6 +307,18 @@ impl Targets {
             });
         }
         Ok((reports, dial_outs.into_keys().collect()))
+    }
+
+    /// Refuses the status of another node than the one that is listed at this place. A certificate doesn't
+    /// tell them apart if the nodes share it.
+    fn check_sender(&self, place: usize, response: ApiResponse) -> Result<ApiResponse, String> {
+        match (self.listed.get(place), response.body["node"].as_u64()) {
+            (Some(listed), Some(sender)) if response.is_ok() && sender != *listed => Err(format!(
+                "{}: node {sender} answered in place of node {listed}; check that node's api and bind_api in the cluster file",
+                self.addresses[place]
+            )),
+            _ => Ok(response),
+        }
     }
 }
 
@@ -347,6 +362,9 @@ async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Caus
                 .is_ok_and(|status| causes.is_foreign(status));
         }
         causes.blockers = quarantine::blockers(&statuses(&reports), &causes.dial_outs);
+        if causes.blockers.is_empty() {
+            causes.stalemate = stalemate::find(&statuses(&reports), &causes.dial_outs);
+        }
         // A node that has seen the elections has also seen the faults of that time.
         let responding = reports.iter().filter(|report| report.own_status().is_some());
         if let Some(report) = responding.max_by_key(|report| report.own_status()?.recent_elections) {
@@ -363,7 +381,9 @@ async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Caus
         let may_resolve = answered.iter().any(|status| {
             status.certification_blocked.is_some() || !unknown_keys::of(status, &answered).is_empty()
         });
-        if (leadership.is_empty() && !is_reconnecting && !may_resolve) || !poll.again().await {
+        // A stalemate must outlast an election, because its remedy is a recovery.
+        let is_led = leadership.is_empty() && causes.stalemate.is_none();
+        if (is_led && !is_reconnecting && !may_resolve) || !poll.again().await {
             return Ok((reports, causes, leadership));
         }
     }
@@ -627,6 +647,7 @@ mod tests {
         let zeros = ledger::Digest::ZERO;
         let status = leader::example_status(&json!({
             "alarms": alarms,
+            "last_entry": {"term": 2, "index": 10},
             "newest_block": {
                 "index": 8, "signatures": 3, "certified": true, "count": 1, "root": zeros, "previous": zeros, "state": zeros, "digest": zeros,
             },
@@ -662,11 +683,12 @@ mod tests {
                 "3, certified",
                 "none",
                 "-",
+                "10 (term 2)",
                 "",
                 "12 seals, 1 clearing, lag 2, matched"
             ]
         );
-        assert_eq!(calm[1].row(&Causes::default()).len(), 13);
+        assert_eq!(calm[1].row(&Causes::default()).len(), 14);
         assert_eq!(
             verdict(&calm, &[]),
             Err(Failure::Unavailable("b:2: refused".to_owned()))

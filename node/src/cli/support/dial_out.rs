@@ -92,8 +92,8 @@ pub(in crate::cli) fn warning(cluster: &Cluster) -> Option<String> {
 
     match reachable_ids(cluster)[..] {
         [only] if cluster.nodes.len() > 1 => Some(format!(
-            "node {only} is the only one that accepts connections, so the cluster stops whenever that node is down. A second party \
-             with --host avoids that"
+            "node {only} is the only one that accepts connections, so the cluster stops whenever that node is down. With a second \
+             party with --host, it often keeps working, but may still have to wait for the node that was leading"
         )),
         _ => None,
     }
@@ -109,6 +109,36 @@ pub(in crate::cli) fn check_change(before: &Cluster, after: &Cluster) -> Result<
         ));
     }
     Ok(())
+}
+
+/// A node that must not get the ledger in a recovery. Its log would be the only one that can win an election,
+/// but it only dials out, and is no majority together with the reachable voters.
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::cli) struct Unelectable {
+    /// The voters that accept connections. Any of them could be elected.
+    reachable: Vec<NodeId>,
+}
+
+impl Unelectable {
+    /// `None` if the node could be elected by these voters, at their addresses in the cluster file.
+    pub(in crate::cli) fn of(cluster: &Cluster, voters: &[NodeId], node: NodeId) -> Option<Unelectable> {
+        let mut reachable = reachable_ids(cluster);
+        reachable.retain(|id| voters.contains(id));
+
+        let dials_out = is_dial_out(&cluster.node(node)?.peer);
+        let has_majority = 2 * (reachable.len() + 1) > voters.len();
+        (dials_out && !has_majority).then_some(Unelectable { reachable })
+    }
+
+    /// Where a recovery works instead.
+    pub(in crate::cli) fn other_host(&self) -> String {
+        if self.reachable.is_empty() {
+            return "the host of a voter whose card you have renewed with --host".to_owned();
+        }
+
+        let nodes = Vec::from_iter(self.reachable.iter().map(NodeId::to_string));
+        format!("the host of node {}", nodes.join(" or "))
+    }
 }
 
 /// The members that only dial out according to the nodes at these positions, each with its status if one of
@@ -193,6 +223,25 @@ mod tests {
         let allows = |before, after| check_change(&cluster(before), &cluster(after)).is_ok();
         assert!(!allows("ddr", "dd") && !allows("ddr", "ddd") && !allows("d", "dd"));
         assert!(allows("drr", "dr") && allows("dr", "d") && allows("ddd", "ddd"));
+    }
+
+    #[test]
+    fn a_home_is_unelectable_unless_it_and_the_reachable_voters_are_a_majority() {
+        for (kinds, voters, expected) in [
+            ("d", &[1][..], None),
+            ("drd", &[1, 2, 3], None),
+            ("rddd", &[1, 2, 3, 4], None),
+            ("drrdd", &[1, 2, 3, 4, 5], None),
+            ("drdd", &[1, 2, 3], None),
+            ("drdd", &[1, 2, 3, 4], Some("node 2")),
+            ("drrdd", &[1, 3, 4, 5], Some("node 3")),
+            ("drrddd", &[1, 2, 3, 4, 5, 6], Some("node 2 or 3")),
+            ("drd", &[1, 3], Some("--host")),
+        ] {
+            let host = Unelectable::of(&cluster(kinds), voters, 1).map(|found| found.other_host());
+            assert_eq!(host.is_some(), expected.is_some(), "{kinds} {voters:?}");
+            assert!(host.unwrap_or_default().ends_with(expected.unwrap_or_default()));
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ledger::{Epoch, Ledger, NodeId, PublicKey};
 use protocol::response::node::certificate::AwaitedCertificate;
+use protocol::response::node::status::LastEntry;
 use raft::DiskWork;
 
 use crate::base::config::{Sealing, Timing};
@@ -40,6 +41,8 @@ pub struct Health {
     pub(crate) has_lost_data: bool,
     /// The number of damaged or missing archive files that no other node has supplied.
     pub(crate) unrepaired_files: u64,
+    /// The end of this node's log.
+    pub(crate) last_entry: LastEntry,
     /// The number of elections that this node saw in the last ten minutes.
     pub recent_elections: usize,
     /// The `[timing]` settings that this node runs with.

@@ -11,6 +11,7 @@ use ledger::{
     Action, AssetId, Envelope, Epoch, Ledger, NodeId, Nonce, PublicKey, Refusal, Signature, Statement,
 };
 use parking_lot::{RwLock, RwLockReadGuard};
+use protocol::response::node::status::LastEntry;
 use raft::{AttachmentError, BoxFuture, PeerTls};
 use tokio::time::Instant;
 
@@ -220,11 +221,13 @@ impl Backend for Gateway {
         let stalls = self.stalls().clone();
         let joined_apis = self.inner.joined_apis.lock().clone();
         let probed = self.prober().health();
+        let (term, index) = self.inner.replica.last_entry().unwrap_or_default();
         Health {
             unlinkable: dial_out::unlinkable(&status, &probed.registry),
             is_quarantined: self.inner.replica.is_quarantined(),
             has_lost_data: self.inner.replica.data_loss().is_some(),
             unrepaired_files: self.inner.archive.attachments().unrepaired(),
+            last_entry: LastEntry { term, index },
             stalls,
             joined_apis,
             awaited_certificate: self.inner.status_cell.awaited_certificate(),

@@ -131,6 +131,9 @@ pub struct Status {
     /// supply.
     #[schemars(with = "u64")]
     pub damaged_files: Option<u64>,
+    /// The last entry of this node's log, which may be uncommitted.
+    #[schemars(with = "LastEntry")]
+    pub last_entry: Option<LastEntry>,
 }
 
 impl Status {
@@ -153,6 +156,17 @@ impl Status {
     pub fn rules_in_force(&self) -> u32 {
         self.rules.as_ref().map_or(1, |rules| rules.in_force)
     }
+}
+
+/// The end of a node's log. Of two logs, the newer one has the higher term, or else the higher index. Both
+/// are 0 for an empty log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct LastEntry {
+    /// The term of the leader that created the entry.
+    pub term: u64,
+    /// The entry's log index.
+    pub index: u64,
 }
 
 /// A period of a cluster's history between two disaster recoveries.

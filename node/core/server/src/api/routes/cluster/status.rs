@@ -91,6 +91,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         configured_cluster: health.configured_cluster.map(Hex),
         quarantine: health.is_quarantined.then(|| quarantine.to_owned()),
         damaged_files: Some(health.unrepaired_files),
+        last_entry: Some(health.last_entry),
         checkpoints: Some(Checkpoints {
             required: health.checkpoints.required,
             certified: health.checkpoints.certified,
