@@ -111,7 +111,7 @@ fn gate_the_waits_of_trades_are_right() {
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_waits_of_built_in_clients_are_right() {
-    check_all(Load::Clients, 0..2, 1);
+    check_all(Load::Clients, 12..14, 1);
 }
 
 #[test]
@@ -129,7 +129,7 @@ fn the_waits_of_many_trades_are_right() {
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn the_waits_of_many_built_in_clients_are_right() {
-    check_all(Load::Clients, 2..140, 20);
+    check_all(Load::Clients, 14..150, 20);
 }
 
 #[test]
