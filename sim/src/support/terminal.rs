@@ -13,9 +13,11 @@ pub(crate) fn escape_all_output() {
 fn print(stream: Stream, text: &str) {
     match stream {
         Stream::Out => {
-            // A full disk must not look like an empty result, but `| head` may close the pipe.
-            if let Err(error) = io::stdout().lock().write_all(text.as_bytes()) {
-                assert!(error.kind() == ErrorKind::BrokenPipe, "standard output: {error}");
+            // `| head` may close the pipe.
+            if let Err(error) = io::stdout().lock().write_all(text.as_bytes())
+                && error.kind() != ErrorKind::BrokenPipe
+            {
+                output::report_failure(&error);
             }
         }
         // There is nowhere to report a failure.

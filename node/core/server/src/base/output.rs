@@ -66,15 +66,22 @@ pub fn eprint_line(args: Arguments<'_>) {
 /// The first failure is reported on standard error. The program goes on, so that it finishes its writes to
 /// the cluster and stops its child processes.
 pub fn print_line(args: Arguments<'_>) {
-    let Err(error) = print_text(args.to_string()) else {
-        return;
-    };
-
-    if !HAS_FAILED.swap(true, Ordering::Relaxed) {
-        let called = PathBuf::from(std::env::args_os().next().unwrap_or_default());
-        let program = called.file_name().unwrap_or_default().display();
-        crate::errln!("{program}: standard output: {error}");
+    if let Err(error) = print_text(args.to_string()) {
+        report_failure(&error);
     }
+}
+
+/// Records that a line of standard output is lost, and says so the first time.
+#[doc(hidden)]
+pub fn report_failure(error: &io::Error) {
+    if HAS_FAILED.swap(true, Ordering::Relaxed) {
+        return;
+    }
+
+    // A sink may be the caller, so this bypasses it.
+    let called = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    let program = called.file_name().unwrap_or_default().display();
+    let _ = writeln!(io::stderr().lock(), "{program}: standard output: {error}");
 }
 
 /// Whether [`outln!`](crate::outln!) has lost a line. The program must then exit with an error, or a full
