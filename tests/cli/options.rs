@@ -118,6 +118,12 @@ fn a_misplaced_option_leads_to_the_right_form() {
 }
 
 #[test]
+fn status_without_a_cluster_says_how_to_start_one() {
+    let (code, said) = UpDirectory::new().run_inside("status");
+    assert!(code == 3 && said.contains("`gridseal up`"), "{said}");
+}
+
+#[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
 fn output_to_a_full_disk_is_one_line_of_error() {
     let place = UpDirectory::new();

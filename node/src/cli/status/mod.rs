@@ -133,6 +133,14 @@ impl Status {
         } else {
             findings.print();
         }
+
+        // If no node listens, this says how to start the cluster, as every other command does.
+        if findings.reports.iter().all(|report| report.status.is_err()) {
+            let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
+            if let Err(failure @ Failure::Unavailable(_)) = client::check_listening(&nodes).await {
+                return Err(failure);
+            }
+        }
         findings.verdict()
     }
 
