@@ -179,7 +179,7 @@ fn annotate_gap(canvas: &mut Canvas, scale: &Scale, gap: &Gap, moments: &Moments
         // This is not the wait of `catches up`, because the others may have made further blocks meanwhile.
         let waited_ms = fault.after_ms - fault.until_ms;
         let text = format!(
-            "all agree after {} s{}",
+            "gap closed in {} s{}",
             short_decimal(waited_ms, 3, 0),
             moments.on_day_clock(waited_ms)
         );
