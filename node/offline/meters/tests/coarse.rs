@@ -350,6 +350,50 @@ fn numbered_months_get_the_format_that_reads_them() {
 }
 
 #[test]
+fn months_beside_a_year_are_recognised_under_any_heading() {
+    let table = |heading: &str, per_year: u32, periods: &[u32]| {
+        let row = |at: &u32| {
+            format!(
+                "{},{:02},{}\n",
+                2024 + at / per_year,
+                at % per_year + 1,
+                900 + at * 37 % 11
+            )
+        };
+        format!(
+            "Jahr,{heading},Ertrag (kWh)\n{}",
+            String::from_iter(periods.iter().map(row))
+        )
+    };
+    let advice = |file: &str| refusal(file, "time_zone = 'UTC'");
+
+    for heading in ["Monate", "Kuukausi", "MM", "Periode", "Nr.", ""] {
+        for periods in [(6..20).collect(), (0..5).collect(), Vec::from_iter((6..20).rev())] {
+            let file = table(heading, 12, &periods);
+            assert!(advice(&file).ends_with("use --time-format \"%Y %m\""), "{file}");
+            let found = read(
+                "a.csv",
+                file.as_bytes(),
+                "time_zone = 'UTC'\ntime_format = '%Y %m'",
+            );
+            let kwh: u32 = periods.iter().map(|at| 900 + at * 37 % 11).sum();
+            assert_eq!(found.totals(), (0, i64::from(kwh) * 1_000), "{file}");
+        }
+    }
+
+    // Weeks go beyond 12, and quarters restart after 4.
+    for (heading, per_year, periods) in [
+        ("Viikko", 52, 0..20),
+        ("Viikko", 52, 50..58),
+        ("Q", 4, 0..8),
+        ("Week", 52, 0..8),
+    ] {
+        let file = table(heading, per_year, &Vec::from_iter(periods));
+        assert!(!advice(&file).contains("months"), "{file}");
+    }
+}
+
+#[test]
 fn times_across_the_heading_are_pointed_out() {
     let file = "entity_id,type,unit,2026-04-06T00:00:00.000Z,2026-04-06T01:00:00.000Z,2026-04-06T02:00:00.000Z\n\
                 sensor.in,grid_consumption,kWh,0.2,,0.4\nsensor.out,grid_return,kWh,0,1.5,0\n";

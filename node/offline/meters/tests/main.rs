@@ -18,6 +18,7 @@ mod houses;
 mod layouts;
 mod once;
 mod one_edit;
+mod peers;
 mod portals;
 mod property;
 mod rounding;

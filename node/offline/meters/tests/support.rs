@@ -63,8 +63,11 @@ pub(crate) fn read(name: &str, bytes: &[u8], layout: &str) -> Read {
         ) {
             Ok(sure) => assert_eq!(
                 (sure.flows(true), read.summary.guesses().count()),
-                // A value in the skipped hour is only warned of.
-                (read.flows(true), usize::from(sure.summary.may_lack_summer_time())),
+                // A value in the skipped hour is only warned of, and so is a listed column that is left out.
+                (
+                    read.flows(true),
+                    usize::from(sure.summary.may_lack_summer_time()) + sure.listed_but_left_out()
+                ),
                 "{start}"
             ),
             Err(draft) => assert!(
@@ -201,6 +204,13 @@ impl Read {
     pub(crate) fn totals(&self) -> (i64, i64) {
         let sum = |sign: i64| self.values.iter().map(|value| (value.drawn * sign).max(0)).sum();
         (sum(1), sum(-1))
+    }
+
+    fn listed_but_left_out(&self) -> usize {
+        let guesses = self.summary.guesses();
+        guesses
+            .filter(|guess| guess.what.ends_with("although the layout lists it"))
+            .count()
     }
 
     /// Each meter's balance.

@@ -148,6 +148,14 @@ impl Assumption {
         Self::inferred(point, what, option).strict(Strict::Passes)
     }
 
+    /// A guess that nothing refuses, because the layout has all but stated it.
+    pub(crate) fn warning(point: impl Into<Point>, what: impl Into<String>, advice: Advice) -> Self {
+        Self {
+            only_warns: true,
+            ..Self::inferred(point, what, advice).strict(Strict::Passes)
+        }
+    }
+
     pub(crate) fn because(self, reason: Reason) -> Self {
         Self { reason, ..self }
     }

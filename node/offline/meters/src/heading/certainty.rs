@@ -106,6 +106,26 @@ impl Heading {
                 .all(|(a, b)| a == b || is_number(a) && is_number(b))
     }
 
+    /// Whether they differ only in such a number, so that neither can be a part of the other. OBIS codes and
+    /// the tariff `T0` are no such numbers, because they also tell a total from its tariffs.
+    pub(crate) fn is_peer_of(&self, other: &Self) -> bool {
+        let has_code = self.obis.is_some() || other.obis.is_some();
+        !has_code
+            && self.is_part() == other.is_part()
+            && self.is_sibling_of(other)
+            && !self.has_words_of(other)
+    }
+
+    /// Whether it names the total of `all`, and not, like `Inverter 1 total`, that of one among its peers.
+    pub(crate) fn is_total_of(&self, all: &[Self]) -> bool {
+        self.is_total() && !all.iter().any(|other| self.is_peer_of(other))
+    }
+
+    /// Whether it has a number, as `Inverter 1` and `WR1` do.
+    pub(crate) fn is_numbered(&self) -> bool {
+        self.label.contains(|c: char| c.is_ascii_digit())
+    }
+
     /// Whether one is a tariff and the other a phase, which divide the same energy in two ways.
     pub(crate) fn cuts_across(&self, other: &Self) -> bool {
         let is_phase = |one: &Self| one.has(&["l1", "l2", "l3"]);

@@ -8,7 +8,7 @@ use super::containment::Checks;
 use super::counter::{Counters, Evidence};
 use super::interval::step::{self, Variation};
 use super::interval::{Stamps, label};
-use super::reasons::{self, battery, other_times, signs, spacing};
+use super::reasons::{self, battery, left_out, other_times, signs, spacing};
 use super::registers::Registers;
 use super::rows::{row_keys, row_types};
 use super::series::{self, NumericColumns};
@@ -390,6 +390,7 @@ impl Detection<'_> {
         }
         if !when.has_row_per_day() && !table.is_series {
             reasons::review_columns(numeric, series, self.stamps.step, notes)?;
+            left_out::review(numeric, series, notes);
         }
         if !when.has_row_per_day() && !table.user.lists_values() {
             battery::review(numeric, series, notes)?;

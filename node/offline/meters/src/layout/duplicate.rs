@@ -18,6 +18,8 @@ use crate::heading::rank::{Form, Measure, Rank};
 const MAX_COMPARED: usize = 48;
 /// Two numbers agree if they differ by at most the first plus a typical one, divided by this.
 const AGREEMENT_DIVISOR: f64 = 50.0;
+/// Rounding changes a number by half of its last digit. The rest allows for the error of floating point.
+const ROUNDING_IN_DIGITS: f64 = 0.51;
 /// A column that rises like a counter is still taken for amounts if the counter beside it starts this many
 /// times as high.
 const READING_TO_AMOUNT: f64 = 50.0;
@@ -197,10 +199,38 @@ fn are_subtotals(table: &Candidate<'_>, sums: &Series, parts: &Series) -> bool {
     agree((0..rows.len()).map(following), slack) || agree((0..rows.len()).map(preceding), slack)
 }
 
+/// Whether a column that is called a total may be that of `parts`. It may also be one device's own total, and
+/// like devices agree as closely as a sum does with its parts.
+fn may_be_sum(table: &Candidate<'_>, total: usize, parts: &[usize]) -> bool {
+    let heading = &table.headings[total];
+    if parts
+        .iter()
+        .any(|part| heading.is_peer_of(&table.headings[*part]))
+    {
+        return false;
+    }
+
+    let parts_with_energy = Vec::from_iter(parts.iter().copied().filter(|part| !table.is_zero(*part)));
+    let [only] = parts_with_energy[..] else {
+        return true;
+    };
+    let other = &table.headings[only];
+    let may_be_other_device = !other.is_part() && (other.is_total() || heading.is_numbered());
+    !may_be_other_device || are_equal(table, total, only)
+}
+
+/// Whether two columns differ only by rounding, in all sampled rows in which both have a number.
+fn are_equal(table: &Candidate<'_>, one: usize, other: usize) -> bool {
+    let rounding = table.resolution(one).max(table.resolution(other)) * ROUNDING_IN_DIGITS;
+    let rows = table.numbers(one).into_iter().zip(table.numbers(other));
+    let mut pairs = rows.filter_map(|(own, other)| own.zip(other));
+    pairs.all(|(own, other)| (own - other).abs() <= rounding)
+}
+
 impl Comparison<'_, '_> {
     /// The other columns that may count the same quantity.
-    fn peers(&self, one: &Series) -> Vec<&Series> {
-        let is_peer = |other: &&Series| match (one.quantity, other.quantity) {
+    fn comparable(&self, one: &Series) -> Vec<&Series> {
+        let is_comparable = |other: &&Series| match (one.quantity, other.quantity) {
             _ if one.is_listed && other.is_listed => one.flow == other.flow,
             (Some(own), Some(other)) => own == other,
             (own, _) => {
@@ -212,7 +242,7 @@ impl Comparison<'_, '_> {
         self.series
             .iter()
             .filter(|other| other.column != one.column)
-            .filter(is_peer)
+            .filter(is_comparable)
             .collect()
     }
 
@@ -249,7 +279,7 @@ impl Comparison<'_, '_> {
                 let is_unused_tariff = table.is_zero(other.column) && table.headings[other.column].is_part();
                 !(is_named_counter(table, other) || is_like_it || other.is_power() || is_unused_tariff)
             };
-            let amounts: Vec<&Series> = self.peers(&one).into_iter().filter(is_amount).collect();
+            let amounts: Vec<&Series> = self.comparable(&one).into_iter().filter(is_amount).collect();
             if let Some(of) = amounts.first().map(|other| other.column) {
                 let check = Containment::new(table, &[&one], Relation::Growth, &amounts);
                 self.notes.checks.push(check);
@@ -275,7 +305,7 @@ impl Comparison<'_, '_> {
     /// What the rows must confirm if `power` is left out for the energy `of`.
     fn power_check(&self, power: &Series, of: &Series) -> Option<Containment> {
         let table = self.table;
-        let mut taken = self.peers(power);
+        let mut taken = self.comparable(power);
         taken.retain(|other| !other.is_power() && other.column != of.column);
 
         if let Some(ratio) = self.unit_ratio(power, of).or((!power.is_power()).then_some(1.0)) {
@@ -345,8 +375,12 @@ impl Comparison<'_, '_> {
         let power_quantities: Vec<_> = powers.map(|one| one.quantity).collect();
 
         for one in self.series.clone() {
-            let peers = self.peers(&one);
-            let Some(of) = peers.iter().copied().find(|other| self.is_energy_of(&one, other)) else {
+            let others = self.comparable(&one);
+            let Some(of) = others
+                .iter()
+                .copied()
+                .find(|other| self.is_energy_of(&one, other))
+            else {
                 continue;
             };
             if table.headings[one.column].is_peak() && one.is_power() {
@@ -357,7 +391,7 @@ impl Comparison<'_, '_> {
             }
 
             let has_no_energy = |other: &&Series| other.is_power() || table.is_zero(other.column);
-            if peers.iter().all(has_no_energy) && has_noticeable_power(table, &one, of) {
+            if others.iter().all(has_no_energy) && has_noticeable_power(table, &one, of) {
                 return Err(containment::has_more(table, one.column, of.column, all));
             }
 
@@ -408,18 +442,20 @@ impl Comparison<'_, '_> {
         };
 
         for one in self.series.clone() {
-            let peers = self
-                .peers(&one)
+            let others = self
+                .comparable(&one)
                 .into_iter()
                 .filter(|other| other.flow == one.flow);
-            let best = peers.filter_map(|other| Some((rank(other)?, other.column))).min();
+            let best = others
+                .filter_map(|other| Some((rank(other)?, other.column)))
+                .min();
             if let (Some(own), Some((best, of))) = (rank(&one), best)
                 && best < own
             {
                 // Readings can't fill gaps in amounts, nor amounts in readings.
                 let can_stand_in = (own.form == Form::Counter) == (best.form == Form::Counter);
                 if !can_stand_in && own.form == Form::Counter && table.trend(one.column).falls == 0 {
-                    let check = Containment::new(table, &[&one], Relation::Growth, &self.peers(&one));
+                    let check = Containment::new(table, &[&one], Relation::Growth, &self.comparable(&one));
                     self.notes.checks.push(check);
                 }
                 self.remove(one.column, of, can_stand_in.then_some(own));
@@ -466,7 +502,7 @@ impl Comparison<'_, '_> {
                     && other.is_power() == total.is_power()
             };
             let parts: Vec<usize> = self
-                .peers(&total)
+                .comparable(&total)
                 .into_iter()
                 .filter(is_same)
                 .map(|other| other.column)
@@ -474,6 +510,10 @@ impl Comparison<'_, '_> {
             let are_marked = parts.iter().all(|part| table.headings[*part].is_part());
             let is_in = self.series.iter().any(|one| one.column == total.column);
             if !is_in || parts.is_empty() || heading.is_part() || !(heading.is_total() || are_marked) {
+                continue;
+            }
+
+            if !may_be_sum(table, total.column, &parts) {
                 continue;
             }
 

@@ -73,16 +73,17 @@ impl Title {
         }
     }
 
-    /// A sheet may be named after what it shows. `house` is given in a workbook with a sheet per house.
+    /// A sheet may be named after what it shows. `house` and all sheets' names are given in a workbook with a
+    /// sheet per house.
     #[expect(clippy::option_option, reason = "such a workbook may have other sheets too")]
-    pub(crate) fn begin_sheet(&mut self, name: &str, house: Option<Option<String>>) {
+    pub(crate) fn begin_sheet(&mut self, name: &str, house: Option<Option<String>>, sheets: &[Heading]) {
         let heading = Heading::read(name);
         self.label = None;
         self.is_other_medium = false;
         self.columns.clear();
         self.sheet_is_other = heading.is_other_medium().then_some(Exclusion::OtherMedium.text());
         if let Some(house) = house {
-            let is_sum = heading.is_total().then_some("sum of the other sheets");
+            let is_sum = heading.is_total_of(sheets).then_some("sum of the other sheets");
             self.sheet_is_other = self.sheet_is_other.or(is_sum);
             self.is_house = house.is_some();
             self.meter = house;
@@ -109,10 +110,14 @@ impl Title {
             .or(self.is_other_medium.then_some(Exclusion::OtherMedium.text()))
     }
 
-    pub(crate) fn name_column(&mut self, column: usize, meter: &str) {
-        let above = self.columns.entry(column).or_default();
-        above.meter = Some(meter.to_owned());
-        above.is_total = Heading::read(meter).is_total();
+    /// Gives each of the `columns` its meter's name.
+    pub(crate) fn name_columns(&mut self, columns: &[usize], meters: &[String]) {
+        let headings = Vec::from_iter(meters.iter().map(|meter| Heading::read(meter)));
+        for ((column, meter), heading) in columns.iter().zip(meters).zip(&headings) {
+            let above = self.columns.entry(*column).or_default();
+            above.meter = Some(meter.clone());
+            above.is_total = heading.is_total_of(&headings);
+        }
     }
 
     pub(super) fn unit_above(&self, column: usize) -> Option<Unit> {

@@ -371,8 +371,8 @@ impl Header<'_> {
         let ids = found
             .iter()
             .find(|names| names.iter().any(|name| zone::of_meter(name).is_some()));
-        for (column, name) in values.iter().zip(ids.or(found.first()).into_iter().flatten()) {
-            title.name_column(*column, name);
+        if let Some(names) = ids.or(found.first()) {
+            title.name_columns(&values, names);
         }
     }
 }

@@ -92,7 +92,8 @@ struct Reader<'a, 'b, 'c> {
     skipped_before: usize,
 
     sheet: Option<String>,
-    has_sheet_per_house: bool,
+    /// The sheets' names, if each sheet is a house or a device.
+    houses: Vec<Heading>,
     title: Title,
     outside: Outside,
     /// The tables that are being read.
@@ -143,7 +144,7 @@ pub(crate) fn read(
     while rows.next(&mut row)? {
         if let Some(sheet) = &row.sheet {
             if reader.sheet.is_none() {
-                reader.has_sheet_per_house = sheet_meters::has_sheet_per_house(&row, &mut rows)?;
+                reader.houses = sheet_meters::houses(&row, &mut rows)?;
             }
             reader.begin_sheet(sheet)?;
         }
@@ -182,7 +183,7 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
             skipped_before: report.skipped.len(),
             report,
             sheet: None,
-            has_sheet_per_house: false,
+            houses: Vec::new(),
             title: Title::of_file(name),
             outside: Outside::default(),
             tables: Vec::new(),
@@ -204,8 +205,8 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
         self.end_tables()?;
         self.list_strays();
 
-        let house = self.has_sheet_per_house.then(|| sheet_meters::house(name));
-        self.title.begin_sheet(name, house);
+        let house = (!self.houses.is_empty()).then(|| sheet_meters::house(name));
+        self.title.begin_sheet(name, house, &self.houses);
         self.outside.end_run();
         self.sheet = Some(name.to_owned());
         self.last_heading = None;
@@ -274,7 +275,7 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
 
         let is_near_top = self.tables.is_empty() && self.outside.is_run_short();
         if is_near_top && self.tables_found == 0 && self.clues.unread_shape.is_none() {
-            self.clues.unread_shape = self.recognise_shape(row, &below);
+            self.clues.unread_shape = self.recognise_shape(row, &below, rows)?;
         }
 
         match stamp_column {
@@ -284,11 +285,33 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
         }
     }
 
-    fn recognise_shape(&self, row: &Row, below: &Row) -> Option<Error> {
+    fn recognise_shape(
+        &self,
+        row: &Row,
+        below: &Row,
+        rows: &mut Lookahead<'_>,
+    ) -> Result<Option<Error>, Error> {
         if !untimed::has_only_numbers(row) {
-            return unread_shapes::times_across(row, below);
+            return Ok(unread_shapes::times_across(row, below));
         }
-        unread_shapes::numbered_months(self.outside.above.last()?, row, below, self.given.syntax)
+        let heading = self.outside.above.last();
+        let Some(heading) = heading.filter(|above| !untimed::has_only_numbers(above)) else {
+            return Ok(None);
+        };
+
+        let mut first_rows = vec![row.clone()];
+        rows.scan(|next| {
+            let is_in_table = next.sheet.is_none() && (next.is_empty() || untimed::has_only_numbers(next));
+            if is_in_table && !next.is_empty() {
+                first_rows.push(next.clone());
+            }
+            is_in_table && first_rows.len() <= unread_shapes::ROWS_TO_PROVE_MONTHS
+        })?;
+        Ok(unread_shapes::numbered_months(
+            heading,
+            &first_rows,
+            self.given.syntax,
+        ))
     }
 
     /// Whether the times below `row` may belong to a new table. After a mere remark or sum, the open one goes

@@ -26,6 +26,7 @@ const DATE_LENGTH: usize = 10;
 
 /// What tells whether two sheets describe the same meter.
 struct Sheet {
+    name: Heading,
     house: Option<String>,
     /// The cells above its values that name an energy.
     headings: BTreeSet<String>,
@@ -38,6 +39,7 @@ struct Sheet {
 impl Sheet {
     fn new(name: &str) -> Self {
         Self {
+            name: Heading::read(name),
             house: house(name),
             headings: BTreeSet::new(),
             dates: BTreeSet::new(),
@@ -104,9 +106,9 @@ pub(super) fn house(sheet: &str) -> Option<String> {
     (is_id || !is_other && !words(name).iter().all(is_generic)).then(|| name.to_owned())
 }
 
-/// Whether sheets with different names have the same column for the same days. `first` is the workbook's
-/// first row.
-pub(super) fn has_sheet_per_house(first: &Row, rows: &mut Lookahead<'_>) -> Result<bool, Error> {
+/// Returns the sheets' names if sheets with different names have the same column for the same days, and
+/// otherwise none. `first` is the workbook's first row.
+pub(super) fn houses(first: &Row, rows: &mut Lookahead<'_>) -> Result<Vec<Heading>, Error> {
     let mut sheets: Vec<Sheet> = Vec::new();
     let mut read = |row: &Row| {
         sheets.extend(row.sheet.as_deref().map(Sheet::new));
@@ -118,7 +120,9 @@ pub(super) fn has_sheet_per_house(first: &Row, rows: &mut Lookahead<'_>) -> Resu
     read(first);
     rows.scan(read)?;
 
-    Ok(sheets
-        .iter()
-        .any(|one| sheets.iter().any(|other| one.is_other_meter_than(other))))
+    let has_other_meter = |one: &Sheet| sheets.iter().any(|other| one.is_other_meter_than(other));
+    if !sheets.iter().any(has_other_meter) {
+        return Ok(Vec::new());
+    }
+    Ok(sheets.into_iter().map(|sheet| sheet.name).collect())
 }

@@ -1,6 +1,7 @@
 //! Reviews a detected layout: gives its decisions their reasons, and asks where the file contradicts a guess.
 
 pub(super) mod battery;
+pub(super) mod left_out;
 pub(super) mod other_times;
 mod outline;
 pub(super) mod relations;

@@ -152,6 +152,20 @@ impl Curve {
     }
 }
 
+/// Returns the index of the curve that is the sum of all others, unless it is the peer of one of them.
+pub(super) fn sum_of_others(curves: &[Curve], min_rows: usize) -> Option<usize> {
+    let energies = curves.iter().map(Curve::sum).enumerate();
+    let (index, _) = energies.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
+    let largest = &curves[index];
+    let others = Vec::from_iter(curves[..index].iter().chain(&curves[index + 1..]));
+
+    let has_peer = others
+        .iter()
+        .any(|other| largest.heading.is_peer_of(&other.heading));
+    let has_several_parts = others.iter().filter(|other| other.sum() > 0.0).count() > 1;
+    (has_several_parts && !has_peer && largest.is_sum_of(&others, min_rows)).then_some(index)
+}
+
 /// Why these series can't all be taken. At least `min_rows` rows with energy must show it.
 pub(in crate::layout) fn contradiction(
     curves: &[Curve],

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::relations::{self, Curve, MAX_PAIRED, Repeats};
+use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Reason};
 use crate::base::energy::Flow;
 use crate::base::error::Error;
@@ -151,7 +152,7 @@ impl<'a> Review<'a> {
                 Reason::Known
             };
             notes.settle(reason, "sums");
-            return Ok(());
+            return self.stated_sum(sum, notes);
         }
 
         // Tariffs add up, and so do phases, but not a tariff and a phase.
@@ -194,6 +195,36 @@ impl<'a> Review<'a> {
                 what,
             ));
         }
+        Ok(())
+    }
+
+    /// Asks if the user lists a sum beside its parts, and no heading calls it a total. A saved layout keeps
+    /// its results, so it only warns.
+    fn stated_sum(&self, sum: &[&Series], notes: &mut Notes) -> Result<(), Error> {
+        let table = self.table;
+        let added = Vec::from_iter(sum.iter().copied().filter(|one| !self.is_named_meter(one)));
+        if !table.given.options.lists_values() || added.len() <= 2 {
+            return Ok(());
+        }
+
+        let curves: Vec<Curve> = added.iter().map(|one| self.curve(one)).collect();
+        let Some(index) = relations::sum_of_others(&curves, MIN_ROWS) else {
+            return Ok(());
+        };
+        let column = added[index].column;
+        let name = table.name(column);
+        if table.saved.is_none() {
+            let finding = format!(
+                "{name} is the sum of the other listed columns. Ignore it or them, or give it a `meter` of its own if it is further energy"
+            );
+            return Err(self.ask(&added, &finding));
+        }
+
+        let what = format!(
+            "{name} is further energy, as when the layout was saved, although it is the sum of the other listed columns"
+        );
+        let advice = Advice::words("a new layout, saved without that column");
+        notes.decide(Assumption::warning(table.point([column]), what, advice));
         Ok(())
     }
 

@@ -8,7 +8,7 @@ use jiff::tz::Offset;
 
 use super::{day_rows, periods};
 use crate::base::advice::Advice;
-use crate::base::decision::{Assumption, Point, Strict};
+use crate::base::decision::{Assumption, Point};
 use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime, at};
 use crate::input::time_format;
 use crate::layout::candidate::Candidate;
@@ -149,10 +149,7 @@ pub(in crate::layout) fn saved_utc_warning(table: &Candidate<'_>, when: &TimeCol
 
     let what = "times are in UTC like their dates, as when the layout was saved, and not in the stated zone";
     let advice = Advice::words("a new layout, saved with the zone of the times");
-    Some(Assumption {
-        only_warns: true,
-        ..Assumption::inferred(Point::Other, what, advice).strict(Strict::Passes)
-    })
+    Some(Assumption::warning(Point::Other, what, advice))
 }
 
 /// Whether the user has stated another zone than UTC. A community's zone says nothing about prices.

@@ -1,0 +1,240 @@
+//! Like inverters or phases add up, however similar their numbers are, and their true sum counts once.
+
+use meters::Error;
+
+use crate::support::{Read, kwh, quarters, read, save, try_read, workbook};
+
+const OPTIONS: &str = "time_zone = 'UTC'\nstamp = 'start'\ndecimal = 'comma'\n";
+const ROWS: usize = 48;
+
+/// Headings in which `#` stands for one of these marks.
+const PEERS: [(&str, [&str; 5]); 7] = [
+    ("Inverter # total yield (kWh)", ["1", "2", "3", "4", "5"]),
+    ("Inverter # total yield (kWh)", ["0", "1", "2", "10", "11"]),
+    ("Inverter # yield (kWh)", ["1", "2", "3", "4", "5"]),
+    ("Ertrag gesamt WR# (kWh)", ["1", "2", "3", "4", "5"]),
+    ("Total production phase # (kWh)", ["A", "B", "C", "D", "E"]),
+    ("Total production L# (kWh)", ["1", "2", "3", "4", "5"]),
+    ("Production phase # (kWh)", ["R", "S", "T", "U", "X"]),
+];
+/// Headings that don't show that their columns are peers.
+const NAMED: [(&str, [&str; 5]); 2] = [
+    ("# total yield (kWh)", ["East", "West", "South", "Barn", "Shed"]),
+    ("Total yield# (kWh)", ["", " 2", " 3", " 4", " 5"]),
+];
+const SUMS: [Option<&str>; 4] = [
+    None,
+    Some("Total yield (kWh)"),
+    Some("Total production (kWh)"),
+    Some("Plant yield (kWh)"),
+];
+
+/// A roof's table.
+#[derive(Debug)]
+struct Roof {
+    devices: Vec<String>,
+    sum: Option<&'static str>,
+    /// By how many thousandths the devices' yields differ at most.
+    spread: usize,
+    has_counters: bool,
+}
+
+impl Roof {
+    fn yield_wh(&self, device: usize, row: usize) -> i64 {
+        let sun = 1_500 + row * 7_919 % 2_000;
+        let deviation = (row * 31 + device * 17) * (device + 3) % (self.spread + 1);
+        (sun + sun * deviation / 1_000) as i64
+    }
+
+    fn cell(&self, device: usize, row: usize) -> i64 {
+        if !self.has_counters {
+            return self.yield_wh(device, row);
+        }
+        let start = 9_000_000 + 20_000 * device as i64;
+        start + (0..row).map(|before| self.yield_wh(device, before)).sum::<i64>()
+    }
+
+    fn headings(&self) -> Vec<&str> {
+        self.sum
+            .into_iter()
+            .chain(self.devices.iter().map(String::as_str))
+            .collect()
+    }
+
+    fn text(&self) -> String {
+        let cells = |row: usize| {
+            let devices = Vec::from_iter((0..self.devices.len()).map(|device| self.cell(device, row)));
+            let sum = self.sum.map(|_| devices.iter().sum());
+            Vec::from_iter(sum.into_iter().chain(devices).map(kwh)).join(";")
+        };
+        let rows = ROWS + usize::from(self.has_counters);
+        format!("Time;{}\n{}", self.headings().join(";"), quarters(rows, cells))
+    }
+
+    fn energy_wh(&self) -> i64 {
+        let of_device = |device| (0..ROWS).map(|row| self.yield_wh(device, row)).sum::<i64>();
+        (0..self.devices.len()).map(of_device).sum()
+    }
+
+    /// Reads the table with a layout that lists these columns. Returns `None` if the reader asks.
+    fn read(&self, listed: &[&str]) -> Option<Read> {
+        match try_read("roof.csv", self.text().as_bytes(), &layout(listed)) {
+            Ok(read) => Some(read),
+            Err(Error::Ask { .. }) => None,
+            Err(error) => panic!("{self:?}: {error}"),
+        }
+    }
+}
+
+fn layout(listed: &[&str]) -> String {
+    let entries = listed
+        .iter()
+        .map(|name| format!("columns.'{name}' = {{ flow = 'fed-in' }}\n"));
+    OPTIONS.to_owned() + &String::from_iter(entries)
+}
+
+fn roofs(headings: &[(&str, [&str; 5])]) -> Vec<Roof> {
+    let mut roofs = Vec::new();
+    for (heading, marks) in headings {
+        for count in 2..=5 {
+            for sum in SUMS {
+                let devices = Vec::from_iter(marks[..count].iter().map(|mark| heading.replace('#', mark)));
+                if devices.iter().any(|device| Some(device.as_str()) == sum) {
+                    continue;
+                }
+                for (spread, has_counters) in [(10, false), (40, false), (10, true)] {
+                    let devices = devices.clone();
+                    roofs.push(Roof {
+                        devices,
+                        sum,
+                        spread,
+                        has_counters,
+                    });
+                }
+            }
+        }
+    }
+    roofs
+}
+
+fn two_inverters() -> Roof {
+    roofs(&PEERS[..1]).remove(0)
+}
+
+fn warns_of(read: &Read, column: &str) -> bool {
+    let warning = format!("warning: assumed that {column} ");
+    read.summary.notes().iter().any(|note| note.starts_with(&warning))
+}
+
+#[test]
+fn without_a_layout_the_energy_is_right_or_the_reader_asks() {
+    let mut answered = 0;
+    for roof in roofs(&PEERS).into_iter().chain(roofs(&NAMED)) {
+        if let Some(read) = roof.read(&[]) {
+            assert_eq!(read.totals(), (0, roof.energy_wh()), "{roof:?}");
+            answered += 1;
+        }
+    }
+    assert!(answered > 150, "{answered}");
+}
+
+#[test]
+fn listed_devices_add_up() {
+    for roof in roofs(&PEERS).into_iter().chain(roofs(&NAMED)) {
+        let devices = Vec::from_iter(roof.devices.iter().map(String::as_str));
+        let read = roof
+            .read(&devices)
+            .unwrap_or_else(|| panic!("a question about {roof:?}"));
+        assert_eq!(read.totals(), (0, roof.energy_wh()), "{roof:?}");
+    }
+}
+
+#[test]
+fn a_listed_sum_counts_once_with_a_warning_unless_the_headings_leave_that_open() {
+    for roof in roofs(&PEERS).into_iter().chain(roofs(&NAMED)) {
+        let Some(sum) = roof.sum else { continue };
+        let Some(read) = roof.read(&roof.headings()) else {
+            assert!(!sum.starts_with("Total"), "a question about {roof:?}");
+            continue;
+        };
+        assert_eq!(read.totals(), (0, roof.energy_wh()), "{roof:?}");
+        assert!(
+            roof.devices.iter().all(|device| warns_of(&read, device)),
+            "{roof:?}"
+        );
+    }
+}
+
+#[test]
+fn equal_peers_add_up_also_beside_an_idle_one() {
+    let heading =
+        "Time;Inverter 1 total yield (kWh);Inverter 2 total yield (kWh);Inverter 3 total yield (kWh)";
+    let rows = quarters(8, |row| format!("{0};{0};0", kwh(500 + 100 * (row as i64 % 2))));
+    let found = read("roof.csv", format!("{heading}\n{rows}").as_bytes(), OPTIONS);
+    assert_eq!(found.totals(), (0, 8_800));
+}
+
+#[test]
+fn peers_above_the_columns_or_as_sheets_are_meters_and_their_total_is_not() {
+    let names = ["Roof 1 total", "Roof 2 total", "Total"];
+    let expected = [("Roof 1 total", -4_400), ("Roof 2 total", -4_480)];
+    let cells = |row: usize| [500, 510, 1_010].map(|wh| kwh(wh + (wh / 500) * 100 * (row as i64 % 2)));
+
+    let rows = quarters(8, |row| cells(row).join(";"));
+    let table = format!(
+        ";{}\nTime;Yield (kWh);Yield (kWh);Yield (kWh)\n{rows}",
+        names.join(";")
+    );
+    assert_eq!(read("roofs.csv", table.as_bytes(), OPTIONS).meters(), expected);
+
+    let sheets = [0, 1, 2].map(|sheet| {
+        format!(
+            "Time;Yield (kWh)\n{}",
+            quarters(8, |row| cells(row)[sheet].clone())
+        )
+    });
+    let sheets = Vec::from_iter(names.into_iter().zip(sheets.iter().map(String::as_str)));
+    assert_eq!(read("roofs.xls", &workbook(&sheets), OPTIONS).meters(), expected);
+}
+
+#[test]
+fn a_saved_fallback_to_a_peer_keeps_its_result_with_a_warning() {
+    let roof = two_inverters();
+    let [first, second] = roof.headings()[..] else {
+        panic!("two columns")
+    };
+    let text = roof.text();
+    let saved = save("roof.csv", text.as_bytes(), OPTIONS).expect("a layout");
+    let both = try_read("roof.csv", text.as_bytes(), &saved).expect("it is read");
+    assert_eq!(both.totals(), (0, roof.energy_wh()));
+    assert!(!warns_of(&both, second));
+
+    // Release 0.11.0 saved the second inverter as a fallback.
+    let older = format!("no_guess = true\n{saved}\n[table.fallbacks]\n'{second}' = '{first}'\n");
+    let one = try_read("roof.csv", text.as_bytes(), &older).expect("it is read");
+    assert_eq!(
+        one.totals(),
+        (0, (0..ROWS).map(|row| roof.yield_wh(0, row)).sum())
+    );
+    assert!(warns_of(&one, second), "{:?}", one.summary.notes());
+}
+
+#[test]
+fn a_saved_layout_that_adds_a_sum_to_its_parts_keeps_its_result_with_a_warning() {
+    let sum = "Plant yield (kWh)";
+    let roof = Roof {
+        sum: Some(sum),
+        ..two_inverters()
+    };
+    // With other numbers, the first column is a third plant.
+    let other = format!(
+        "Time;{}\n{}",
+        roof.headings().join(";"),
+        quarters(8, |row| format!("1,{};2,5;3,5", row % 3))
+    );
+    let saved = save("roof.csv", other.as_bytes(), &layout(&roof.headings())).expect("a layout");
+
+    let found = try_read("roof.csv", roof.text().as_bytes(), &saved).expect("it is read");
+    assert_eq!(found.totals(), (0, 2 * roof.energy_wh()));
+    assert!(warns_of(&found, sum), "{:?}", found.summary.notes());
+}
