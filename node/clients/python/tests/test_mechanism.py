@@ -47,6 +47,7 @@ def test_the_usual_fee_without_its_vat_changes_no_bill(config: dict, day: pd.Dat
     assert own == pytest.approx(usual, abs=1e-3)
 
 
+@pytest.mark.filterwarnings("ignore:.*may not be optimal")
 def test_a_mechanism_sees_what_the_auction_sees(config, battery, day):
     config["member"][2]["participation"] = "40 %"
     config["member"][7]["until"] = "2016-01-01"

@@ -15,6 +15,7 @@ mod fairness;
 mod files;
 mod flexible;
 mod folder;
+mod gap;
 mod invoices;
 mod keys;
 mod laws;

@@ -165,7 +165,7 @@ pub(crate) fn run(community: &Model, inputs: &Inputs) -> Result<(Outcome, Detail
     let market = inputs.market(community)?;
     let (outcome, mut details) = inputs.trade(&market).finish(market.prices());
 
-    market.batteries.report(community, &mut details);
+    market.batteries.report(community, market.prices(), &mut details);
     details.net_flow = net_flow(&details.coverage, market.prices());
     details
         .warnings

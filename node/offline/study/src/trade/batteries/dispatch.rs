@@ -362,7 +362,6 @@ impl Plan {
             gap: None,
             is_joint: unlimited.is_joint,
             is_in_turn: unlimited.is_in_turn,
-            is_restricted: unlimited.is_restricted,
             fallback: None,
             is_nonconvex: unlimited.is_nonconvex,
             adjusted: unlimited.adjusted,

@@ -8,6 +8,7 @@
 mod cache;
 mod cuts;
 pub(super) mod dispatch;
+mod doubts;
 mod kind;
 mod loads;
 pub(super) mod operated;
@@ -45,15 +46,15 @@ pub(crate) struct Plan {
     first: u64,
     /// In the order of the members.
     units: Vec<Unit>,
-    /// The most that better schedules for the community could save, in millionths of the currency.
+    /// The most that better schedules could save the members as one customer, in millionths of the currency.
+    /// Variants share a plan although their bills differ, so [`doubts`] decides whether this bounds those.
     gap: Option<i64>,
     /// Whether any battery has the control `community` in a variant with trading.
     is_joint: bool,
     /// Whether all owners of such batteries were planned in turn, and none as one customer.
     is_in_turn: bool,
-    /// Whether the terms keep the owner of such a battery from trading freely.
-    is_restricted: bool,
-    /// The owners' own schedules, to be used if they do better under those terms.
+    /// If the terms keep an owner from trading freely: the owners' own schedules, to be used if they do
+    /// better.
     pub(super) fallback: Option<Arc<Plan>>,
     /// Whether an optimising battery meets prices other than 0 ≤ sell ≤ buy.
     is_nonconvex: bool,

@@ -171,12 +171,6 @@ impl Reach {
         rivals
     }
 
-    /// Whether the joint load only estimates what agreements deliver, so that no bound on its cost holds for
-    /// the bills.
-    pub(super) fn is_estimate(&self) -> bool {
-        !self.rivals.is_empty() || self.members.iter().any(|member| !member.links.is_empty())
-    }
-
     /// Whether all of a member's need and surplus can meet that of the others, while it is a member.
     pub(super) fn is_unrestricted(&self, member: usize) -> bool {
         self.is_open && self.members[member].pooled == WHOLE

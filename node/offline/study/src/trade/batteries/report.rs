@@ -2,10 +2,11 @@
 
 use std::ops::Range;
 
-use super::{Plan, Unit};
+use super::{Plan, Unit, doubts};
 use crate::details::Details;
 use crate::input::community::Model;
 use crate::input::community::battery::{BatteryBlock, Control};
+use crate::input::tariff::PriceTable;
 use crate::table::{Column, Columns};
 
 /// What a battery did in one step or in several.
@@ -80,7 +81,7 @@ impl Plan {
     }
 
     /// Adds the batteries' columns and notes to the results.
-    pub(in crate::trade) fn report(&self, community: &Model, details: &mut Details) {
+    pub(in crate::trade) fn report(&self, community: &Model, prices: &PriceTable, details: &mut Details) {
         self.report_lines(details);
         let Some(steps) = self.units.first().map(|unit| unit.schedule.len()) else {
             return;
@@ -89,6 +90,9 @@ impl Plan {
         self.add_columns(community, steps, details);
         self.add_notes(&community.batteries, details);
         self.add_warnings(&community.batteries, details);
+        if self.is_joint {
+            self.add_gap(community, prices, details);
+        }
     }
 
     fn add_columns(&self, community: &Model, steps: usize, details: &mut Details) {
@@ -139,7 +143,6 @@ impl Plan {
         details.quarters.extend(quarters.columns());
     }
 
-    /// Adds the notes, and `battery_gap` with the note that explains it.
     fn add_notes(&self, blocks: &[BatteryBlock], details: &mut Details) {
         let mut note = |text: &str| details.notes.push(text.to_owned());
         note(
@@ -171,18 +174,38 @@ impl Plan {
                 "Savings and CO2 include the energy that stationary batteries hold at the start (`initial`), which costs nothing and is nobody's production",
             );
         }
+    }
 
-        if self.is_joint && !self.has_lines() {
-            note(if self.is_in_turn {
-                "Where owners trade only through agreements, the battery control `community` plans them in turn, each for what it can \
-                 buy and sell; `battery_gap` is then empty"
-            } else {
-                "The battery control `community` treats the members as one customer, without fees on shared energy; `battery_gap` is the \
-                  most that better schedules could save that customer, and is empty where the terms of trading allow no such bound"
-            });
-            let gap = self.gap.map(|gap| gap as f64 / 1e6);
-            details.variant.push(("battery_gap", Column::Real(vec![gap])));
+    /// Adds `battery_gap` with the note that explains it, and warns wherever it would be no bound.
+    fn add_gap(&self, community: &Model, prices: &PriceTable, details: &mut Details) {
+        let mut installed = self.units.iter().map(|unit| &community.batteries[unit.block]);
+        let doubts = if installed.any(BatteryBlock::serves_community) {
+            doubts::of(community, prices)
+        } else {
+            Vec::new()
+        };
+        if !doubts.is_empty() {
+            details.warnings.push(format!(
+                "the schedules of batteries with the control `community` may not be optimal, and no `battery_gap` bounds what they miss, because {}",
+                doubts.join(", and ")
+            ));
         }
+        if self.has_lines() {
+            return;
+        }
+
+        let note = if self.is_in_turn {
+            "Where owners trade only through agreements, the battery control `community` plans them in turn, each for what it can \
+             buy and sell; `battery_gap` is then empty"
+        } else {
+            "The battery control `community` treats the members as one customer, without fees on shared energy; `battery_gap` is the \
+             most that better schedules could save the members, and is empty where the terms of trading allow no such bound"
+        };
+        details.notes.push(note.to_owned());
+
+        let bound = if doubts.is_empty() { self.gap } else { None };
+        let gap = bound.map(|millionths| millionths as f64 / 1e6);
+        details.variant.push(("battery_gap", Column::Real(vec![gap])));
     }
 
     fn add_warnings(&self, blocks: &[BatteryBlock], details: &mut Details) {
@@ -204,9 +227,6 @@ impl Plan {
         }
         if self.is_nonconvex {
             details.warnings.push("`sell` is at times negative or above the price of buying, so the schedules of `own-bill` and `community` may not be optimal".to_owned());
-        }
-        if self.is_restricted {
-            details.warnings.push("dates, `participation`, a fixed key or agreements limit what batteries with the control `community` can trade, so their schedules may not be optimal".to_owned());
         }
     }
 }

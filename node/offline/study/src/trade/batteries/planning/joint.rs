@@ -54,10 +54,10 @@ impl Planner<'_> {
         limits::check_battery_kinds(kinds.len(), &self.values.epochs())?;
 
         let has_dates = groups.keys().any(|days| days.contains(&false));
-        plan.is_restricted = has_dates || joint().any(|unit| !reach.is_unrestricted(unit.member));
+        let is_restricted = has_dates || joint().any(|unit| !reach.is_unrestricted(unit.member));
         // The owners' own schedules may then give lower bills. A table's trades are made for one set of
         // schedules, so there is no choice with a table.
-        if plan.is_restricted && !reach.has_table {
+        if is_restricted && !reach.has_table {
             plan.fallback = Some(Arc::new(plan.clone()));
         }
 
@@ -209,9 +209,8 @@ impl Planner<'_> {
                 .for_group(group, &connected, &all, room.as_deref(), &mut plan.units)
                 .map_err(invalid)?;
 
-            // The bound holds only if all batteries were planned at once, for a load that they can trade with
-            // freely.
-            if !plan.is_restricted && !reach.is_estimate() {
+            // The bound holds only if all batteries were planned at once.
+            if groups.len() == 1 {
                 // It is rounded up to millionths, so that it stays a bound.
                 plan.gap = gap.map(|gap| i64::try_from((gap + 999) / 1_000).unwrap_or(i64::MAX));
             }
