@@ -104,11 +104,12 @@ fn gate_a_fault_free_day_of_the_street_has_the_studys_fills_payments_and_imbalan
     for (n, member) in list(&costs["members"]).iter().enumerate() {
         assert_eq!(payments[n], accounts[n].paid - accounts[n].received);
         // Whole cents per kWh leave nothing to round.
-        assert_eq!(
-            member["corrected"]["amount"],
-            replay.bills_in_study().members[n].amount
-        );
+        assert_eq!(member["corrected"], json(replay.bills_in_study().members[n]));
     }
+    let traded = list(&costs["quarters"])
+        .iter()
+        .map(|quarter| number(&quarter["traded_wh"][2]));
+    assert_eq!(Vec::from_iter(traded), replay.bills_in_study().traded);
     assert_eq!(costs["market"]["late_auctions"], 0);
 }
 
@@ -142,8 +143,19 @@ fn gate_a_partition_is_compared_with_a_run_without_it() {
     }
     assert!(volume(&cut) < volume(&calm));
     assert_eq!(cut["market"]["welfare"]["with_faults"], 190 * volume(&cut));
-    // Until its value arrives, its first purchase is imbalance.
-    assert!(number(&members[2]["first_seal"]["bought"]) < number(&members[2]["corrected"]["bought"]));
+    // Until its value arrives, its first purchase is imbalance, which goes to the grid.
+    let [first_seal, corrected] = ["first_seal", "corrected"].map(|stage| &members[2][stage]);
+    assert_eq!(first_seal["bought"], corrected["bought"]);
+    assert!(number(&first_seal["to_grid"]) > number(&corrected["to_grid"]));
+    for stage in ["fault_free", "first_seal", "corrected"] {
+        let sum = |side: &str| {
+            members
+                .iter()
+                .map(|member| number(&member[stage][side]))
+                .sum::<i64>()
+        };
+        assert_eq!(sum("bought"), sum("sold"), "{stage}");
+    }
     assert!(
         folder
             .read("out/fills.csv")

@@ -353,11 +353,22 @@ PROGRAMS = [interface, studies, agents, client, frames, mechanisms, sweeps, epis
 PROGRAMS += [trading, backtests, policies, contracts, islands]
 
 
+def add_unbacked_sale(table: dict[str, list[int]], place: int, energy_wh: int) -> None:
+    """What the roof sold without having it was left out. It counts as traded, and as drawn from the grid."""
+    table["to_community_wh"][place] += energy_wh
+    table["from_grid_wh"][place] += energy_wh
+
+
 def correct(name, results):
     """Replaces the recorded results that were wrong."""
     if name == "policies":
         # The episode ends before the meter values do, so it is truncated instead of terminated.
         results["steps"][-1][2:4] = [{"roof": False}, {"roof": True}]
+        for table in ("bills", "replayed"):
+            add_unbacked_sale(results[table], 1, 100)
+    if name == "backtests":
+        add_unbacked_sale(results["fills"], 7, 300)
+        add_unbacked_sale(results["bills"], 1, 300)
     return results
 
 

@@ -68,6 +68,8 @@ pub use trade::outcome::{Account, Outcome, QuarterHour, Traded};
 #[doc(hidden)]
 pub use trade::stepping::storage::{BatteryState, BatteryStep};
 pub use trade::stepping::{Action, Agent, Observation, ObservationRanges, Settlement, SteppedMarket};
+#[doc(hidden)]
+pub use verify::bills::MarketFill;
 pub use verify::{InputsFound, Results};
 
 /// Why a study failed.

@@ -7,6 +7,7 @@ use ledger::{Action, AssetId, Body, Epoch, GramsCo2, MicroCurrency, ROOT, Settle
 use loggen::Rng;
 use loggen::cluster::{Cluster, attestation, node_key};
 use proofs::bill::{Bill, Draft, Period, Query};
+use study::{Backtest, Decisions, MemberBill, Replay, Study};
 use test_size::quick_or_full;
 
 use crate::folder::{self, community, meters};
@@ -72,8 +73,7 @@ impl Case {
         }
     }
 
-    /// What each member pays in a study, in millionths.
-    fn in_study(&self) -> Vec<i64> {
+    fn study(&self) -> Study {
         let (
             MarketTerms {
                 kind, price_rule, k, ..
@@ -100,12 +100,14 @@ impl Case {
         let values = meters(&[0, 1, 2, 3].map(|member| (MEMBERS[member], &values[member][..])));
         let files = [("m.csv", &*values), ("bids.csv", &*bids)];
         let (study, _) = folder::study(&(community(&MEMBERS, TARIFF) + &terms), &files).expect("it runs");
-        study.variants[1]
-            .1
-            .accounts
-            .iter()
-            .map(|account| account.bill)
-            .collect()
+        study
+    }
+
+    /// What each member pays in a study, in millionths.
+    fn in_study(&self) -> Vec<i64> {
+        let study = self.study();
+        let accounts = study.variants[1].1.accounts.iter();
+        accounts.map(|account| account.bill).collect()
     }
 
     fn actions(&self) -> [Action; 5] {
@@ -244,4 +246,28 @@ fn random_books_and_agreements_give_the_same_bills() {
         let case = Case::draw(&mut Rng(seed));
         assert_eq!(case.in_study(), case.in_ledger(), "seed {seed}: {case:?}");
     }
+}
+
+#[test]
+fn a_backtest_has_the_energy_and_the_bills_of_a_study_with_the_same_orders() {
+    let mut imbalances = Vec::new();
+    for seed in 0..quick_or_full(20, 100) {
+        let case = Case::draw(&mut Rng(seed));
+        let replay = Replay::with_cluster_market(case.study().into(), 1, EPOCH..EPOCH + 1).expect("a replay");
+        let in_study = replay.bills_in_study().members.clone();
+        let mut backtest = Backtest::new(replay, Vec::new()).expect("a backtest");
+        backtest.clear(&[]).expect("it clears");
+        backtest.deliver(&Decisions::new()).expect("it delivers");
+
+        let rows = backtest.rows(EPOCH);
+        let bills: Vec<MemberBill> = rows.iter().map(|row| row.bill).collect();
+        assert_eq!(bills, in_study, "seed {seed}: {case:?}");
+
+        let sum = |column: fn(&MemberBill) -> i64| bills.iter().map(column).sum::<i64>();
+        assert_eq!(sum(|bill| bill.bought), sum(|bill| bill.sold), "seed {seed}");
+        let net_use: i64 = case.drawn.iter().sum();
+        assert_eq!(sum(|bill| bill.from_grid - bill.to_grid), net_use, "seed {seed}");
+        imbalances.extend(rows.iter().map(|row| row.imbalance));
+    }
+    assert!(imbalances.iter().any(|wh| *wh > 0) && imbalances.iter().any(|wh| *wh < 0));
 }

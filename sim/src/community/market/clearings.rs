@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use ledger::{AssetId, Epoch, Ledger};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use study::{BatteryStep, Replay, Seals, Sites};
+use study::{BatteryStep, MarketFill, Replay, Seals, Sites};
 
 use super::{ID, Market};
 
@@ -100,15 +100,14 @@ impl Clearing {
         })
     }
 
-    /// Returns, by member, the energy that the market delivered to it and all that it owes the market.
-    pub(crate) fn deliveries(&self, select: fn(&Position) -> Fill) -> Vec<(i64, i64)> {
-        let delivery = |fill: Fill| {
-            (
-                fill.fill_wh - fill.imbalance_wh,
-                fill.payment + fill.imbalance_payment,
-            )
+    /// Returns the members' fills as they are billed.
+    pub(crate) fn fills(&self, select: fn(&Position) -> Fill) -> Vec<MarketFill> {
+        let billed = |fill: Fill| MarketFill {
+            energy_wh: fill.fill_wh,
+            imbalance_wh: fill.imbalance_wh,
+            amount: fill.payment + fill.imbalance_payment,
         };
-        self.positions.iter().map(select).map(delivery).collect()
+        self.positions.iter().map(select).map(billed).collect()
     }
 
     /// Whether the book has exactly the study's orders.

@@ -56,10 +56,10 @@ impl<'a> Run<'a> {
         clearings: Vec<&'a Clearing>,
         seals: &[Seals],
     ) -> Result<Self, String> {
-        let deliveries = clearings
+        let fills = clearings
             .iter()
-            .map(|clearing| clearing.deliveries(|position| position.last));
-        let bills = replay.bills_with_market(seals, &Vec::from_iter(deliveries))?;
+            .map(|clearing| clearing.fills(|position| position.last));
+        let bills = replay.bills_with_fills(seals, &Vec::from_iter(fills))?;
         let auctions = clearings.iter().map(|clearing| {
             let imbalances = clearing
                 .positions

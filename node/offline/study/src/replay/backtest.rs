@@ -11,6 +11,7 @@ use super::welfare::Welfare;
 use super::{MemberBill, Replay};
 use crate::input::tariff::cost;
 use crate::trade::stepping::storage::{BatteryState, BatteryStep};
+use crate::verify::bills::MarketFill;
 use crate::{CommunityError, Error};
 
 /// A member's results in one epoch. Energy that it sold and money that it receives are negative.
@@ -178,15 +179,19 @@ impl Backtest {
             deficits[buyer] -= delivered;
         }
         let (sell, buy) = self.imbalance_prices;
-        let mut deliveries = Vec::new();
+        let mut fills = Vec::new();
         for ((row, deficit), batteries) in rows.iter_mut().zip(deficits).zip(steps) {
             let backed = row.fill.clamp(deficit.min(0), deficit.max(0));
             row.imbalance = row.fill - backed;
             row.imbalance_payment = cost(-row.imbalance, if row.fill < 0 { buy } else { sell });
             row.batteries = batteries;
-            deliveries.push((backed, row.payment + row.imbalance_payment));
+            fills.push(MarketFill {
+                energy_wh: row.fill,
+                imbalance_wh: row.imbalance,
+                amount: row.payment + row.imbalance_payment,
+            });
         }
-        let bills = self.replay.bills_from_meters(epoch..epoch + 1, &deliveries)?;
+        let bills = self.replay.bills_from_meters(epoch..epoch + 1, &fills)?;
         for (row, bill) in rows.iter_mut().zip(bills.members) {
             row.bill = bill;
         }

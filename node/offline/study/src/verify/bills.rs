@@ -40,6 +40,19 @@ pub(crate) struct Valuation {
     pub(crate) price: i64,
 }
 
+/// A member's part in a clearing of the cluster's market. Energy that it sold and money that it receives are
+/// negative.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct MarketFill {
+    /// What it bought in the auction.
+    pub energy_wh: i64,
+    /// The part of that which its meter doesn't back.
+    pub imbalance_wh: i64,
+    /// What it owes the market for both, in millionths of the currency.
+    pub amount: i64,
+}
+
 struct Deal<'a> {
     seller: usize,
     buyer: usize,
@@ -67,6 +80,12 @@ pub(crate) struct Billing<'a> {
 
 fn value(energy: i64, price: i64) -> i128 {
     cost(energy, price).into()
+}
+
+/// Adds a purchase without its price, or a sale if the energy is negative.
+fn add_energy(trades: &mut Position, energy_wh: i64) {
+    trades.bought += energy_wh.max(0);
+    trades.sold -= energy_wh.min(0);
 }
 
 impl<'a> Billing<'a> {
@@ -134,25 +153,23 @@ impl<'a> Billing<'a> {
         self.agreements(epoch, energy, &mut trades);
         self.auction(epoch, &energy.members, book, &mut trades)?;
         self.table(epoch, &energy.members, &mut trades)?;
-        self.settle(epoch, energy, trades)
+        self.settle(epoch, energy, trades, &[])
     }
 
-    /// Like [`Self::add`], with each member's delivery from the cluster's market and what it owes for fills
-    /// and imbalance.
+    /// Like [`Self::add`], with each member's fill in the cluster's market.
     pub(crate) fn add_with_market(
         &mut self,
         epoch: u64,
         energy: &Energy,
-        deliveries: &[(i64, i64)],
+        fills: &[MarketFill],
     ) -> Result<[i128; 3], String> {
         let mut trades = vec![Position::default(); self.bills.len()];
         self.agreements(epoch, energy, &mut trades);
-        for (trades, &(delivered, amount)) in trades.iter_mut().zip(deliveries) {
-            trades.bought += delivered.max(0);
-            trades.sold -= delivered.min(0);
-            trades.amount += i128::from(amount);
+        for (trades, fill) in trades.iter_mut().zip(fills) {
+            add_energy(trades, fill.energy_wh - fill.imbalance_wh);
+            trades.amount += i128::from(fill.amount);
         }
-        self.settle(epoch, energy, trades)
+        self.settle(epoch, energy, trades, fills)
     }
 
     /// Returns the needs and the surpluses that agreements leave to the members of a quarter-hour.
@@ -175,22 +192,29 @@ impl<'a> Billing<'a> {
             .unzip()
     }
 
-    /// Adds sharing, the supplier and the fees to a quarter-hour's trades.
+    /// Adds sharing, the supplier and the fees to a quarter-hour's trades, which have only the backed part of
+    /// the `fills`.
     fn settle(
         &mut self,
         epoch: u64,
         energy: &Energy,
         mut trades: Vec<Position>,
+        fills: &[MarketFill],
     ) -> Result<[i128; 3], String> {
         let given = self.sharing(epoch, &energy.members, &mut trades)?;
         let mut sums = [0; 3];
-        for (index, (member, trades)) in energy.members.iter().zip(&trades).enumerate() {
+        for (index, (member, trades)) in energy.members.iter().zip(&mut trades).enumerate() {
             let need = member.drawn - member.fed_in;
-            let (from_grid, to_grid) = trades.grid(need);
             let prices = self.prices.of_member(index, epoch);
             let amount = trades.total(need, &prices)
                 + self.imbalance(epoch, index, member.imbalance)
                 + self.monthly_fees(epoch, index);
+
+            // The market has priced the imbalance, so it joins the energy only after the supplier's bill. As
+            // in a study, the whole fill is then traded, and the grid makes up for what no meter backs.
+            add_energy(trades, fills.get(index).map_or(0, |fill| fill.imbalance_wh));
+            let (from_grid, to_grid) = trades.grid(need);
+
             let bill = &mut self.bills[index];
             bill.amount += amount;
             bill.bought += i128::from(trades.bought);
