@@ -129,6 +129,8 @@ pub(crate) fn execute_with(
         object["inconclusive"] = json!(case.inconclusive(report));
         object["costs"] = json!(costs);
         object["warnings"] = json!(scenario.warnings);
+        object["summary"] = json!(costs.as_ref().map(tables::summary));
+        object["caveats"] = json!(costs.as_ref().map(tables::caveats));
         outln!("{}", assessment.added_to(object));
         return Ok(ok);
     }

@@ -5,7 +5,7 @@ use std::io;
 use formatting::counted;
 use serde_json::Value;
 
-use super::costs::{Costs, MemberCosts};
+use super::costs::{Costs, MemberCosts, QuarterCosts};
 use super::market::comparison::{Both, Participation, Totals};
 use super::{Scenario, clock, compression};
 
@@ -25,7 +25,9 @@ type Writer = fn(&Costs) -> io::Result<Vec<u8>>;
 /// A run's CSV files. One without rows is not written.
 pub(super) const FILES: [(&str, Writer); 6] = [
     ("members.csv", |costs| csv(costs.members.iter().map(member_row))),
-    ("quarters.csv", quarters_csv),
+    ("quarters.csv", |costs| {
+        csv(costs.quarters.iter().map(quarter_row))
+    }),
     ("fills.csv", fills_csv),
     ("batteries.csv", batteries_csv),
     ("orders.csv", |costs| {
@@ -131,33 +133,33 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
         ));
     }
     let [(losers, lost), (winners, won)] = sides(MemberCosts::loss);
-    let divergence = costs.market.and_then(|totals| totals.divergence);
-    lines.push(match (divergence, members.iter().all(|member| member.loss() == 0)) {
-        (Some(first), _) => format!(
-            "The agents aren't repeatable: before any fault, {:?} decided differently for {} in the two runs. {UNREPEATABLE_ADVICE}",
-            members[first.member].name, costs.quarters[first.quarter].start
-        ),
-        (None, true) if costs.has_fixed_trades => {
-            "In the end, every bill equals the fault-free one, but faults can't touch the trades.".to_owned()
-        }
-        (None, true) if costs.has_firm_agreements => {
-            "In the end, every bill equals the fault-free one, but faults can't touch the PPAs.".to_owned()
-        }
-        (None, true) => "In the end, every bill equals the fault-free one.".to_owned(),
-        (None, false) => format!("In the end, the faults cost {losers} {lost} and saved {winners} {won}."),
-    });
+    lines.push(
+        match (
+            unrepeatable(costs),
+            members.iter().all(|member| member.loss() == 0),
+        ) {
+            (Some(caveat), _) => caveat,
+            (None, true) if costs.has_fixed_trades => {
+                "In the end, every bill equals the fault-free one, but faults can't touch the trades."
+                    .to_owned()
+            }
+            (None, true) if costs.has_firm_agreements => {
+                "In the end, every bill equals the fault-free one, but faults can't touch the PPAs."
+                    .to_owned()
+            }
+            (None, true) => "In the end, every bill equals the fault-free one.".to_owned(),
+            (None, false) => {
+                format!("In the end, the faults cost {losers} {lost} and saved {winners} {won}.")
+            }
+        },
+    );
     if costs.is_repeatable() && members.iter().any(|member| member.loss() != 0) {
         let net_loss = money(members.iter().map(MemberCosts::loss).sum(), currency);
         lines.push(format!(
             "The community's net loss is {net_loss} {currency}. Its members traded {final_kwh} kWh, against {fault_free_kwh} kWh without faults."
         ));
     }
-    if costs.depends_on_quarter_hour {
-        lines.push(format!(
-            "The cluster lost its majority or sealed late, so this result depends on `quarter_hour`. {}",
-            compression::ADVICE
-        ));
-    }
+    lines.extend(compressed(costs));
     lines.extend(unserved_summary(costs));
     let longest = members.iter().map(|member| member.longest_wait_s).max();
     lines.push(format!(
@@ -170,6 +172,44 @@ pub(super) fn summary(costs: &Costs) -> Vec<String> {
             .iter()
             .flat_map(|totals| market_summary(totals, costs)),
     );
+    lines
+}
+
+/// Returns those sentences of the [`summary`] that say why a figure may mislead.
+pub(super) fn caveats(costs: &Costs) -> Vec<String> {
+    let mut lines = Vec::from_iter(unrepeatable(costs));
+    lines.extend(compressed(costs));
+    lines.extend(unserved_summary(costs));
+    lines.extend(market_caveats(costs));
+    lines
+}
+
+fn unrepeatable(costs: &Costs) -> Option<String> {
+    let first = costs.market?.divergence?;
+    Some(format!(
+        "The agents aren't repeatable: before any fault, {:?} decided differently for {} in the two runs. {UNREPEATABLE_ADVICE}",
+        costs.members[first.member].name, costs.quarters[first.quarter].start
+    ))
+}
+
+fn compressed(costs: &Costs) -> Option<String> {
+    costs.depends_on_quarter_hour.then(|| {
+        format!(
+            "The cluster lost its majority or sealed late, so this result depends on `quarter_hour`. {}",
+            compression::ADVICE
+        )
+    })
+}
+
+fn market_caveats(costs: &Costs) -> Vec<String> {
+    let mut lines = Vec::new();
+    if costs.market.is_some_and(|totals| totals.is_cut_short()) {
+        lines.push(format!(
+            "The meter values end before the batteries have the charge that they would have without a market. {CUT_SHORT_ADVICE}"
+        ));
+    }
+    let idle = |name| format!("The program of {name:?} placed no order, even without faults.");
+    lines.extend(costs.idle_agents.iter().map(idle));
     lines
 }
 
@@ -215,11 +255,7 @@ fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
             counted(totals.unanswered_orders, "order")
         ),
     ];
-    lines.extend(totals.is_cut_short().then(|| {
-        format!("The meter values end before the batteries have the charge that they would have without a market. {CUT_SHORT_ADVICE}")
-    }));
-    let idle = |name| format!("The program of {name:?} placed no order, even without faults.");
-    lines.extend(costs.idle_agents.iter().map(idle));
+    lines.extend(market_caveats(costs));
     // The study and the ledger round different amounts, which can add two millionths in each quarter-hour.
     lines.extend(totals.difference_from_study.map(|difference| if difference <= 2 * costs.quarters.len() as u64 {
 "The fault-free bills agree with the study's.".to_owned()
@@ -408,7 +444,7 @@ pub(super) fn cells(name: &str, both: Both<impl ToString>) -> [(String, String);
 
 const STAGES: [&str; 3] = ["fault_free", "first_seal", "final"];
 
-/// Returns the cells of the energy that members delivered to each other, by stage.
+/// Returns the cells of the energy that members traded, by stage.
 pub(super) fn traded_cells(traded_wh: [i64; 3]) -> Row {
     let stages = STAGES.iter().zip(traded_wh);
     stages
@@ -454,30 +490,31 @@ pub(super) fn member_row(member: &MemberCosts) -> Row {
     row
 }
 
-fn quarters_csv(costs: &Costs) -> io::Result<Vec<u8>> {
-    csv(costs.quarters.iter().map(|quarter| {
-        let mut row = vec![
-            cell("epoch", quarter.epoch),
-            cell("start", &quarter.start),
-            cell("late_values", quarter.late_values),
-            cell("missed_bids", quarter.missed_bids),
-            cell("first_sealed", &quarter.first_sealed),
-            cell("last_sealed", &quarter.last_sealed),
-        ];
-        row.extend(traded_cells(quarter.traded_wh));
-        if let Some(auction) = &quarter.auction {
-            row.extend(cells("volume_wh", auction.volume_wh));
-            row.extend(cells(
-                "price",
-                auction.price.map(|price| price.map(exact).unwrap_or_default()),
-            ));
-            row.push(cell(
-                "clearing_delay_s",
-                auction.delay_s.map(|s| s.to_string()).unwrap_or_default(),
-            ));
-        }
-        row
-    }))
+pub(super) fn quarter_row(quarter: &QuarterCosts) -> Row {
+    let seconds =
+        |name: &str, delay_s: Option<u64>| cell(name, delay_s.map(|s| s.to_string()).unwrap_or_default());
+    let mut row = vec![
+        cell("epoch", quarter.epoch),
+        cell("start", &quarter.start),
+        cell("late_values", quarter.late_values),
+        cell("missed_bids", quarter.missed_bids),
+        cell("first_sealed", &quarter.first_sealed),
+        cell("last_sealed", &quarter.last_sealed),
+    ];
+    row.extend(traded_cells(quarter.traded_wh));
+
+    if let Some(auction) = &quarter.auction {
+        row.extend(cells("volume_wh", auction.volume_wh));
+        row.extend(cells(
+            "price",
+            auction.price.map(|price| price.map(exact).unwrap_or_default()),
+        ));
+        row.push(seconds("clearing_delay_s", auction.delay_s));
+    }
+
+    row.push(seconds("first_seal_delay_s", quarter.first_seal_delay_s));
+    row.push(seconds("last_seal_delay_s", quarter.last_seal_delay_s));
+    row
 }
 
 /// Returns each member's part in each auction, after the cells that identify it.

@@ -120,6 +120,14 @@ fn a_sweep_pairs_cutting_off_the_seller_with_cutting_off_the_buyer() {
     );
     assert_eq!(numbers(&runs, &[], "net_loss"), [0.0; 4]);
 
+    // Each run's quarter-hours add up to its totals.
+    let quarters = table(&folder, "out/quarters.csv");
+    for run in &runs {
+        let of_run = ["parameter_cut", "day"].map(|name| (name, run[name].as_str()));
+        let traded: f64 = numbers(&quarters, &of_run, "first_seal_traded_wh").iter().sum();
+        assert_eq!(traded.to_string(), run["first_seal_traded_wh"]);
+    }
+
     // The days' differences are -900 and -800 Wh, so the margin is 12.706 times 50 Wh.
     let differences = table(&folder, "out/differences.csv");
     let cells = [("setting", "parameter_cut"), ("figure", "first_seal_traded_wh")];

@@ -1,5 +1,7 @@
 """Studies of energy communities, with the results of `gridseal study`.
 
+`simulate` and `sweep` run scenarios with faults, as `gridseal-sim` does.
+
 `Client` calls a cluster's API and signs writes with your key. `gridseal.agent` trades in a cluster's market.
 
 `gridseal.env` has a market for learning agents; it needs the extra `gridseal[agents]`.
@@ -17,16 +19,21 @@ _LAZY = {
     "Frame": "._frames",
     "Quarter": "._mechanism",
     "Results": "._study",
+    "Simulation": "._simulation",
     "Study": "._study",
+    "Sweep": "._simulation",
     "Trade": "._mechanism",
     "read_meters": "._meters",
+    "simulate": "._simulation",
     "study": "._study",
+    "sweep": "._simulation",
 }
 
 if TYPE_CHECKING:
     from ._frames import Frame
     from ._mechanism import Quarter, Trade
     from ._meters import read_meters
+    from ._simulation import Simulation, Sweep, simulate, sweep
     from ._study import Results, Study, study
 else:
 
@@ -52,11 +59,15 @@ __all__ = [
     "Quarter",
     "Refused",
     "Results",
+    "Simulation",
     "Study",
     "StudyError",
     "StudyWarning",
+    "Sweep",
     "Trade",
     "read_meters",
+    "simulate",
     "study",
+    "sweep",
 ]
 __version__: str = _native.VERSION

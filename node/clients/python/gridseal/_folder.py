@@ -52,7 +52,7 @@ def write(config: dict[str, Any], source: _Source, supplied: Supplied, folder: P
             return value if key in ("shares", "layout") else {name: anchored(value[name], name) for name in value}
         if isinstance(value, list):
             return [anchored(inner, key) for inner in value]
-        is_path = key.rpartition(".")[2] in ("path", "file", "schedule")
+        is_path = key.rpartition(".")[2] in ("path", "file", "schedule", "layout")
         return base / value if is_path and value not in present else value
 
     if meters is None:

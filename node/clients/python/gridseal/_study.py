@@ -114,6 +114,16 @@ class Study:
         warn(warnings)
         return Path(folder, _folder.COMMUNITY)
 
+    def _write(self, folder: Path) -> list[str]:
+        """Writes the study's files into an empty folder without running it, and returns its frames' warnings."""
+        if self._supplied.mechanisms:
+            raise StudyError(
+                "the simulator can't call a study's Python mechanism; use a `market`, "
+                "or name the community file that `study.save(folder)` returns, which has the mechanism's trades"
+            )
+        _folder.write(self._terms(), self._source, self._supplied, folder)
+        return list(dict.fromkeys(self._supplied.assumed))
+
     def _run(self, out: StrPath | None) -> tuple[Results, list[str]]:
         zone, assumed = self._supplied.zone, list(dict.fromkeys(self._supplied.assumed))
         mechanisms = {name: adapt(each, name, zone, assumed) for name, each in self._supplied.mechanisms.items()}

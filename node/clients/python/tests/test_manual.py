@@ -31,6 +31,7 @@ def run(page, tmp_path):
 def test_the_examples_run_and_print_what_the_page_shows(tmp_path):
     run((DOCS / "python.md").read_text(encoding="utf-8"), tmp_path)
     assert (tmp_path / "savings.png").read_bytes().startswith(b"\x89PNG")
+    assert (tmp_path / "prices.png").read_bytes().startswith(b"\x89PNG")
     assert (tmp_path / "episode/results/report.html").exists()
 
 

@@ -168,13 +168,14 @@ pub(crate) struct Participation {
 }
 
 /// One quarter-hour's auction.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Auction {
     pub(crate) volume_wh: Both<i64>,
     pub(crate) price: Both<Option<i64>>,
     /// The seconds from the gate to the clearing, on the community's clock.
     pub(crate) delay_s: Option<u64>,
-    /// By member.
+    /// By member. A sweep doesn't read them, since it keeps all runs in memory.
+    #[serde(skip_deserializing)]
     pub(crate) members: Vec<Participation>,
 }
 

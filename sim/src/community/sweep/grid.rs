@@ -35,6 +35,9 @@ pub(crate) struct Grid {
     /// The values of one of the file's `parameters`, as in `line=0ms,50ms`. Repeat it for other parameters.
     #[arg(long, value_name = "NAME=VALUES", value_parser = read_values)]
     parameter: Vec<(String, Vec<String>)>,
+    /// Prints one JSON object instead of the text.
+    #[arg(long)]
+    pub(super) json: bool,
 }
 
 fn read_days(text: &str) -> Result<RangeInclusive<Date>, String> {

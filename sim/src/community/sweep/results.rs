@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::grid::{Axis, Coordinate, Point, Repetition};
 use super::statistics::Estimate;
-use crate::community::costs::{FIGURES, MemberCosts};
+use crate::community::costs::{FIGURES, MemberCosts, QuarterCosts};
 use crate::community::market::comparison::Totals;
 use crate::community::tables::{self, Column, Row, cell, cells, exact};
 
@@ -15,11 +15,13 @@ use crate::community::tables::{self, Column, Row, cell, cells, exact};
 #[derive(Deserialize)]
 pub(super) struct Costs {
     pub(super) currency: String,
+    pub(super) time_zone: Option<String>,
     has_auction: bool,
     pub(super) depends_on_quarter_hour: bool,
     traded_wh: [i64; 3],
     pub(super) market: Option<Totals>,
     members: Vec<MemberCosts>,
+    quarters: Vec<QuarterCosts>,
 }
 
 /// The terminal's columns of unserved energy, which are shown beside those of the welfare, and their figures.
@@ -193,6 +195,14 @@ impl Sample<'_> {
         row
     }
 
+    fn quarter_row(&self, run: &Run, quarter: &QuarterCosts) -> Row {
+        let mut row = self.settings();
+        row.push(cell("seed", run.repetition.seed));
+        row.extend(tables::quarter_row(quarter));
+        row.extend(run.day());
+        row
+    }
+
     /// Returns a column of sweep.csv.
     pub(super) fn column(&self, name: &str) -> Vec<Option<f64>> {
         numbers(&self.rows(), name)
@@ -295,6 +305,15 @@ pub(super) fn members_csv(samples: &[Sample]) -> io::Result<Vec<u8>> {
                 .members
                 .iter()
                 .map(move |member| sample.member_row(run, member))
+        })
+    }))
+}
+
+pub(super) fn quarters_csv(samples: &[Sample]) -> io::Result<Vec<u8>> {
+    tables::csv(samples.iter().flat_map(|sample| {
+        sample.runs.iter().flat_map(move |run| {
+            let quarters = run.costs.quarters.iter();
+            quarters.map(move |quarter| sample.quarter_row(run, quarter))
         })
     }))
 }

@@ -6,24 +6,25 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use server::outln;
-
 use super::SweepArgs;
+use super::printer::Printer;
 use crate::community::command::{prepare, remove, sibling_folder, write};
 use crate::support::child::{self, CaseOutcome};
 use crate::support::program::{self, shell_words};
 
 pub(super) const RUNS: &str = "sweep.csv";
 pub(super) const MEMBERS: &str = "members.csv";
+pub(super) const QUARTERS: &str = "quarters.csv";
 pub(super) const SUMMARY: &str = "summary.csv";
 pub(super) const DIFFERENCES: &str = "differences.csv";
 pub(super) const FIGURE: &str = "sweep.svg";
-const FILES: [&str; 5] = [RUNS, MEMBERS, SUMMARY, DIFFERENCES, FIGURE];
+const FILES: [&str; 6] = [RUNS, MEMBERS, QUARTERS, SUMMARY, DIFFERENCES, FIGURE];
 
 pub(super) struct Runner<'a> {
     pub(super) args: &'a SweepArgs,
     /// What the user called the scenario. The file of a built-in example is gone after the sweep.
     pub(super) name: &'a Path,
+    pub(super) printer: Printer,
 }
 
 impl Runner<'_> {
@@ -79,12 +80,8 @@ impl Runner<'_> {
         let Some(violation) = case.outcome.violations.first() else {
             return Ok(Some(case));
         };
-        outln!(
-            "FAILED: {}: {}\n  replay with `{}`",
-            violation.checker,
-            violation.what,
-            self.replay_command(options)
-        );
+        self.printer
+            .print_failure(violation, options, &self.replay_command(options));
         Ok(None)
     }
 

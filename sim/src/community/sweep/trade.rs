@@ -5,9 +5,9 @@ use std::io;
 use std::path::PathBuf;
 
 use checkers::wording::counted;
-use server::outln;
 
 use super::grid::{Grid, Point, Repetition};
+use super::printer::Printer;
 use super::runner::{self, Runner};
 use super::trade_results::{self, Run, Sample};
 use crate::case::RunSpec;
@@ -45,10 +45,12 @@ pub(super) fn run(runner: &Runner, grid: &Grid) -> io::Result<bool> {
         (runner::FIGURE, trade_results::draw(&samples).into_bytes()),
     ])?;
 
-    outln!("{}", tables::text(&trade_results::columns(&samples)));
-    print_notes(&runs);
+    runner
+        .printer
+        .print(tables::text(&trade_results::columns(&samples)));
+    print_notes(&runner.printer, &runs);
     if let Some((run, (point, seed))) = runs.iter().zip(&queue).find(|(run, _)| !run.unmet.is_empty()) {
-        outln!(
+        runner.printer.print(format!(
             "Expectations were not met in {}. The first is: {}\n  replay with `{}`",
             counted(
                 runs.iter().filter(|run| !run.unmet.is_empty()).count() as u64,
@@ -56,13 +58,13 @@ pub(super) fn run(runner: &Runner, grid: &Grid) -> io::Result<bool> {
             ),
             run.unmet[0],
             runner.replay_command(&options(point, *seed))
-        );
+        ));
     }
-    outln!(
-        "No guarantee was violated in {}. {} has the tables and the figure.",
-        counted(runs.len() as u64, "run(s)"),
-        folder.path.display()
+    let verdict = format!(
+        "No guarantee was violated in {}.",
+        counted(runs.len() as u64, "run(s)")
     );
+    runner.printer.print_success(verdict, &folder.path);
     Ok(true)
 }
 
@@ -115,7 +117,7 @@ fn plan(runner: &Runner, grid: &Grid, inputs: &mut BTreeSet<PathBuf>) -> io::Res
 }
 
 /// Prints each of the runs' notes once.
-fn print_notes(runs: &[Run]) {
+fn print_notes(printer: &Printer, runs: &[Run]) {
     let notes = || runs.iter().flat_map(|run| &run.notes);
     let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
     for note in notes() {
@@ -124,8 +126,8 @@ fn print_notes(runs: &[Run]) {
 
     for note in notes() {
         match counts.remove(note) {
-            Some(count) if count == runs.len() => outln!("{note}"),
-            Some(count) => outln!("In {count} of the runs: {note}"),
+            Some(count) if count == runs.len() => printer.print(note.clone()),
+            Some(count) => printer.print(format!("In {count} of the runs: {note}")),
             None => {}
         }
     }
