@@ -43,14 +43,14 @@ impl Roof {
     fn yield_wh(&self, device: usize, row: usize) -> i64 {
         let sun = 1_500 + row * 7_919 % 2_000;
         let deviation = (row * 31 + device * 17) * (device + 3) % (self.spread + 1);
-        (sun + sun * deviation / 1_000) as i64
+        (sun + sun * deviation / 1_000).cast_signed() as i64
     }
 
     fn cell(&self, device: usize, row: usize) -> i64 {
         if !self.has_counters {
             return self.yield_wh(device, row);
         }
-        let start = 9_000_000 + 20_000 * device as i64;
+        let start = 9_000_000 + 20_000 * device.cast_signed() as i64;
         start + (0..row).map(|before| self.yield_wh(device, before)).sum::<i64>()
     }
 
@@ -169,7 +169,9 @@ fn a_listed_sum_counts_once_with_a_warning_unless_the_headings_leave_that_open()
 fn equal_peers_add_up_also_beside_an_idle_one() {
     let heading =
         "Time;Inverter 1 total yield (kWh);Inverter 2 total yield (kWh);Inverter 3 total yield (kWh)";
-    let rows = quarters(8, |row| format!("{0};{0};0", kwh(500 + 100 * (row as i64 % 2))));
+    let rows = quarters(8, |row| {
+        format!("{0};{0};0", kwh(500 + 100 * (row.cast_signed() as i64 % 2)))
+    });
     let found = read("roof.csv", format!("{heading}\n{rows}").as_bytes(), OPTIONS);
     assert_eq!(found.totals(), (0, 8_800));
 }
@@ -178,7 +180,8 @@ fn equal_peers_add_up_also_beside_an_idle_one() {
 fn peers_above_the_columns_or_as_sheets_are_meters_and_their_total_is_not() {
     let names = ["Roof 1 total", "Roof 2 total", "Total"];
     let expected = [("Roof 1 total", -4_400), ("Roof 2 total", -4_480)];
-    let cells = |row: usize| [500, 510, 1_010].map(|wh| kwh(wh + (wh / 500) * 100 * (row as i64 % 2)));
+    let cells =
+        |row: usize| [500, 510, 1_010].map(|wh| kwh(wh + (wh / 500) * 100 * (row.cast_signed() as i64 % 2)));
 
     let rows = quarters(8, |row| cells(row).join(";"));
     let table = format!(
