@@ -6,7 +6,6 @@ use std::fmt::Write as _;
 
 use loggen::Rng;
 use study::Study;
-use test_size::quick_or_full;
 
 use crate::folder::{self, column, meters};
 
@@ -195,10 +194,21 @@ fn missed(study: &Study) -> i64 {
 }
 
 #[test]
-fn a_gap_is_never_below_what_a_better_schedule_saves_and_its_absence_has_a_reason() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_gap_is_never_below_what_a_better_schedule_saves_and_its_absence_has_a_reason() {
+    check_towns(2);
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn a_gap_is_a_bound_in_many_towns() {
+    check_towns(25);
+}
+
+fn check_towns(seeds: u64) {
     let mut plans_that_miss = 0;
     for (index, terms) in (0..).zip(all_terms()) {
-        for seed in 0..quick_or_full(2, 25) {
+        for seed in 0..seeds {
             let study = run(terms, &mut Rng(100 * index + seed));
             let gap = column(&study, "variants", "battery_gap").swap_remove(1);
             let warnings = study.assess().expect("assessed").warnings_of(1..2);
