@@ -22,6 +22,7 @@ use crate::faults::moments::Moments;
 use crate::support::availability::Worst;
 use crate::support::child::{self, CaseOutcome};
 use crate::support::program;
+use crate::support::progress::Counter;
 use crate::tools::explore::{ExploreArgs, FailedSeed};
 
 /// The `checker` of a seed that kept all guarantees but missed an expectation.
@@ -180,6 +181,7 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
     let summary = Mutex::new(Summary::new(&case));
     let total = args.seeds.end.saturating_sub(args.seeds.start);
     let jobs = usize::try_from(args.jobs).unwrap_or(1);
+    let counter = Counter::new();
     let done = child::each(args.seeds.clone(), jobs, |seed| {
         let mut arguments = vec![OsString::from("replay"), path.clone().into()];
         arguments.extend(options(seed).into_iter().map(OsString::from));
@@ -189,14 +191,14 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
         }
         let mut summary = summary.lock();
         summary.add(&case, seed, &run);
-        eprint!(
-            "\r{} of {total} seeds, {} failed ",
+        counter.show(format!(
+            "{} of {total} seeds, {} failed",
             summary.seeds,
             summary.failed.len()
-        );
+        ));
         Ok(())
     });
-    eprintln!();
+    drop(counter);
     done?;
     let summary = summary.into_inner();
     if args.json {

@@ -30,6 +30,7 @@ use crate::support::child::{self, CaseOutcome};
 use crate::support::followed_seal::SealChoice;
 use crate::support::output::{can_write, write_error};
 use crate::support::overwrite;
+use crate::support::progress::Counter;
 
 /// Arguments of `sim exhaust`.
 #[derive(Args, Clone, Debug)]
@@ -172,18 +173,19 @@ impl Arguments {
     ) -> io::Result<Vec<T>> {
         let total = items.len();
         let counts = Mutex::new((0, 0));
-        let show = |(done, failed): (usize, usize)| eprint!("\r{done} of {total} {noun}, {failed} failed ");
+        let counter = Counter::new();
+        let show = |(done, failed): (usize, usize)| {
+            counter.show(format!("{done} of {total} {noun}, {failed} failed"))
+        };
         show((0, 0));
 
-        let runs = child::each(items, usize::try_from(self.jobs).unwrap_or(1), |item| {
+        child::each(items, usize::try_from(self.jobs).unwrap_or(1), |item| {
             let run = run_one(item)?;
             let mut counts = counts.lock();
             *counts = (counts.0 + 1, counts.1 + usize::from(has_failed(&run)));
             show(*counts);
             Ok(run)
-        });
-        eprintln!();
-        runs
+        })
     }
 
     /// Runs one topology from a file in `drafts`, and keeps its scenario if it fails.

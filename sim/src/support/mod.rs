@@ -10,6 +10,7 @@ pub(crate) mod output;
 pub(crate) mod overwrite;
 pub mod program;
 pub(crate) mod program_report;
+pub(crate) mod progress;
 pub mod rng;
 pub(crate) mod terminal;
 pub mod trace;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::io::{self, Write as _};
+use std::io;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use crate::faults::syntax;
 use crate::support::availability::Worst;
 use crate::support::child::{self, Outcome};
 use crate::support::program;
+use crate::support::progress::Counter;
 use crate::support::watchdog;
 
 /// With at least this many seeds, an exploration fails unless it reaches every fault and state.
@@ -236,6 +237,7 @@ pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
         (false, true) => "run --parties",
         (false, false) => "run",
     };
+    let counter = Counter::new();
     let done = child::each(
         args.seeds.clone(),
         usize::try_from(args.jobs).unwrap_or(1),
@@ -253,13 +255,13 @@ pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
             exploration.add(seed, run.outcome);
             // Print a failure at once, so that it can be investigated while the other seeds run.
             if let Some(failed) = exploration.failed.last().filter(|failed| failed.seed == seed) {
-                eprintln!("\r{failed}");
+                counter.print_above(&failed.to_string());
             }
-            progress(&exploration, seeds, began.elapsed().as_secs_f64());
+            counter.show(progress(&exploration, seeds, began.elapsed().as_secs_f64()));
             Ok(())
         },
     );
-    eprintln!();
+    drop(counter);
     done?;
     let mut exploration = exploration.into_inner();
     exploration.finish(states, began.elapsed().as_secs_f64());
@@ -267,19 +269,15 @@ pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "display only")]
-fn progress(exploration: &Exploration, total: usize, wall_s: f64) {
-    let mut err = io::stderr().lock();
-    // A failure to print progress should not stop the exploration.
-    let _ = write!(
-        err,
-        "\r{} of {total} seeds, {:.2} per second, {} failed, {} of {} fault kinds seen ",
+fn progress(exploration: &Exploration, total: usize, wall_s: f64) -> String {
+    format!(
+        "{} of {total} seeds, {:.2} per second, {} failed, {} of {} fault kinds seen",
         exploration.seeds,
         exploration.seeds as f64 / wall_s.max(0.001),
         exploration.failed.len(),
         exploration.faults.len(),
         syntax::generated_names().count()
-    );
-    let _ = err.flush();
+    )
 }
 
 #[cfg(test)]

@@ -12,24 +12,43 @@ use crate::faults::duration::duration;
 use crate::support::child::CaseOutcome;
 use crate::support::followed_seal::{FollowedSeal, Stage};
 
-/// The words for what a node has done, with their meanings.
-pub(super) const STAGES: [(&str, &str); 6] = [
-    ("stored", "the request to seal is in the log on its disk"),
+/// The words for what a node has done, with their meanings. A node may pass several stages in one step, so
+/// each meaning includes what leads to it.
+const STAGES: [(Stage, &str, &str); 6] = [
     (
+        Stage::Stored,
+        "stored",
+        "the request to seal is in the log on its disk",
+    ),
+    (
+        Stage::Sealed,
         "sealed",
         "a majority has stored the request, so its ledger has made the seals",
     ),
-    ("recomputed", "its actors have computed the same seals again"),
     (
-        "signed",
-        "it has signed their block, and sends the signature to the leader",
+        Stage::Recomputed,
+        "recomputed",
+        "a majority has stored the request, so its ledger has made the seals, and its actors have computed them again",
     ),
-    ("+", "the signatures of a quorum are in the log on its disk too"),
     (
+        Stage::Signed,
+        "signed",
+        "it has signed the block of these seals, and sends the signature to the leader",
+    ),
+    (
+        Stage::SignaturesStored,
+        "+",
+        "the signatures of a quorum are in the log on its disk too",
+    ),
+    (
+        Stage::Certified,
         "certified",
         "a majority has stored those signatures, so it has the certificate",
     ),
 ];
+
+/// With more nodes, the groups of columns don't fit side by side on a screen, and each gets a table of its own.
+pub(super) const MAX_NODES_IN_ONE_TABLE: u64 = 3;
 
 pub(super) const DONE_HEADING: &str = "what each node has done";
 
@@ -144,22 +163,39 @@ impl Seal {
         certified_ms.saturating_sub(self.followed.requested_ms)
     }
 
+    /// The words that the rows use for what a node has done, with their meanings.
+    pub(super) fn legend(&self, nodes: u64) -> Vec<(&'static str, &'static str)> {
+        let mut used = BTreeSet::new();
+        for row in &self.rows {
+            for node in 1..=nodes {
+                let done = self.followed.done_before(node, row.at_ms);
+                used.extend(furthest(&done));
+                if done.contains(&Stage::Stored) {
+                    used.extend(done.last());
+                }
+            }
+        }
+
+        let stages = STAGES.into_iter().filter(|(stage, ..)| used.contains(stage));
+        stages.map(|(_, word, meaning)| (word, meaning)).collect()
+    }
+
     fn cells(&self) -> impl Iterator<Item = &Cell> {
         self.rows.iter().flat_map(|row| &row.cells)
     }
 }
 
+/// The furthest of a node's stages that has a word of its own.
+fn furthest(done: &BTreeSet<Stage>) -> Option<Stage> {
+    done.iter()
+        .copied()
+        .rfind(|stage| *stage != Stage::SignaturesStored)
+}
+
 /// The word for the furthest of a node's stages, which stands for the earlier ones too.
 pub(super) fn describe(done: &BTreeSet<Stage>) -> String {
-    let word = done.iter().rev().find_map(|stage| match stage {
-        Stage::Stored => Some("stored"),
-        Stage::Sealed => Some("sealed"),
-        Stage::Recomputed => Some("recomputed"),
-        Stage::Signed => Some("signed"),
-        Stage::SignaturesStored => None,
-        Stage::Certified => Some("certified"),
-    });
-    let Some(word) = word else {
+    let stage = STAGES.iter().find(|(stage, ..)| Some(*stage) == furthest(done));
+    let Some((_, word, _)) = stage else {
         return "nothing".to_owned();
     };
 
@@ -170,7 +206,7 @@ pub(super) fn describe(done: &BTreeSet<Stage>) -> String {
     if done.last() == Some(&Stage::SignaturesStored) {
         return format!("{word} +");
     }
-    word.to_owned()
+    (*word).to_owned()
 }
 
 pub(super) struct Table<'a> {

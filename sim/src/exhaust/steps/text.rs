@@ -1,12 +1,13 @@
 //! Prints the table of `--steps` for a terminal.
 
 use super::strike::Strike;
-use super::table::{DONE_HEADING, EXPLANATION, STAGES, Seal, Table, describe};
+use super::table::{DONE_HEADING, EXPLANATION, MAX_NODES_IN_ONE_TABLE, Seal, Table, describe};
 use crate::support::program;
 
 /// How many failures are described. The page and the JSON have all.
 const MAX_FAILURES: usize = 10;
 
+#[derive(Clone)]
 struct Column {
     /// The heading that it shares with its neighbours.
     group: &'static str,
@@ -35,9 +36,10 @@ impl Column {
 pub(super) fn render(table: &Table<'_>) -> String {
     let mut paragraphs = vec![format!("{}\n{}", table.title(), table.notes().join("\n"))];
     if let Some(seal) = &table.seal {
-        let stages = STAGES.map(|(word, meaning)| format!("  {word:<12}{meaning}"));
+        let legend = seal.legend(table.nodes()).into_iter();
+        let stages = Vec::from_iter(legend.map(|(word, meaning)| format!("  {word:<12}{meaning}")));
         paragraphs.push(EXPLANATION.join("\n"));
-        paragraphs.push(grid(&columns(seal, table.nodes())));
+        paragraphs.extend(grids(seal, table.nodes()));
         paragraphs.push(format!(
             "A node does these things in turn:\n{}",
             stages.join("\n")
@@ -56,6 +58,17 @@ pub(super) fn render(table: &Table<'_>) -> String {
     }
     paragraphs.push(table.verdict());
     paragraphs.join("\n\n")
+}
+
+fn grids(seal: &Seal, nodes: u64) -> Vec<String> {
+    let columns = columns(seal, nodes);
+    if nodes <= MAX_NODES_IN_ONE_TABLE {
+        return vec![grid(&columns)];
+    }
+
+    let (steps, others) = columns.split_at(1);
+    let groups = others.chunk_by(|a, b| a.group == b.group);
+    groups.map(|group| grid(&[steps, group].concat())).collect()
 }
 
 fn columns(seal: &Seal, nodes: u64) -> Vec<Column> {
