@@ -11,6 +11,7 @@
 //! - [`workload`]: HTTP clients that record their requests and responses in a [`checkers::history`].
 //! - `trade`: a scenario's own meters, PPAs and changes.
 //! - [`mod@env`]: simulated hosts, disks, clocks and network.
+//! - `action_logs`: records the nodes' logs and messages, for the reports that show them.
 //! - [`faults`], [`support`]: the fault plan, seeded randomness and the trace.
 //!
 //! Two runs of a seed have byte-identical traces, in one process or in two. Only a node's disk, network,
@@ -24,6 +25,7 @@ compile_error!(
      it."
 );
 
+mod action_logs;
 pub mod case;
 pub mod chaos;
 #[doc(hidden)]

@@ -1,5 +1,6 @@
 //! Integration tests of the simulator, as a library and as a program.
 
+mod action_logs;
 mod causality;
 mod community;
 mod compat;

@@ -88,7 +88,7 @@ fn a_failing_run_is_shrunk_replayed_and_rendered() {
     }
     let without_namespace = page.replace("http://www.w3.org/2000/svg", "");
     assert!(
-        !without_namespace.contains("http") && !without_namespace.contains("<script"),
+        !without_namespace.contains("http") && !without_namespace.contains(" src="),
         "the page is self-contained"
     );
 }

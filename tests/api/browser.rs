@@ -1,5 +1,5 @@
-//! Browser tests of a node's web page (`tests/browser/browser*.py`) and of a study's report
-//! (`tests/browser/report.py`).
+//! Browser tests of a node's web page and the simulator's (`tests/browser/browser*.py`), and of a study's
+//! report (`tests/browser/report.py`).
 
 use std::process::Command;
 
@@ -17,6 +17,14 @@ pub fn walk(script: &str, arguments: &[&str]) {
         "{}",
         String::from_utf8_lossy(&walked.stderr)
     );
+}
+
+#[test]
+#[ignore = "needs Chromium: run by `.ci/run`"]
+fn external_a_reader_steps_through_the_simulators_action_logs() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().display().to_string();
+    walk("browser_logs.py", &[env!("CARGO_BIN_EXE_gridseal-sim"), &path]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use super::deliveries::Deliveries;
 use super::report::Report;
 use super::settings::DrawnSetting;
 use super::trade_result::TradeResult;
+use crate::action_logs::Recording;
 use crate::faults::timeline::EventKind;
 use crate::program::ProgramReport;
 use crate::support::followed_seal::FollowedSeal;
@@ -30,6 +31,9 @@ pub(crate) struct RunReport {
     pub(crate) trade: Option<TradeResult>,
     #[serde(skip)]
     pub(crate) drawn_settings: Vec<DrawnSetting>,
+    /// Only if the command shows the nodes' logs.
+    #[serde(skip)]
+    pub(crate) action_logs: Option<Recording>,
 }
 
 impl RunReport {
@@ -63,6 +67,7 @@ impl From<Report> for RunReport {
             warnings: Warnings::new(),
             trade: None,
             drawn_settings: Vec::new(),
+            action_logs: None,
         }
     }
 }

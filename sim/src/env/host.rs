@@ -12,6 +12,8 @@ use std::time::Duration;
 use futures::future::LocalBoxFuture;
 use tokio::sync::watch;
 
+use super::disk::WrittenView;
+use crate::action_logs::{self, NodeDisk};
 use crate::env::clock::{Time, WallClock};
 use crate::env::disk::{Loss, Mount, SimDisk};
 use crate::env::entropy::SimEntropy;
@@ -94,6 +96,14 @@ pub fn ip(id: u64) -> IpAddr {
     IpAddr::V4(Ipv4Addr::from(0x0a00_0000 | id))
 }
 
+/// The inverse of [`ip`].
+pub(super) fn id_of(ip: IpAddr) -> u64 {
+    match ip {
+        IpAddr::V4(ip) => u64::from(ip.to_bits() & 0xff_ffff),
+        IpAddr::V6(_) => 0,
+    }
+}
+
 impl Host {
     /// Creates a machine with an empty disk and no running process.
     pub fn new(
@@ -163,6 +173,27 @@ impl Host {
     /// Whether the machine has ever had a process.
     pub(super) fn has_started(&self) -> bool {
         self.boots > 0
+    }
+
+    /// Lets the recording of the action logs look at this machine's disk.
+    pub(super) fn record_log(&self) {
+        #[cfg(test)]
+        action_logs::tests::DISKS.with_borrow_mut(|disks| disks.insert(self.id, self.disk.clone()));
+
+        let mut disk = NodeDisk {
+            node: self.id,
+            process: self.is_running().then_some(self.boots),
+            version: self.disk.durable_version(),
+            contents: &self.disk,
+        };
+
+        // Nothing on a lying disk is durable, so its log would look empty.
+        let written = WrittenView(&self.disk);
+        if self.disk.faults().lies {
+            disk.version += self.worked_ms.unwrap_or(0);
+            disk.contents = &written;
+        }
+        action_logs::look_at_disk(self.time.now_ms(), &disk);
     }
 
     /// Whether a process has run a task in the current millisecond.

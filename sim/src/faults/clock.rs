@@ -224,6 +224,11 @@ impl Clock {
         })
     }
 
+    /// By epoch: the minute of the day at which it starts.
+    pub(super) fn minutes(&self) -> &[u64] {
+        &self.minutes
+    }
+
     /// What the clock of a single day shows at a virtual time within it, with the seconds unless they are 0.
     pub(super) fn exact_time(&self, virtual_ms: u64) -> String {
         // A time was rounded down to a virtual millisecond, so that millisecond's last instant gives it back.

@@ -47,6 +47,15 @@ impl Moments {
         }
     }
 
+    /// What a page's script needs to give moments as [`Moments::at`] does. It is `null` without a day.
+    pub(crate) fn day_as_json(&self) -> serde_json::Value {
+        let day = self.0.as_ref().map(|clock| {
+            let start_ms = clock.span_ms().start;
+            serde_json::json!({"startMs": start_ms, "quarterMs": clock.quarter_ms, "minutes": clock.minutes()})
+        });
+        day.into()
+    }
+
     /// Like [`Moments::at`], as a scenario would write it: `48s` or `12:00`.
     pub(crate) fn as_written(&self, at_ms: u64) -> String {
         if self.has_day() {

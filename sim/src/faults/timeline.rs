@@ -435,6 +435,11 @@ pub(crate) fn resolved(step: &Fault, nth: usize) -> Option<u64> {
     })
 }
 
+/// Shows the events so far to `look`, if a timeline is active.
+pub(crate) fn read(look: impl FnOnce(&Timeline)) {
+    CURRENT.with_borrow(|timeline| timeline.as_ref().map(look));
+}
+
 /// Returns how many times a node's process has started.
 pub fn starts(node: u64) -> usize {
     started(&mut 0).iter().filter(|(begun, _)| *begun == node).count()

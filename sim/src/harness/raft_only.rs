@@ -24,14 +24,13 @@ use raft::{
 use crate::case::report::Report;
 use crate::case::{Case, RunSpec};
 use crate::env::host::{Machine, Program, ip};
+use crate::env::network::PEER_PORT;
 use crate::env::world::{Setup, World};
 use crate::faults::Plan;
 use crate::faults::timeline;
 use crate::support::rng::Rng;
 use crate::support::trace;
 
-/// The port replicas listen on.
-const PORT: u16 = 4000;
 /// Virtual time after the last fault within which the group must have a leader, converge and accept writes.
 const RECOVERY_DEADLINE_MS: u64 = 15_000;
 /// How many entries a node may be behind and still count as recovered. The leader keeps proposing meanwhile.
@@ -242,7 +241,7 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
         oracle.status.remove(&id);
     }
 
-    let mut config = Config::new(id, [7; 32], format!("{}:{PORT}", ip(id)), rng.next());
+    let mut config = Config::new(id, [7; 32], format!("{}:{PEER_PORT}", ip(id)), rng.next());
     draw_settings(seed, &mut config);
     let disk: Arc<dyn Disk> = Arc::new(machine.disk);
     let network: Arc<dyn Network> = Arc::new(machine.network);
@@ -255,7 +254,7 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
         .map_err(|e| e.to_string())?;
 
     let members: BTreeMap<u64, PeerAddr> = (1..=nodes)
-        .map(|id| (id, PeerAddr(format!("{}:{PORT}", ip(id)))))
+        .map(|id| (id, PeerAddr(format!("{}:{PEER_PORT}", ip(id)))))
         .collect();
     tokio::spawn(publish_status(replica.clone(), id, Arc::clone(&oracle)));
     replica.initialize(members).await.map_err(|e| e.to_string())?;

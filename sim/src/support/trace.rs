@@ -147,10 +147,37 @@ pub fn current() -> (u64, Origin) {
 
 /// Adds an event.
 pub fn record(what: fmt::Arguments<'_>) {
-    add(true, |line| line.write_fmt(what));
+    add(Audience::All, |line| line.write_fmt(what));
 }
 
-fn add(hashed: bool, write: impl FnOnce(&mut String) -> fmt::Result) {
+/// Adds an event that the log file leaves out, because its [annotations](annotate) tell the same more clearly.
+pub(crate) fn record_unlogged(what: fmt::Arguments<'_>) {
+    add(Audience::NotLogFile, |line| line.write_fmt(what));
+}
+
+/// Writes a line about a node to the log file, if there is one. The line is neither hashed nor kept for a
+/// failure report, so a run has the same result with and without it.
+pub(crate) fn annotate(node: u64, what: fmt::Arguments<'_>) {
+    CURRENT.with_borrow_mut(|current| {
+        if let Some(trace) = current
+            && let Some(log) = &mut trace.log
+        {
+            let s = trace.now_ms / 1000;
+            let ms = trace.now_ms % 1000;
+            let _ = log.write_all(format!("{s:>4}.{ms:03} n{node} raft {what}\n").as_bytes());
+        }
+    });
+}
+
+/// Which of the hash and the log file get a line. A failure report always does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Audience {
+    All,
+    NotHash,
+    NotLogFile,
+}
+
+fn add(audience: Audience, write: impl FnOnce(&mut String) -> fmt::Result) {
     CURRENT.with(|current| {
         // A value that logs while it is being formatted re-enters here. That inner line is dropped,
         // identically in every run.
@@ -169,13 +196,17 @@ fn add(hashed: bool, write: impl FnOnce(&mut String) -> fmt::Result) {
         line.push_str(&trace.stamp);
         let _ = write(&mut line);
         line.push('\n');
-        if hashed {
+
+        if audience != Audience::NotHash {
             trace.hash.update(line.as_bytes());
             trace.events += 1;
         }
-        if let Some(log) = &mut trace.log {
+        if audience != Audience::NotLogFile
+            && let Some(log) = &mut trace.log
+        {
             let _ = log.write_all(line.as_bytes());
         }
+
         let mut kept = if trace.recent.len() < RECENT_LINES {
             String::with_capacity(line.len())
         } else {
@@ -196,7 +227,12 @@ pub struct Layer;
 impl<S: Subscriber> tracing_subscriber::Layer<S> for Layer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let meta = event.metadata();
-        add(!meta.target().starts_with("openraft"), |line| {
+        let audience = if meta.target().starts_with("openraft") {
+            Audience::NotHash
+        } else {
+            Audience::All
+        };
+        add(audience, |line| {
             write!(line, "{} {}:", meta.level(), meta.target())?;
             event.record(&mut Fields(line));
             Ok(())

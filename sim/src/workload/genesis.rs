@@ -4,10 +4,9 @@ use ed25519_dalek::SigningKey;
 use ledger::{NodeId, PublicKey};
 
 use crate::env::host::ip;
+pub(crate) use crate::env::network::PEER_PORT;
 use crate::support::rng::Rng;
 
-/// The port for traffic between nodes.
-pub(crate) const PEER_PORT: u16 = 4000;
 /// Length of an epoch; not related to virtual time, since the clients name epochs themselves.
 pub(crate) const EPOCH_LENGTH_MS: u64 = 900_000;
 /// The length of an epoch in a jointly founded cluster, whose epochs follow the ledger's time.

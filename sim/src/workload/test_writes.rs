@@ -16,6 +16,7 @@ use tokio::time::sleep;
 
 use super::http::{Http, NoResponse};
 use super::{IN_FLIGHT_MS, Options};
+use crate::action_logs::TEST_WRITE_EPOCH;
 use crate::env::clock::Time;
 use crate::faults::timeline::{self, EventKind};
 use crate::trade::requests::Request;
@@ -28,8 +29,6 @@ const CALM_AFTER_MS: u64 = 5_000;
 const CALM_TICK_MS: u64 = 1_000;
 /// How often a waiting write looks whether its response still matters.
 const GIVE_UP_INTERVAL: Duration = Duration::from_secs(1);
-/// No trade has this epoch, so its seal commits without making a block.
-const EMPTY_EPOCH: u64 = 0;
 
 pub(super) struct TestWrites<'a> {
     network: &'a Arc<dyn Network>,
@@ -117,7 +116,7 @@ impl<'a> TestWrites<'a> {
         let idle = self.idle.lock().entry(node).or_default().pop();
         let mut http = idle.unwrap_or_else(|| Http::unrecorded(Arc::clone(self.network)));
 
-        let Request { action, body, .. } = Request::seal(EMPTY_EPOCH);
+        let Request { action, body, .. } = Request::seal(TEST_WRITE_EPOCH);
         let timeout = Duration::from_millis(self.load.request_ms + IN_FLIGHT_MS);
         let answer = http
             .call_until(node, action, None, &body, timeout, self.superseded(tick_ms))

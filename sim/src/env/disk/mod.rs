@@ -19,6 +19,7 @@ mod durable_view;
 mod file;
 mod mount;
 mod pages;
+mod written_view;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -32,6 +33,7 @@ use tokio::sync::Notify;
 use self::directory::{Directory, FileId};
 use self::file::File;
 pub use self::mount::Mount;
+pub(crate) use self::written_view::WrittenView;
 pub use crate::faults::Loss;
 use crate::support::rng::{PerMillion, Rng};
 

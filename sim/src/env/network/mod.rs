@@ -23,10 +23,10 @@ mod stream;
 mod version_skew;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::task::Waker;
+use std::{fmt, io};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -36,6 +36,8 @@ use self::lines::Lines;
 use self::link::Link;
 pub use self::link::{Quality, draw_quality};
 pub(crate) use self::mtu::Tunnel;
+use crate::action_logs::{self, Socket};
+use crate::env::host;
 use crate::faults::LineProperty;
 use crate::support::rng::Rng;
 use crate::support::trace;
@@ -54,6 +56,9 @@ type ConnId = u64;
 /// Indices into `Conn::ends`: the end that dialled and the end that accepted.
 const DIALER: usize = 0;
 const ACCEPTER: usize = 1;
+
+/// The port on which the nodes listen for each other.
+pub(crate) const PEER_PORT: u16 = 4000;
 
 struct NetState {
     now: u64,
@@ -124,6 +129,19 @@ impl Conn {
     fn is_between(&self, a: IpAddr, b: IpAddr) -> bool {
         let ips = self.ends.each_ref().map(|end| end.addr.ip());
         ips == [a, b] || ips == [b, a]
+    }
+
+    fn is_between_nodes(&self) -> bool {
+        self.ends[ACCEPTER].addr.port() == PEER_PORT
+    }
+
+    /// Adds an event to the trace. Between nodes, the log file has the messages instead.
+    fn trace(&self, what: fmt::Arguments<'_>) {
+        if self.is_between_nodes() {
+            trace::record_unlogged(what);
+        } else {
+            trace::record(what);
+        }
     }
 }
 
@@ -455,6 +473,13 @@ impl NetState {
         let direction = if sites.0 == sites.1 { ends } else { sites };
         let link = self.links.entry(direction).or_default();
         if link.cut || (to == ACCEPTER && self.undiallable.contains(&direction.1)) {
+            if matches!(packet.kind, PacketKind::Data(_)) {
+                let sender = Socket {
+                    connection: id,
+                    side: 1 - to,
+                };
+                action_logs::data_held(sender, send_ms);
+            }
             self.held.entry(direction).or_default().push((send_ms, packet));
             return;
         }
@@ -564,7 +589,7 @@ impl NetState {
                     self.sightings +=
                         u64::from(bytes.windows(text.len()).any(|part| part == text.as_bytes()));
                 }
-                trace::record(format_args!(
+                conn.trace(format_args!(
                     "net {} > {} {} bytes",
                     conn.ends[1 - to].name,
                     conn.ends[to].name,
@@ -581,7 +606,14 @@ impl NetState {
                 self.wake.extend(end.reader.take());
             }
             PacketKind::Reset(error) => {
-                trace::record(format_args!("net {} > {} {error}", conn.ends[1 - to].addr, addr));
+                let peer = conn.ends[1 - to].addr;
+                conn.trace(format_args!("net {peer} > {addr} {error}"));
+                if conn.is_between_nodes() {
+                    let peer = host::id_of(peer.ip());
+                    let what = format_args!("gets an error on a connection with n{peer}: {error}");
+                    trace::annotate(host::id_of(addr.ip()), what);
+                }
+
                 let end = &mut conn.ends[to];
                 end.broken.get_or_insert(error);
                 // As in TCP, a reset also discards unread data.
@@ -659,6 +691,7 @@ impl NetState {
             .is_some_and(|conn| conn.ends.iter().all(|end| end.closed))
         {
             self.conns.remove(&id);
+            action_logs::connection_closed(id);
         }
     }
 

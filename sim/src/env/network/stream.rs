@@ -8,6 +8,7 @@ use bytes::{Buf, BufMut, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::{ConnId, End, NetState, PacketKind, SimNet, WINDOW, version_skew};
+use crate::action_logs::{self, Socket};
 
 /// The maximum segment size. Larger writes are split, as a kernel would split them.
 const MAX_SEGMENT: usize = 64 << 10;
@@ -29,6 +30,11 @@ impl SimStream {
         &self,
         op: impl FnOnce(&mut NetState, ConnId, usize) -> Poll<io::Result<T>>,
     ) -> Poll<io::Result<T>> {
+        action_logs::socket_used(Socket {
+            connection: self.conn,
+            side: self.side,
+        });
+
         self.net.with(|state| {
             let owner = state.conns.get(&self.conn).map(|conn| &conn.ends[self.side]);
             match owner {

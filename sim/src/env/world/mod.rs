@@ -14,6 +14,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 
+use crate::action_logs;
 use crate::env::clock::{Time, WallClock};
 use crate::env::disk::Loss;
 use crate::env::host::{Host, Program, ip};
@@ -340,6 +341,10 @@ impl World {
         }
         if let Some(clients) = &mut self.clients {
             clients.run();
+        }
+
+        if action_logs::is_recording() {
+            self.nodes.iter().for_each(Host::record_log);
         }
         watchdog::rest();
         Ok(())

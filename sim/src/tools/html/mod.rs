@@ -1,10 +1,11 @@
-//! Renders a run as a self-contained HTML file: verdict, a picture of the agreement, violations, a timeline
-//! and the evidence.
+//! Renders a run as a self-contained HTML file: verdict, a picture of the agreement, violations, the nodes'
+//! logs, a timeline and the evidence.
 //!
-//! The timeline ([`svg`]) has one lane per node and a tooltip on each mark. The file uses no scripts or
-//! external resources.
+//! The timeline ([`svg`]) has one lane per node and a tooltip on each mark. The file uses no external
+//! resources, and only the view of the [`logs`] has a script.
 
 mod findings;
+pub(crate) mod logs;
 mod overview;
 mod svg;
 
@@ -56,10 +57,7 @@ pub(crate) fn page_with(
     let mut out = String::new();
     let report = &run.report;
     let assessment = Assessment::new(case, run);
-    let mut add = |text: &str| {
-        out.push_str(text);
-        out.push('\n');
-    };
+    let mut add = |text: &str| push_line(&mut out, text);
     add("<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">");
     add("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">");
     add(&format!(
@@ -86,6 +84,10 @@ pub(crate) fn page_with(
     }
 
     add(&findings::problems(&assessment));
+
+    // The view of the logs comes here. It is drawn last, because it takes the room that the rest leaves.
+    let logs_at = out.len();
+    let mut add = |text: &str| push_line(&mut out, text);
     let faults = assessment
         .agreement
         .as_ref()
@@ -117,7 +119,7 @@ pub(crate) fn page_with(
         "<details><summary>as text</summary><pre>{}</pre></details>",
         escaped(&format!(
             "{}\n{}",
-            text_report::course(case, report),
+            text_report::course_with(case, report, run.action_logs.as_ref()),
             text_findings::render(&assessment, Detail::Full)
         ))
     ));
@@ -126,7 +128,16 @@ pub(crate) fn page_with(
         "<pre>{}</pre></details>\n</body>\n</html>",
         escaped(source)
     ));
+
+    if let Some(recording) = &run.action_logs {
+        out.insert_str(logs_at, &logs::draw(case, report, recording, out.len()));
+    }
     out
+}
+
+fn push_line(page: &mut String, text: &str) {
+    page.push_str(text);
+    page.push('\n');
 }
 
 /// The verdict, and whether the nodes agree.

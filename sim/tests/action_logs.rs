@@ -1,0 +1,79 @@
+//! `--log`, `--html` and `replay` show the nodes' logs and messages, and change nothing by that.
+
+use std::process::Command;
+
+use serde_json::Value;
+
+const SCENARIO: &str = r#"
+title = "</script><script>alert(1)</script>"
+nodes = 3
+duration = "5s"
+meter = [{ name = "turbine", node = 3, wh = -800 }, { name = "kiln", node = 1, wh = 437 }]
+ppa = [{ id = "clay", seller = "turbine", buyer = "kiln", energy = "1kWh", price = "17ct" }]
+fault = [{ at = "1s", do = "transfer", node = 1 }, { at = "1900ms", do = "partition", nodes = [1], for = "2s" }]
+"#;
+
+/// Runs the simulator on the scenario in `folder`, and returns its output.
+fn sim(folder: &tempfile::TempDir, command: &str, options: &[&str]) -> String {
+    std::fs::write(folder.path().join("s.toml"), SCENARIO).expect("a scenario");
+    let mut sim = Command::new(env!("CARGO_BIN_EXE_sim"));
+    let output = sim
+        .current_dir(folder)
+        .args([command, "s.toml"])
+        .args(options)
+        .output()
+        .expect("sim runs");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).expect("text")
+}
+
+#[test]
+fn looking_changes_neither_the_trace_nor_the_json() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let json = |options: &[&str]| {
+        let mut json: Value = serde_json::from_str(&sim(&folder, "replay", options)).expect("JSON");
+        json["wall_s"].take().as_f64().expect("the elapsed time");
+        json
+    };
+
+    let plain = json(&["--json"]);
+    assert!(plain["trace"].is_string());
+    assert_eq!(json(&["--json", "--log", "run.log"]), plain);
+    assert_eq!(json(&["--json", "--html", "run.html"]), plain);
+}
+
+#[test]
+fn the_timeline_the_log_and_the_page_tell_of_a_discarded_meter_value() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let text = sim(&folder, "replay", &["--log", "run.log", "--html", "run.html"]);
+    let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).expect("a file");
+
+    let discard = "was \"Book 437 Wh of kiln in epoch 2\"; the same request is committed as entry";
+    for part in ["asks for votes in term 3", "n1      discards entries", discard] {
+        assert!(text.contains(part), "`{part}` in {text}");
+    }
+
+    let log = read("run.log");
+    for part in [
+        "n1 raft sends to n2: vote in term 2",
+        "n2 raft reads from n1: append ",
+        "n3 raft sends to n1: forward (1 request)",
+        ": signature (for block ",
+        ", stuck for 2.",
+        "n2 raft never reads from n1: ",
+        "n1 raft has no connection to n3 for: heartbeat in term 2",
+        "n1 raft discards entry ",
+    ] {
+        assert!(log.contains(part), "`{part}` in the log");
+    }
+    let is_between_nodes = |line: &str| line.contains(" net ") && line.contains(":4000 ");
+    assert_eq!(log.lines().find(|line| is_between_nodes(line)), None);
+
+    // One script has the data, and the other draws it.
+    let page = read("run.html");
+    assert!(page.contains("\"Book 437 Wh of kiln in epoch 2\""));
+    assert_eq!(
+        (page.matches("<script").count(), page.matches("</script").count()),
+        (2, 2)
+    );
+}
