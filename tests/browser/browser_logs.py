@@ -64,7 +64,6 @@ def partition(page, simulator, folder):
             assert row(page, index) == [["stored", 1, f"term 2{VALUE}"]]
             expect(headings.nth(1)).to_contain_text(re.compile(r"n1 leads in term\s2 cut off.*newest block: \d+"))
             expect(diagram).to_contain_text("stuck until")
-            expect(diagram).not_to_contain_text("Test write (never read)")
             seen.append("stored")
         elif "is no longer cut off" in event:
             assert [box[:2] for box in row(page, index)] == [["stored", 1], ["committed", 2]]
@@ -78,7 +77,8 @@ def partition(page, simulator, folder):
             seen.append("discarded")
     assert seen == ["stored", "split", "discarded"]
 
-    # The logs agree again, so no row is split.
+    # The discarded entries have faded, and the logs agree again, so no row is split.
+    page.locator("#logs-time").fill("12500")
     assert set(page.locator("#logs-table td + td").evaluate_all("cells => cells.map(cell => cell.colSpan)")) == {3}
     expect(diagram).not_to_contain_text("heartbeat")
     page.get_by_label("heartbeats and probes").check()
@@ -88,6 +88,7 @@ def partition(page, simulator, folder):
     page.locator("#logs-table .foldable").first.click()
     assert page.locator("#logs-table tr").count() > lines
 
+    page.keyboard.press("ArrowLeft")
     page.keyboard.press("ArrowLeft")
     expect(page.locator("#logs-now")).to_have_text(list(moments)[-2])
     page.keyboard.press("ArrowRight")

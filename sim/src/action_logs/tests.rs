@@ -421,6 +421,11 @@ fn a_forged_entry_stands_apart_from_the_leaders_own() {
         (&genuine["term"], &genuine["isForged"]),
         (&forged["term"], &Value::Null)
     );
+    assert!(
+        entries
+            .iter()
+            .all(|entry| entry["isForged"] != true || entry["makesBlock"] != true)
+    );
     assert_ne!(genuine["copies"][0][0], forged["copies"][0][0]);
 }
 

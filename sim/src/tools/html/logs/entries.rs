@@ -11,6 +11,7 @@ use crate::action_logs::{
     Entry, EntryKind, Gaps, NoEffect, Part, PartKind, Recording, RemovalCause, StoredCopy,
 };
 use crate::faults::timeline::{EventKind, Timeline};
+use crate::support::trace::Origin;
 
 /// The number of an entry's parts that are listed, besides those that are retries of discarded requests.
 const MAX_PARTS: usize = 4;
@@ -75,8 +76,8 @@ impl Row {
 
 struct Context<'a> {
     gaps: &'a Gaps,
-    /// The indexes of the entries that have made a block.
-    blocks: BTreeSet<u64>,
+    /// Each node with the indexes of its blocks.
+    blocks: BTreeSet<(Origin, u64)>,
     /// A small number for each request of an entry that was never committed.
     retried: BTreeMap<u64, usize>,
     texts: &'a mut Texts,
@@ -84,7 +85,7 @@ struct Context<'a> {
 
 pub(super) fn rows(recording: &Recording, timeline: &Timeline, texts: &mut Texts) -> Value {
     let blocks = timeline.events.iter().filter_map(|event| match event.what {
-        EventKind::NewestBlock { index, .. } => Some(index),
+        EventKind::NewestBlock { index, .. } => Some((event.who, index)),
         _ => None,
     });
     let uncommitted = recording
@@ -120,8 +121,11 @@ impl Context<'_> {
         let leader = entry.id.leader.node;
         let is_leaders_own = |rival: &Entry| rival.id == entry.id && rival.was_stored_by(leader);
         let is_forged = !is_leaders_own(entry) && rivals.iter().any(is_leaders_own);
+
+        // A forged entry may make no block where its rival does.
+        let has_block = |copy: &StoredCopy| self.blocks.contains(&(Origin::Node(copy.node), entry.id.index));
         let makes_block =
-            !entry.is_abridged && entry.committed_ms.is_some() && self.blocks.contains(&entry.id.index);
+            !entry.is_abridged && entry.committed_ms.is_some() && entry.copies.iter().any(has_block);
 
         // The order of storing would keep alike entries from sharing a row.
         let mut copies = entry.copies.clone();
