@@ -6,7 +6,7 @@ use checkers::oracle::comparison::Payload;
 use checkers::wal::LogId;
 use checkers::wording::{list, voters};
 use ledger::log::block::Attestation;
-use ledger::{Action, Body, Envelope};
+use ledger::{Action, Body, Envelope, Settlement};
 
 /// The epoch that the simulator's test writes seal. No trade has it, so such a write makes no block.
 pub(crate) const TEST_WRITE_EPOCH: u64 = 0;
@@ -41,7 +41,13 @@ pub(crate) enum PartKind {
     /// Only advances the ledger's time.
     Tick,
     /// A request to seal an epoch, which changes nothing if another has sealed it before.
-    Seal,
+    Seal {
+        epoch: u64,
+    },
+    /// Meter values that are all of one epoch.
+    Values {
+        epoch: u64,
+    },
     Signature {
         node: u64,
         block: u64,
@@ -113,12 +119,14 @@ fn signature(attestation: &Attestation) -> Part {
 }
 
 fn request(envelope: &Envelope) -> Part {
-    let part = match &envelope.action {
-        Action::SealEpoch { epoch, under: None } if epoch.get() == TEST_WRITE_EPOCH => {
-            Part::new(PartKind::TestWrite, "Test write")
-        }
-        Action::SealEpoch { epoch, under: None } => Part::new(PartKind::Seal, &format!("Seal epoch {epoch}")),
-        action => Part::new(PartKind::Other, &action_in_words(action)),
+    let action = &envelope.action;
+    let part = match action {
+        Action::SealEpoch { epoch, under: None } => match epoch.get() {
+            TEST_WRITE_EPOCH => Part::new(PartKind::TestWrite, "Test write"),
+            epoch => Part::new(PartKind::Seal { epoch }, &format!("Seal epoch {epoch}")),
+        },
+        Action::Settle { settlements } => values(settlements).unwrap_or_else(|| summary(action)),
+        _ => summary(action),
     };
     Part {
         request: Some(server::gateway::request_id(envelope)),
@@ -126,20 +134,27 @@ fn request(envelope: &Envelope) -> Part {
     }
 }
 
-/// The node's own summary of meter values is too long for a box, because it has their labels and their CO2.
-fn action_in_words(action: &Action) -> String {
-    if let Action::Settle { settlements } = action
-        && let Some(first) = settlements.first()
-        && settlements.len() <= MAX_VALUES
-        && settlements.iter().all(|value| value.epoch == first.epoch)
-    {
-        let values = settlements
-            .iter()
-            .map(|value| format!("{} Wh of {}", value.consumption, value.meter));
-        return format!("Book {} in epoch {}", list(values), first.epoch);
+fn summary(action: &Action) -> Part {
+    Part::new(
+        PartKind::Other,
+        server::api::summary(action).trim_end_matches('.'),
+    )
+}
+
+/// Describes a few values of one epoch. Their [`summary`] is too long for a box, with their labels and their CO2.
+fn values(settlements: &[Settlement]) -> Option<Part> {
+    let epoch = settlements.first()?.epoch.get();
+    if settlements.len() > MAX_VALUES || settlements.iter().any(|value| value.epoch.get() != epoch) {
+        return None;
     }
 
-    server::api::summary(action).trim_end_matches('.').to_owned()
+    let values = settlements
+        .iter()
+        .map(|value| format!("{} Wh of {}", value.consumption, value.meter));
+    Some(Part::new(
+        PartKind::Values { epoch },
+        &format!("Book {} in epoch {epoch}", list(values)),
+    ))
 }
 
 /// Shortens a text that may quote users, and keeps their control characters from the terminal.

@@ -325,6 +325,7 @@ fn the_view_is_true_with_a_cut_and_power_cuts() {
         timeline.contains("\"Book 650 Wh of ann in epoch 3\"; the same request is committed as"),
         "{timeline}"
     );
+    assert!(timeline.contains("which seals epoch 3 again"), "{timeline}");
 }
 
 #[test]
@@ -441,6 +442,31 @@ fn lying_disks_show_what_was_written_until_the_power_fails() {
     assert_eq!(shown_log(&data, 2, 3_000), Log::new());
     assert!(
         run.timeline().contains("n2 has lost entries 0–"),
+        "{}",
+        run.timeline()
+    );
+}
+
+#[test]
+fn a_term_that_is_repeated_after_all_disks_were_lost_has_two_elections() {
+    let run = Run::of(&format!(
+        "nodes = 3\nduration = '4s'\nlying_disks = true{TRADE}
+        fault = [{{ at = '2s', do = 'power-cut', nodes = [1, 2, 3], for = '100ms' }}]"
+    ));
+
+    let candidacies = run
+        .recording
+        .votes
+        .iter()
+        .filter(|vote| vote.node == vote.candidate.node && !vote.is_elected && vote.candidate.term == 1);
+    let nodes = Vec::from_iter(candidacies.map(|vote| vote.node));
+    assert!(
+        BTreeSet::from_iter(&nodes).len() < nodes.len(),
+        "no node stood twice: {nodes:?}"
+    );
+    assert_eq!(
+        run.timeline().matches("asks for votes in term 1:").count(),
+        nodes.len(),
         "{}",
         run.timeline()
     );

@@ -6,11 +6,13 @@ use checkers::wording::nodes;
 use raft::tap::MessageKind;
 
 use super::Item;
-use crate::action_logs::{Delivery, Message, Recording};
+use crate::action_logs::{Delivery, Message, Recording, StoredVote};
 use crate::faults::moments::Moments;
 
 /// Pre-votes that fail for a shorter time are routine, for example while the nodes start.
 const MIN_PRE_VOTING_MS: u64 = 500;
+/// An unread answer that is later than this, as from a paused node, is no part of its election.
+const LATE_ANSWER_MS: u64 = 500;
 
 /// What became of a request for a vote. The best comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,22 +67,54 @@ pub(super) fn items(recording: &Recording, moments: &Moments) -> Vec<Item> {
     let mut items = Vec::new();
 
     for (candidacy, ballots) in ballots(recording, MessageKind::PreVote) {
-        let election_ms = votes.get(&candidacy).map(|votes| votes[0].sent_ms);
-        let series = series(recording, candidacy.node, &ballots);
-        items.extend(series.filter_map(|series| failing_pre_votes(candidacy, series, election_ms, moments)));
+        // A node that stores an entry has had a leader again.
+        let copies = recording.entries.iter().flat_map(|entry| &entry.copies);
+        let own = copies.filter(|copy| copy.node == candidacy.node);
+        let stored_ms = own.map(|copy| copy.stored_ms).collect();
+
+        let election_ms = votes
+            .get(&candidacy)
+            .and_then(|votes| votes.last())
+            .map(|vote| vote.sent_ms);
+        for series in split_at(&ballots, &stored_ms) {
+            items.extend(failing_pre_votes(candidacy, series, election_ms, moments));
+        }
     }
 
     for (candidacy, ballots) in &votes {
-        // A request may be sent on several connections.
-        let best = |replies: &[Reply]| replies.iter().copied().min();
-        let what = format!(
-            "asks for votes in term {}: {}",
-            candidacy.term,
-            replies(ballots, best)
-        );
-        items.push(Item::of_node(ballots[0].sent_ms, candidacy.node, what));
+        // A node that has lost its disk may stand for the same term again.
+        let is_own_candidacy = |vote: &&StoredVote| {
+            vote.node == candidacy.node && vote.candidate.node == vote.node && !vote.is_elected
+        };
+        let candidacies_ms = recording
+            .votes
+            .iter()
+            .filter(is_own_candidacy)
+            .map(|vote| vote.at_ms)
+            .collect();
+
+        for election in split_at(ballots, &candidacies_ms) {
+            // A request may be sent on several connections.
+            let best = |replies: &[Reply]| replies.iter().copied().min();
+            let what = format!(
+                "asks for votes in term {}: {}",
+                candidacy.term,
+                replies(election, best)
+            );
+            items.push(Item::of_node(election[0].sent_ms, candidacy.node, what));
+        }
     }
     items
+}
+
+/// Begins a new series of ballots at each of these times.
+fn split_at<'a>(ballots: &'a [Ballot], times_ms: &BTreeSet<u64>) -> impl Iterator<Item = &'a [Ballot]> {
+    ballots.chunk_by(|earlier, later| {
+        times_ms
+            .range(earlier.sent_ms + 1..later.sent_ms + 1)
+            .next()
+            .is_none()
+    })
 }
 
 fn ballots(recording: &Recording, kind: MessageKind) -> Ballots {
@@ -124,31 +158,23 @@ fn reply(recording: &Recording, request: &Message, answer: Option<&Message>) -> 
             }
         }
         _ if was_cut_off => Reply::Unreachable,
+        Some(answer) if answer.read_ms().is_none() && answer.sent_ms > request.sent_ms + LATE_ANSWER_MS => {
+            Reply::Silent
+        }
         Some(answer) if answer.kind == MessageKind::Granted => Reply::GrantIsLost,
         Some(_) => Reply::Refuses,
         None => Reply::Silent,
     }
 }
 
-/// Whether the receiver of a request had stored a vote for another candidate of the same term.
+/// Whether the receiver of a request had last voted for another candidate of the same term.
 fn had_voted_otherwise(recording: &Recording, request: &Message, granted_ms: u64) -> bool {
-    recording.votes.iter().any(|vote| {
-        vote.node == request.to
-            && vote.at_ms <= granted_ms
-            && Some(vote.candidate.term) == request.term
-            && vote.candidate.node != request.from
-    })
-}
-
-/// Splits a node's pre-votes for one term wherever it has stored an entry, and so has had a leader again.
-fn series<'a>(
-    recording: &Recording,
-    node: u64,
-    ballots: &'a [Ballot],
-) -> impl Iterator<Item = &'a [Ballot]> + use<'a> {
-    let copies = recording.entries.iter().flat_map(|entry| &entry.copies);
-    let stored_ms = BTreeSet::from_iter(copies.filter(|copy| copy.node == node).map(|copy| copy.stored_ms));
-    ballots.chunk_by(move |earlier, later| stored_ms.range(earlier.sent_ms..later.sent_ms).next().is_none())
+    let is_granted =
+        |vote: &StoredVote| vote.candidate.node == request.from && Some(vote.candidate.term) == request.term;
+    let mut votes = recording.votes.iter();
+    let previous =
+        votes.rfind(|vote| vote.node == request.to && vote.at_ms <= granted_ms && !is_granted(vote));
+    previous.is_some_and(|vote| Some(vote.candidate.term) == request.term)
 }
 
 /// The line for pre-votes that have failed repeatedly.

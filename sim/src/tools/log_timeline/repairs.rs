@@ -37,6 +37,7 @@ pub(super) fn items(recording: &Recording) -> Vec<Item> {
     }
 
     let committed = recording.entries.committed_requests();
+    let mut corrections = BTreeMap::new();
     for (repair, entries) in repairs(recording) {
         if repair.cause == RemovalCause::Lost {
             let what = format!("has lost {} from its disk", indexes(&entries));
@@ -47,7 +48,16 @@ pub(super) fn items(recording: &Recording) -> Vec<Item> {
         let requests = discarded_requests(&entries, &committed);
         items.extend(first_request_stored(repair.node, &requests));
         items.push(discard(repair, &entries, &requests));
+
+        // Several nodes may discard the same request.
+        let correction = requests
+            .iter()
+            .take(MAX_NAMED)
+            .find_map(|request| correction(recording, request));
+        corrections.extend(correction.map(|item| (item.line.at_ms, item)));
     }
+
+    items.extend(corrections.into_values());
     items
 }
 
@@ -119,6 +129,37 @@ fn first_request_stored(node: u64, requests: &[DiscardedRequest<'_>]) -> Option<
         first.part.text, first.entry.id.index
     );
     Some(Item::of_node(copy.stored_ms, node, what))
+}
+
+/// The seal that takes in discarded meter values, if their epoch was sealed before they were committed.
+fn correction(recording: &Recording, request: &DiscardedRequest<'_>) -> Option<Item> {
+    let PartKind::Values { epoch } = request.part.kind else {
+        return None;
+    };
+    let booking = request.committed_as?;
+
+    let seals_epoch = |entry: &&Entry| {
+        entry.committed_ms.is_some()
+            && entry
+                .parts
+                .iter()
+                .any(|part| part.kind == PartKind::Seal { epoch })
+    };
+    let seals = Vec::from_iter(recording.entries.iter().filter(seals_epoch));
+    let (earlier, later) = seals.split_at(seals.partition_point(|seal| seal.id.index < booking.id.index));
+    let seal = later.first()?;
+
+    // An abridged entry no longer tells whether it was refused.
+    let took_effect = |entry: &Entry| !entry.is_abridged && entry.no_effects.is_empty();
+    if earlier.is_empty() || seal.id == booking.id || !took_effect(booking) || !took_effect(seal) {
+        return None;
+    }
+
+    let what = format!(
+        "commits entry {}, which seals epoch {epoch} again, now with the late values of entry {}",
+        seal.id.index, booking.id.index
+    );
+    Some(Item::of_node(seal.committed_ms?, seal.id.leader.node, what))
 }
 
 fn discard(repair: Repair, entries: &[&Entry], requests: &[DiscardedRequest<'_>]) -> Item {

@@ -168,8 +168,10 @@ export function drawDiagram(svg, run, marks, nowMs) {
  * @returns {SVGElement}
  */
 function eventShape(mark, y) {
-  // Bold letters are wider.
-  const text = clipped(mark.text, Math.floor(MAX_CAPTION_CHARS * 0.88));
+  // Bold letters are wider. The box above the diagram has the whole text.
+  const maxChars = Math.floor(MAX_CAPTION_CHARS * 0.88);
+  const firstClause = mark.text.split(/[,:] /)[0];
+  const text = clipped(mark.text.length > maxChars ? firstClause : mark.text, maxChars);
   return shape(
     "g",
     { class: "event" },

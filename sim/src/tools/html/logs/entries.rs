@@ -249,7 +249,7 @@ fn signatures(entry: &Entry) -> Option<String> {
 }
 
 fn rank(entry: &Entry, makes_block: bool) -> Rank {
-    let is_minor = |part: &Part| part.is_filler() || part.kind == PartKind::Seal;
+    let is_minor = |part: &Part| part.is_filler() || matches!(part.kind, PartKind::Seal { .. });
     let is_refused = entry
         .no_effects
         .iter()

@@ -36,7 +36,7 @@
  * @property {boolean} [isCutOff]
  * @property {number} [pausedUntilMs]
  * @property {{text: string, term: number | null, leads: boolean}} [role]
- * @property {[index: number, digest: string]} [block] Its newest block.
+ * @property {[index: number, digest: string] | null} [block] Its newest block.
  * @property {number | null} [snapshot] The last index that is only in its snapshot.
  *
  * @typedef {object} Run

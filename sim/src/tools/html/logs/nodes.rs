@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use checkers::wording::short;
+use raft::tap::MessageKind;
 use serde_json::{Value, json};
 
 use crate::action_logs::{Recording, StoredVote};
@@ -26,6 +27,11 @@ pub(super) fn changes(recording: &Recording, timeline: &Timeline) -> Value {
     }
     for event in &timeline.events {
         let Origin::Node(node) = event.who else { continue };
+        if event.what == EventKind::Up {
+            // A new process loads or computes its blocks anew, and its disk may have lost some.
+            change(event.at_ms, node, "block", Value::Null);
+        }
+
         let (field, value) = match &event.what {
             EventKind::Up => ("isUp", json!(true)),
             EventKind::Down | EventKind::Stopped(_) => ("isUp", json!(false)),
@@ -54,31 +60,34 @@ struct RoleChange {
 
 /// A stored vote gives a role to the millisecond. The status adds what changes no vote, such as a restart.
 fn roles(recording: &Recording, timeline: &Timeline) -> Vec<RoleChange> {
-    let mut changes = Vec::from_iter(recording.votes.iter().map(of_vote));
+    let mut changes = Vec::from_iter(recording.votes.iter().map(|vote| of_vote(recording, vote)));
     for event in &timeline.events {
         let Origin::Node(node) = event.who else { continue };
-        let (role, term, text) = match event.what {
-            EventKind::Up => (Role::Seeks, None, "starts"),
-            EventKind::Role {
-                role: Role::Leads,
-                term,
-            } => (Role::Leads, Some(term), "leads"),
-            EventKind::Role {
-                role: Role::Follows,
-                term,
-            } => (Role::Follows, Some(term), "follows"),
-            EventKind::Role {
-                role: Role::Seeks,
-                term,
-            } => (Role::Seeks, Some(term), "knows no leader"),
+        let (role, term) = match event.what {
+            EventKind::Up => (Role::Seeks, None),
+            EventKind::Role { role, term } => (role, Some(term)),
             _ => continue,
+        };
+
+        let vote = recording
+            .votes
+            .iter()
+            .rfind(|vote| vote.node == node && vote.at_ms <= event.at_ms);
+        let text = match (role, vote) {
+            _ if term.is_none() => "starts".to_owned(),
+            (Role::Leads, _) => "leads".to_owned(),
+            (Role::Seeks, _) => "knows no leader".to_owned(),
+            (Role::Follows, Some(vote)) if vote.is_elected && Some(vote.candidate.term) == term => {
+                format!("follows n{}", vote.candidate.node)
+            }
+            (Role::Follows, _) => "follows".to_owned(),
         };
         changes.push(RoleChange {
             at_ms: event.at_ms,
             node,
             role,
             term,
-            text: text.to_owned(),
+            text,
             is_sampled: term.is_some(),
         });
     }
@@ -95,13 +104,16 @@ fn roles(recording: &Recording, timeline: &Timeline) -> Vec<RoleChange> {
     news
 }
 
-fn of_vote(vote: &StoredVote) -> RoleChange {
+fn of_vote(recording: &Recording, vote: &StoredVote) -> RoleChange {
     let candidate = vote.candidate.node;
     let (role, text) = match (candidate == vote.node, vote.is_elected) {
         (true, true) => (Role::Leads, "leads".to_owned()),
         (true, false) => (Role::Seeks, "asks for votes".to_owned()),
         (false, true) => (Role::Follows, format!("follows n{candidate}")),
-        (false, false) => (Role::Seeks, format!("has voted for n{candidate}")),
+        (false, false) if has_granted(recording, vote) => {
+            (Role::Seeks, format!("has voted for n{candidate}"))
+        }
+        (false, false) => (Role::Seeks, "knows no leader".to_owned()),
     };
     RoleChange {
         at_ms: vote.at_ms,
@@ -111,4 +123,17 @@ fn of_vote(vote: &StoredVote) -> RoleChange {
         text,
         is_sampled: false,
     }
+}
+
+/// A node also stores a candidate's vote that it has only heard of in a refusal.
+fn has_granted(recording: &Recording, vote: &StoredVote) -> bool {
+    let grants = recording.messages.values().filter(|message| {
+        message.kind == MessageKind::Granted && message.from == vote.node && message.sent_ms >= vote.at_ms
+    });
+    let mut requests = grants.filter_map(|grant| recording.messages.get(&grant.answers?));
+    requests.any(|request| {
+        request.kind == MessageKind::Vote
+            && request.from == vote.candidate.node
+            && request.term == Some(vote.candidate.term)
+    })
 }

@@ -64,7 +64,7 @@ function heading(node, state, all, nowMs) {
   if (state.isCutOff) cell.append(" ", element("span", "tag", "cut off"));
   if ((state.pausedUntilMs ?? 0) > nowMs) cell.append(" ", element("span", "tag", "paused"));
 
-  const block = state.block ? `newest block: ${state.block[0]} (${state.block[1].slice(0, 6)})` : "no block yet";
+  const block = state.block ? `newest block: ${state.block[0]}, hash ${state.block[1].slice(0, 6)}` : "no block yet";
   cell.append(element("small", "", block));
   return cell;
 }
