@@ -54,6 +54,8 @@ mod service;
 mod snapshot;
 mod state_machine;
 mod status;
+#[doc(hidden)]
+pub mod tap;
 #[cfg(test)]
 mod testing;
 mod threads;
@@ -83,7 +85,5 @@ pub use state_machine::{Capture, Committed, Encode, Payload, RestoreError, State
 pub use status::{Role, Status};
 pub use threads::{Priority, block_in_place, block_in_place_if, spawn_background};
 pub use tls::{KeyRegistry, NodeKey, PeerTls};
-#[doc(hidden)]
-pub use transport::tap;
 pub use transport::{Candidacy, Quarantine, Rejection};
 pub use types::PeerAddr;

@@ -36,6 +36,7 @@ use crate::service::Service;
 use crate::snapshot::{self, SnapshotStore};
 use crate::state_machine::StateMachine;
 use crate::status::Status;
+use crate::tap::Taps;
 use crate::tls::PeerTls;
 use crate::transport::{
     self, Addresses, AppendFailures, CallBacks, CallClient, ClientFactory, Context, Installer, LastDials,
@@ -200,7 +201,8 @@ impl Replica {
                 last_dials: LastDials::default(),
                 call_backs: CallBacks::default(),
                 rejections: Rejections::default(),
-                taps: transport::tap::Taps::new(log.identity().node, service.call_labeller()),
+                taps: Taps::new(log.identity().node),
+                label_call: service.call_labeller(),
                 stage: stage.into(),
                 loss,
                 confirmed_leader: None.into(),

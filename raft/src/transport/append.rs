@@ -202,9 +202,7 @@ where
     ) -> Result<(), RPCError<TypeConfig>> {
         let context = &self.lane.context;
         let target = self.lane.target;
-        let unsent = context
-            .taps
-            .unsent(target, Lane::Append, || wire::encode_append(first));
+        let unsent = context.unsent(target, Lane::Append, || wire::encode_append(first));
 
         let dialled = dial(context, target, &self.lane.addr.0, Lane::Append).await;
         let frames = dialled.map_err(|error| RPCError::Unreachable(Unreachable::new(&error)))?;

@@ -196,7 +196,7 @@ async fn run_connection(
     let queued = Vec::from_iter(std::iter::from_fn(|| requests.try_recv().ok()));
     for request in &queued {
         let frame = || numbered(0, request.body.clone()).into();
-        drop(context.taps.unsent(peer, Lane::Call, frame));
+        drop(context.unsent(peer, Lane::Call, frame));
     }
 
     for request in open.into_values().map(|sent| sent.request).chain(queued) {

@@ -19,9 +19,9 @@ use tokio::time::timeout;
 
 use super::frame::Frames;
 use super::handshake::hello::{HELLO_BYTES, Lane};
-use super::tap::Unsent;
 use super::{Context, call_back, handshake};
 use crate::resolver;
+use crate::tap::Unsent;
 
 /// The peers' addresses besides those in the membership.
 pub(crate) struct Addresses {
@@ -138,7 +138,7 @@ pub(super) async fn dial_with(
     // On these two lanes, the caller knows which requests wait for the connection.
     let unsent = match lane {
         Lane::Append | Lane::Call => Unsent::default(),
-        _ => context.taps.unsent(target, lane, || vec![request.clone()]),
+        _ => context.unsent(target, lane, || vec![request.clone()]),
     };
     let connected = race(context, target, added_at, lane, request).await;
     if connected.is_ok() {

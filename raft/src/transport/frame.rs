@@ -9,8 +9,8 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use crc32c::crc32c_append;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadHalf, WriteHalf};
 
-use super::tap::Tap;
 use crate::network::BoxStream;
+use crate::tap::Tap;
 use crate::tls::NodeKey;
 
 /// The size of the length and the checksum that precede a body.

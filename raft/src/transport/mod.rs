@@ -63,6 +63,7 @@ mod client;
 mod dial;
 mod fork_check;
 mod frame;
+mod frame_labels;
 mod greeting;
 mod handshake;
 mod key_lookup;
@@ -74,7 +75,6 @@ mod server;
 mod snapshot;
 mod standing;
 mod survey;
-pub mod tap;
 mod transfer;
 mod unelectable;
 mod vacancy;
@@ -86,10 +86,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
+use bytes::Bytes;
 use openraft::raft::AppendEntriesRequest;
 use openraft::{EntryPayload, Membership};
 use tokio::time::timeout;
 
+use self::frame_labels::Conversation;
+use self::handshake::hello::Lane;
 use crate::attachments::Attachments;
 use crate::checkpoint::{Forger, SnapshotVerifier};
 use crate::config::Config;
@@ -98,6 +101,7 @@ use crate::fatal::FatalReporter;
 use crate::log_store::LogStore;
 use crate::network::Network;
 use crate::runtime::SeededSpawner;
+use crate::tap::{CallLabeller, End, Tap, Taps, Unsent};
 use crate::tls::PeerTls;
 use crate::types::{PeerAddr, TypeConfig};
 use crate::wal::Identity;
@@ -156,7 +160,8 @@ pub(crate) struct Context {
     pub(crate) last_dials: LastDials,
     pub(crate) call_backs: CallBacks,
     pub(crate) rejections: Rejections,
-    pub(crate) taps: tap::Taps,
+    pub(crate) taps: Taps,
+    pub(crate) label_call: CallLabeller,
     pub(crate) stage: parking_lot::Mutex<Stage>,
     /// Describes the lost file for which the node started in quarantine, unless its disk is a copy.
     pub(crate) loss: Option<String>,
@@ -198,6 +203,18 @@ impl Context {
     pub(crate) fn advance(&self, to: Stage) {
         let mut stage = self.stage.lock();
         *stage = to.max(*stage);
+    }
+
+    /// See [`Taps::open`].
+    fn open_tap(&self, peer: u64, lane: Lane, end: End) -> Tap {
+        self.taps
+            .open(peer, lane, end, Conversation::new(lane, self.label_call))
+    }
+
+    /// See [`Taps::unsent`].
+    fn unsent(&self, peer: u64, lane: Lane, frame: impl FnOnce() -> Vec<Bytes>) -> Unsent {
+        self.taps
+            .unsent(peer, Conversation::new(lane, self.label_call), frame)
     }
 
     /// Reports that a peer has sent an invalid snapshot or file.

@@ -1,9 +1,9 @@
 //! What a reader must know about a run in order not to misread its figures.
 
 use super::RunSpec;
-use super::availability::outage::has_fault_before;
 use super::report::Report;
 use super::settings::{self, NodeSettings};
+use super::waits::outage::has_fault_before;
 use crate::faults::moments::Moments;
 use crate::faults::shortage::Shortage;
 use crate::faults::timeline::{EventKind, Role};

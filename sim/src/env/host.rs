@@ -96,14 +96,6 @@ pub fn ip(id: u64) -> IpAddr {
     IpAddr::V4(Ipv4Addr::from(0x0a00_0000 | id))
 }
 
-/// The inverse of [`ip`].
-pub(super) fn id_of(ip: IpAddr) -> u64 {
-    match ip {
-        IpAddr::V4(ip) => u64::from(ip.to_bits() & 0xff_ffff),
-        IpAddr::V6(_) => 0,
-    }
-}
-
 impl Host {
     /// Creates a machine with an empty disk and no running process.
     pub fn new(

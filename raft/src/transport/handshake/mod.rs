@@ -19,11 +19,11 @@ use self::hello::{
 };
 use self::refusal::{Code, REFUSED, Refusal};
 use super::frame::{Frames, invalid};
-use super::tap::End;
 use super::{Context, within};
 use crate::codec::{Malformed, Reader};
 use crate::group::generation_of;
 use crate::network::BoxStream;
+use crate::tap::End;
 use crate::tls::{Distrust, PeerTls, Session};
 use crate::wal::Identity;
 
@@ -64,7 +64,7 @@ pub(super) async fn initiate(
                 }
 
                 // The peer has taken the offer as a plain hello, so the handshake ends here.
-                let tap = context.taps.open(target, lane, End::Initiator);
+                let tap = context.open_tap(target, lane, End::Initiator);
                 check_welcome(context, target, lane, &mut frames, answer).await?;
                 frames.tap = tap;
                 send(&mut frames, [request]).await?;
@@ -81,7 +81,7 @@ pub(super) async fn initiate(
 
         // The request travels with the hello, so the tap is told of it before it joins the connection.
         send(&mut frames, [hello, request.clone()]).await?;
-        let mut tap = context.taps.open(target, lane, End::Initiator);
+        let mut tap = context.open_tap(target, lane, End::Initiator);
         if !request.is_empty() {
             tap.sent(&[request]);
         }
@@ -353,7 +353,7 @@ async fn respond(
     }
 
     send(&mut frames, [encode_welcome(context, &hello)]).await?;
-    frames.tap = context.taps.open(hello.from, hello.lane, End::Acceptor);
+    frames.tap = context.open_tap(hello.from, hello.lane, End::Acceptor);
     established(context, hello.from, &mut frames);
     Ok(Accepted {
         frames,

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use checkers::wording::counted;
 
+use super::outage::steps_that_struck;
 use super::{Bounds, Measured, Measurement, describe_step, last_ms};
-use crate::case::availability::outage::steps_that_struck;
 use crate::faults::timeline::{Event, EventKind};
 use crate::support::availability::Wait;
 use crate::trade::Trade;

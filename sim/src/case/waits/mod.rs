@@ -7,7 +7,9 @@
 mod catch_up;
 mod certificates;
 mod leader;
+pub(super) mod outage;
 mod responses;
+pub(super) mod sidelined;
 mod writes;
 
 use std::cmp::Reverse;
@@ -17,9 +19,9 @@ use checkers::wording::list;
 pub(super) use self::catch_up::catch_up;
 pub(super) use self::certificates::{block_waits, certificates, certified_index};
 pub(super) use self::leader::leader;
+use self::outage::steps_that_struck;
 pub(super) use self::responses::responses;
 pub(super) use self::writes::writes;
-use crate::case::availability::outage::steps_that_struck;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::Event;
 use crate::support::availability::Wait;

@@ -2,8 +2,8 @@
 
 use checkers::wording::counted;
 
+use super::sidelined;
 use super::{Bounds, End, Measured, Measurement, last_ms};
-use crate::case::availability::sidelined;
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
 use crate::support::availability::Wait;
 use crate::support::trace::Origin;

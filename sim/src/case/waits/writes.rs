@@ -1,10 +1,8 @@
 //! The outage: the longest wait for the cluster to confirm any write.
 
+use super::outage::{has_fault_before, has_test_writes, outages, steps_that_struck, tick_waits};
+use super::sidelined::{self, Sidelined};
 use super::{Bounds, End, Measured, Measurement, describe_step, last_ms};
-use crate::case::availability::outage::{
-    has_fault_before, has_test_writes, outages, steps_that_struck, tick_waits,
-};
-use crate::case::availability::sidelined::{self, Sidelined};
 use crate::faults::timeline::{AttemptResult, Event};
 
 /// The waits of one kind of writes.

@@ -37,7 +37,6 @@ use self::link::Link;
 pub use self::link::{Quality, draw_quality};
 pub(crate) use self::mtu::Tunnel;
 use crate::action_logs::{self, Socket};
-use crate::env::host;
 use crate::faults::LineProperty;
 use crate::support::rng::Rng;
 use crate::support::trace;
@@ -609,9 +608,9 @@ impl NetState {
                 let peer = conn.ends[1 - to].addr;
                 conn.trace(format_args!("net {peer} > {addr} {error}"));
                 if conn.is_between_nodes() {
-                    let peer = host::id_of(peer.ip());
+                    let peer = node_at(peer.ip());
                     let what = format_args!("gets an error on a connection with n{peer}: {error}");
-                    trace::annotate(host::id_of(addr.ip()), what);
+                    trace::annotate(node_at(addr.ip()), what);
                 }
 
                 let end = &mut conn.ends[to];
@@ -725,3 +724,11 @@ impl NetState {
 
 #[cfg(test)]
 mod tests;
+
+/// Returns the node whose machine has this address. The inverse of `host::ip`.
+fn node_at(ip: IpAddr) -> u64 {
+    match ip {
+        IpAddr::V4(ip) => u64::from(ip.to_bits() & 0xff_ffff),
+        IpAddr::V6(_) => 0,
+    }
+}

@@ -57,7 +57,6 @@ mod link_monitor;
 mod majority_monitor;
 mod membership_check;
 mod offer;
-mod peer_labels;
 mod peer_prober;
 pub(crate) mod peer_protocol;
 mod peer_service;
@@ -80,7 +79,7 @@ use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
 #[doc(hidden)]
-pub use self::peer_labels::request_id;
+pub use self::peer_protocol::labels::request_id;
 use crate::audit::kept_log::KeptLog;
 pub use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
 pub use crate::keys::identity::sign_envelope;

@@ -341,7 +341,7 @@ impl Service for PeerService {
     }
 
     fn call_labeller(&self) -> raft::tap::CallLabeller {
-        super::peer_labels::label
+        peer_protocol::labels::label
     }
 }
 

@@ -1,13 +1,13 @@
 //! Logs each message between nodes as a `TRACE` event of the target [`MESSAGES`].
 //!
-//! The tap sits in [`Frames`](super::frame::Frames), above TLS, and changes nothing on the wire. It decodes
+//! The tap sits in the transport's frames, above TLS, and changes nothing on the wire. It decodes
 //! nothing unless that level is on. Its events have terms, indexes and ids, and never an entry's content.
 //!
 //! Each direction of a connection numbers its messages from 1, so both nodes give a message the same number.
 
-mod describe;
 mod label;
 
+use std::fmt::Debug;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
@@ -15,9 +15,7 @@ use tokio::time::Instant;
 use tracing::Level;
 use tracing::level_filters::LevelFilter;
 
-use self::describe::Conversation;
 pub use self::label::{CallLabeller, CallPart, Label, MessageKind, Step};
-use super::handshake::hello::Lane;
 
 /// The target of the events about messages.
 pub const MESSAGES: &str = "raft::messages";
@@ -27,16 +25,24 @@ fn is_on() -> bool {
     Level::TRACE <= LevelFilter::current()
 }
 
+/// Describes the frames of one connection, whose format only the transport knows.
+pub(crate) trait FrameLabeller: Send + Sync {
+    /// Describes the frame with this number among those that `sender` has sent.
+    fn label(&mut self, sender: End, number: u64, frame: Bytes) -> Label;
+
+    /// A copy for the other half of a connection that is split.
+    fn duplicate(&self) -> Box<dyn FrameLabeller>;
+}
+
 /// Makes the taps of one node.
 pub(crate) struct Taps {
     node: u64,
-    label_call: CallLabeller,
     opened: AtomicU64,
 }
 
 /// Which end of a connection a node has.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum End {
+pub(crate) enum End {
     /// It has sent the hello.
     Initiator,
     Acceptor,
@@ -52,17 +58,22 @@ impl End {
 }
 
 impl Taps {
-    pub(crate) fn new(node: u64, label_call: CallLabeller) -> Taps {
+    pub(crate) fn new(node: u64) -> Taps {
         Taps {
             node,
-            label_call,
             opened: AtomicU64::new(0),
         }
     }
 
     /// Taps a connection. Call this right after reading or writing its stream, with no `await` in between:
     /// that is how a simulator learns which of its connections the tap belongs to.
-    pub(super) fn open(&self, peer: u64, lane: Lane, end: End) -> Tap {
+    pub(crate) fn open(
+        &self,
+        peer: u64,
+        lane: impl Debug,
+        end: End,
+        labeller: impl FrameLabeller + 'static,
+    ) -> Tap {
         if !is_on() {
             return Tap::default();
         }
@@ -75,23 +86,27 @@ impl Taps {
             peer,
             connection,
             end,
-            conversation: Conversation::new(lane, self.label_call),
+            labeller: Box::new(labeller),
             sent: 0,
             read: 0,
         })))
     }
 
     /// Holds a request that waits for a connection. `frame` is empty if the request isn't known yet.
-    pub(super) fn unsent(&self, peer: u64, lane: Lane, frame: impl FnOnce() -> Vec<Bytes>) -> Unsent {
+    pub(crate) fn unsent(
+        &self,
+        peer: u64,
+        mut labeller: impl FrameLabeller,
+        frame: impl FnOnce() -> Vec<Bytes>,
+    ) -> Unsent {
         if !is_on() {
             return Unsent(None);
         }
 
-        let mut conversation = Conversation::new(lane, self.label_call);
         Unsent(Some(Box::new(WaitingRequest {
             node: self.node,
             peer,
-            label: conversation.label(End::Initiator, 1, frame().concat().into()),
+            label: labeller.label(End::Initiator, 1, frame().concat().into()),
             since: Instant::now(),
         })))
     }
@@ -99,37 +114,43 @@ impl Taps {
 
 /// Logs the messages at one end of a connection. The default logs nothing, which suits the handshake.
 #[derive(Clone, Default)]
-pub(super) struct Tap(Option<Box<OpenTap>>);
+pub(crate) struct Tap(Option<Box<OpenTap>>);
 
-#[derive(Clone)]
 struct OpenTap {
     node: u64,
     peer: u64,
     /// Counts the connections of this process. The peer has another number for the same connection.
     connection: u64,
     end: End,
-    conversation: Conversation,
+    labeller: Box<dyn FrameLabeller>,
     sent: u64,
     read: u64,
 }
 
 impl Tap {
-    pub(super) fn sent(&mut self, parts: &[Bytes]) {
+    pub(crate) fn sent(&mut self, parts: &[Bytes]) {
         let Some(tap) = &mut self.0 else { return };
 
         tap.sent += 1;
-        let label = tap.conversation.label(tap.end, tap.sent, parts.concat().into());
+        let label = tap.labeller.label(tap.end, tap.sent, parts.concat().into());
         tap.log(Step::Sent, tap.sent, &label);
     }
 
-    pub(super) fn read(&mut self, frame: &Bytes) {
+    pub(crate) fn read(&mut self, frame: &Bytes) {
         let Some(tap) = &mut self.0 else { return };
 
         tap.read += 1;
-        let label = tap
-            .conversation
-            .label(tap.end.opposite(), tap.read, frame.clone());
+        let label = tap.labeller.label(tap.end.opposite(), tap.read, frame.clone());
         tap.log(Step::Read, tap.read, &label);
+    }
+}
+
+impl Clone for OpenTap {
+    fn clone(&self) -> OpenTap {
+        OpenTap {
+            labeller: self.labeller.duplicate(),
+            ..*self
+        }
     }
 }
 
@@ -156,7 +177,7 @@ impl OpenTap {
 /// Logs that a request had no connection, unless [`Unsent::connected`] is called. It is a guard because
 /// openraft may drop a dial at any point.
 #[derive(Default)]
-pub(super) struct Unsent(Option<Box<WaitingRequest>>);
+pub(crate) struct Unsent(Option<Box<WaitingRequest>>);
 
 struct WaitingRequest {
     node: u64,
@@ -166,7 +187,7 @@ struct WaitingRequest {
 }
 
 impl Unsent {
-    pub(super) fn connected(mut self) {
+    pub(crate) fn connected(mut self) {
         self.0 = None;
     }
 }

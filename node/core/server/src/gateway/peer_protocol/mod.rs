@@ -3,6 +3,8 @@
 //! Without TLS a peer is authenticated only by the shared secret (crate `raft`). Payloads are signed
 //! separately, so a peer can drop or replay an envelope but not forge one.
 
+pub(super) mod labels;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 

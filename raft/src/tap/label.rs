@@ -97,13 +97,13 @@ pub struct Label {
     pub detail: String,
     /// The ids of the clients' requests that the message carries.
     pub requests: Vec<u64>,
-    pub(super) term: Option<u64>,
+    pub(crate) term: Option<u64>,
     /// The index of the first entry of an append.
-    pub(super) first: Option<u64>,
+    pub(crate) first: Option<u64>,
     /// The index of the last entry of an append or a snapshot.
-    pub(super) last: Option<u64>,
+    pub(crate) last: Option<u64>,
     /// The number of the request that the message answers.
-    pub(super) answers: Option<u64>,
+    pub(crate) answers: Option<u64>,
 }
 
 impl Label {
@@ -121,7 +121,7 @@ impl Label {
     }
 
     /// The ids of the requests, in hexadecimal and separated by spaces.
-    pub(super) fn request_ids(&self) -> Option<String> {
+    pub(crate) fn request_ids(&self) -> Option<String> {
         if self.requests.is_empty() {
             return None;
         }

@@ -1,19 +1,19 @@
-//! Decodes a frame as far as its [`Label`] needs. [`crate::transport`] describes the formats.
+//! Decodes a frame as far as its [`Label`] needs. The parent module describes the formats.
 
 use bytes::Bytes;
 use openraft::raft::{AppendError, TransferLeaderRequest, VoteResponse};
 
-use super::{CallLabeller, CallPart, End, Label, MessageKind};
+use super::call::KEEP_ALIVE_NUMBER;
+use super::call_back::{self, STANDING};
+use super::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
+use super::handshake::hello::Lane;
+use super::key_lookup::KEYS;
+use super::quarantine::PROBE;
+use super::survey::{LINKS, SURVEY};
+use super::transfer::{BEGIN, CHUNK, END, FILE, LIST};
+use super::{snapshot, wire};
 use crate::codec::Reader;
-use crate::transport::call::KEEP_ALIVE_NUMBER;
-use crate::transport::call_back::{self, STANDING};
-use crate::transport::client::{PRE_VOTE, TRANSFER, VOTE, split_control};
-use crate::transport::handshake::hello::Lane;
-use crate::transport::key_lookup::KEYS;
-use crate::transport::quarantine::PROBE;
-use crate::transport::survey::{LINKS, SURVEY};
-use crate::transport::transfer::{BEGIN, CHUNK, END, FILE, LIST};
-use crate::transport::{snapshot, wire};
+use crate::tap::{CallLabeller, CallPart, End, FrameLabeller, Label, MessageKind};
 use crate::types::{LogId, TypeConfig};
 
 /// What one connection has carried so far, as far as the meaning of its next frame depends on that.
@@ -25,17 +25,8 @@ pub(super) struct Conversation {
     control_request: Option<u8>,
 }
 
-impl Conversation {
-    pub(super) fn new(lane: Lane, label_call: CallLabeller) -> Conversation {
-        Conversation {
-            lane,
-            label_call,
-            control_request: None,
-        }
-    }
-
-    /// Describes the frame with this number among those that `sender` has sent.
-    pub(super) fn label(&mut self, sender: End, number: u64, frame: Bytes) -> Label {
+impl FrameLabeller for Conversation {
+    fn label(&mut self, sender: End, number: u64, frame: Bytes) -> Label {
         let label = match (self.lane, sender) {
             (Lane::Append, End::Initiator) => append(frame),
             (Lane::Append, End::Acceptor) => answering(number, append_answer(frame)),
@@ -47,6 +38,20 @@ impl Conversation {
             (Lane::Attachment, _) => download("an archive file", sender, number, frame),
         };
         label.unwrap_or_else(|| Label::new(MessageKind::Malformed, ""))
+    }
+
+    fn duplicate(&self) -> Box<dyn FrameLabeller> {
+        Box::new(self.clone())
+    }
+}
+
+impl Conversation {
+    pub(super) fn new(lane: Lane, label_call: CallLabeller) -> Conversation {
+        Conversation {
+            lane,
+            label_call,
+            control_request: None,
+        }
     }
 
     fn control(&mut self, sender: End, number: u64, frame: Bytes) -> Option<Label> {

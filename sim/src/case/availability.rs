@@ -1,16 +1,13 @@
 //! Measures a run's [`Availability`] and [`Latency`] from its timeline. Only what began before the final
 //! checks counts.
 
-pub(super) mod outage;
-pub(super) mod sidelined;
-
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use self::outage::{Step, endings, outages};
-use self::sidelined::{Sidelined, Write, overlap};
 use super::run_report::RunReport;
 use super::waits;
+use super::waits::outage::{Step, endings, outages};
+use super::waits::sidelined::{Sidelined, Write, overlap};
 use crate::faults::timeline::{Event, EventKind};
 use crate::support::availability::{Availability, Wait, WaitAtNode, Warning};
 use crate::support::latency::{Distribution, Latency};

@@ -1,4 +1,4 @@
-//! Describes the [requests between nodes](super::peer_protocol) for the log of messages. A label has counts
+//! Describes the [requests between nodes](super) for the log of messages. A label has counts
 //! and ids, and nothing of an action.
 
 use std::collections::BTreeSet;
@@ -9,7 +9,7 @@ use ledger::base::canonical::Canonical as _;
 use ledger::log::block::Attestation;
 use raft::tap::{CallPart, Label, MessageKind};
 
-use super::peer_protocol::{Request, Response, decode};
+use super::{Request, Response, decode};
 
 /// The number of request ids or blocks that a label lists at most.
 const MAX_LISTED: usize = 16;
@@ -28,7 +28,7 @@ pub fn request_id(envelope: &Envelope) -> u64 {
     u64::from_be_bytes(std::array::from_fn(|at| digest[at]))
 }
 
-pub(super) fn label(part: CallPart, bytes: &[u8]) -> Label {
+pub(in crate::gateway) fn label(part: CallPart, bytes: &[u8]) -> Label {
     let label = match part {
         CallPart::Request => decode(bytes).map(request),
         CallPart::Response => decode(bytes).map(response),
