@@ -1,4 +1,4 @@
-//! Runs the vectors of docs/reference/rules.md (`tests/vectors`) on real nodes: checks each response, then
+//! Runs the vectors of docs/internals/rules.md (`tests/vectors`) on real nodes: checks each response, then
 //! all journals, seals and contracts.
 
 use std::collections::BTreeSet;

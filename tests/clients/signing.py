@@ -1,4 +1,4 @@
-"""Reproduces the signing vectors with nothing but docs/reference/formats.md and the standard library.
+"""Reproduces the signing vectors with nothing but docs/internals/formats.md and the standard library.
 
 Usage: python3 signing.py VECTORS.json. The Ed25519 here is slow and not constant-time: use a library for real keys.
 """

@@ -68,7 +68,7 @@ fn external_every_example_runs_and_prints_what_the_page_shows() {
         shell.run(&Page::read(&format!("docs/{name}.md")));
     }
     archive(&cluster);
-    shell.run(&Page::read("docs/reference/formats.md"));
+    shell.run(&Page::read("docs/internals/formats.md"));
     shell.run(&Page::read("docs/guides/programs.md"));
     shell.run(&Page::read("docs/study.md"));
 }
@@ -174,7 +174,7 @@ fn three_parties_trade_and_verify_their_bills() {
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_example_community_gets_from_its_study_to_verified_invoices() {
-    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/invoices.md"));
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/communities.md"));
 }
 
 #[test]
@@ -200,7 +200,7 @@ fn the_readme_and_the_tutorials_work_in_a_row_in_one_directory() {
         "own-files",
         "simulator",
         "study",
-        "guides/invoices",
+        "guides/communities",
     ] {
         joined = joined.followed_by(&Page::read(&format!("docs/{name}.md")));
     }

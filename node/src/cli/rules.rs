@@ -26,7 +26,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 
 /// Show which version of the rules the cluster uses, or adopt a newer one.
 ///
-/// The rules define how balances are closed and what contracts deliver (docs/reference/rules.md). Once
+/// The rules define how balances are closed and what contracts deliver (docs/internals/rules.md). Once
 /// adopted, a newer version applies to every epoch that has no seal yet; this can't be undone. All voters
 /// must run a build that supports it.
 #[derive(Debug, Args)]

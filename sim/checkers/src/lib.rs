@@ -5,7 +5,7 @@
 //! and certificates. It therefore works on simulated clusters and on real processes. [`monitor`] runs all
 //! checkers; [`check`] those that need only the history.
 //!
-//! The [`oracle`] is a second implementation of docs/reference/rules.md that works from the bytes of the log.
+//! The [`oracle`] is a second implementation of docs/internals/rules.md that works from the bytes of the log.
 //! The ledger under test is reached through [`oracle::subject`].
 //!
 //! This crate must not depend on the product, the Raft library, clocks, processes or the simulator.

@@ -144,7 +144,7 @@ impl RunSpec {
         }
     }
 
-    /// Returns how many of `nodes` may be Byzantine. This is `b` in docs/reference/rules.md, section 7,
+    /// Returns how many of `nodes` may be Byzantine. This is `b` in docs/internals/rules.md, section 7,
     /// except that three nodes tolerate one, because two of them are a quorum.
     pub(crate) fn tolerated_faulty(nodes: u64) -> usize {
         match nodes {

@@ -1,4 +1,4 @@
-//! Finds the part of each market fill that meters and contracts back (docs/reference/rules.md, "Backing and
+//! Finds the part of each market fill that meters and contracts back (docs/internals/rules.md, "Backing and
 //! imbalance").
 //!
 //! The contracts' deliveries are its input, so no fill can change them.

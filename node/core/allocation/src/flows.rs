@@ -1,4 +1,4 @@
-//! An asset's four flows and its residual (docs/reference/rules.md, "An asset's flows" and "Targets of an
+//! An asset's four flows and its residual (docs/internals/rules.md, "An asset's flows" and "Targets of an
 //! asset's postings").
 //!
 //! Sums wrap and products saturate at 128 bits, far beyond the ledger's limits. Wrapping keeps sums

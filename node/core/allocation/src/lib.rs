@@ -1,4 +1,4 @@
-//! The allocation (docs/reference/rules.md, "Allocation"): what each contract delivers in an epoch.
+//! The allocation (docs/internals/rules.md, "Allocation"): what each contract delivers in an epoch.
 //!
 //! [`allocate_under`] takes a [`Network`], built from the [`Terms`] (upstreams and contracts), and the
 //! metered [`Values`], and returns one [`Delivered`] per contract. It is a pure function of numbers: no ids,

@@ -1,5 +1,5 @@
 //! Contracted parties take precedence over uncontracted ones, and nothing is sold twice
-//! (docs/reference/rules.md, "Supply and demand").
+//! (docs/internals/rules.md, "Supply and demand").
 //!
 //! A house's surplus is net of all its flats. If it sells to one of them, the other flats' deficits must not
 //! reduce its supply, so they count as detached. The accounts stay as they are: a [`Precedence`] holds only

@@ -1,4 +1,4 @@
-//! The order in which owners serve their contracts (docs/reference/rules.md, "Turns"): energy arrives before
+//! The order in which owners serve their contracts (docs/internals/rules.md, "Turns"): energy arrives before
 //! it is resold, and demand is known before it is served. It depends on the terms and the epoch, but not on
 //! the values.
 //!

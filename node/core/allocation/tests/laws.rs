@@ -1,4 +1,4 @@
-//! The four laws of docs/reference/rules.md in random markets, and properties of resale that they don't
+//! The four laws of docs/internals/rules.md in random markets, and properties of resale that they don't
 //! cover.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! Books and seals the trade of docs/reference/rules.md, "The reference example", without a node: a plant
+//! Books and seals the trade of docs/internals/rules.md, "The reference example", without a node: a plant
 //! feeds in 500 Wh, and its operator sells 200 Wh of them.
 //!
 //! Run it with `cargo run -p gridseal-ledger --example lesson`.

@@ -16,7 +16,7 @@
 //! | [`state`] | the ledger, its journals, snapshots and archive |
 //! | [`log`] | entries, actions, outcomes, refusals and events |
 //! | [`market`] | terms, orders and clearings of markets |
-//! | [`model`] | the terms of `docs/reference/rules.md`, a file each |
+//! | [`model`] | the terms of `docs/internals/rules.md`, a file each |
 //! | [`crypto`], [`base`] | digests and keys; units, encoding and collections |
 //!
 //! The crate has no clock (time is the entry's timestamp), randomness, I/O, threads, floating point or

@@ -1,4 +1,4 @@
-//! The worked examples of `docs/reference/rules.md`: statements in order, seals, refusal codes and the
+//! The worked examples of `docs/internals/rules.md`: statements in order, seals, refusal codes and the
 //! amounts that contracts booked.
 
 use crate::common::Cluster;

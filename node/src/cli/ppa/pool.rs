@@ -1,5 +1,5 @@
 //! A seller's pool: the shared PPAs that have one priority, and so divide its surplus among them
-//! (docs/reference/rules.md, "Pools").
+//! (docs/internals/rules.md, "Pools").
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -209,7 +209,7 @@ pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
         listed(&members)
     ));
 
-    // The past needs all counterparties, and the future no member of the pool (docs/reference/rules.md,
+    // The past needs all counterparties, and the future no member of the pool (docs/internals/rules.md,
     // "The past" and "The future").
     let has_other_parties = members.iter().any(|ppa| !session.operates(ppa.roles()[1]));
     if !has_other_parties {

@@ -1,4 +1,4 @@
-//! The allocation of rules 2 (docs/reference/rules.md, section 5), followed literally and recomputed from
+//! The allocation of rules 2 (docs/internals/rules.md, section 5), followed literally and recomputed from
 //! scratch at every step.
 //!
 //! The allocation decides how much energy and CO2 each contract delivers in an epoch. The owners of contracts

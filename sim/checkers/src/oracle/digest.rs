@@ -1,4 +1,4 @@
-//! Digests, Merkle roots and signatures (docs/reference/rules.md, section 7).
+//! Digests, Merkle roots and signatures (docs/internals/rules.md, section 7).
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;

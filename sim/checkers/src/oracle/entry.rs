@@ -1,4 +1,4 @@
-//! Decodes the canonical bytes of a log entry (docs/reference/rules.md, section 7), without the ledger's
+//! Decodes the canonical bytes of a log entry (docs/internals/rules.md, section 7), without the ledger's
 //! code.
 //!
 //! Signed bytes are sliced from the input, never re-encoded: otherwise a decoder and an encoder with the same
@@ -94,7 +94,7 @@ pub struct Envelope {
 }
 
 impl Envelope {
-    /// The action's tag (docs/reference/formats.md, "Actions").
+    /// The action's tag (docs/internals/formats.md, "Actions").
     fn tag(&self) -> u8 {
         self.action_bytes[0]
     }
@@ -114,7 +114,7 @@ impl Envelope {
         }
     }
 
-    /// The oldest rules under which it is admitted (docs/reference/rules.md, section 10).
+    /// The oldest rules under which it is admitted (docs/internals/rules.md, section 10).
     pub(super) fn required_rules(&self) -> Rules {
         let exists_under_all_rules = matches!(
             self.action,
@@ -315,7 +315,7 @@ pub enum Action {
 
 /// A document or a billing run. The oracle doesn't keep the content itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the fields of docs/reference/rules.md")]
+#[allow(missing_docs, reason = "the fields of docs/internals/rules.md")]
 pub enum Record {
     Document {
         name: String,
@@ -545,7 +545,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Reads an action. Its tags and fields are listed in docs/reference/formats.md, "Actions".
+    /// Reads an action. Its tags and fields are listed in docs/internals/formats.md, "Actions".
     fn action(&mut self) -> Option<Action> {
         let tag = self.byte()?;
         // Rules 1 had the tags up to 14. New contracts and batches revise this by their content.

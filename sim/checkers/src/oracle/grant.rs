@@ -1,4 +1,4 @@
-//! Grants, scopes and the sealing policy (docs/reference/rules.md, section 8).
+//! Grants, scopes and the sealing policy (docs/internals/rules.md, section 8).
 
 use std::fmt;
 

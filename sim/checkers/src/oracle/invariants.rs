@@ -1,4 +1,4 @@
-//! The invariants of docs/reference/rules.md, section 6. They don't depend on how the books were computed, so
+//! The invariants of docs/internals/rules.md, section 6. They don't depend on how the books were computed, so
 //! they catch errors that the ledger and the oracle share. [`crate::clients::answers`] checks that nodes
 //! return these books.
 

@@ -1,4 +1,4 @@
-//! The four laws of docs/reference/rules.md. They follow from what a contract means, so this module uses only
+//! The four laws of docs/internals/rules.md. They follow from what a contract means, so this module uses only
 //! the allocation's input types, and none of its code.
 //!
 //! A party's *net* is what its meters, and those below it, fed in less what they drew. It *ends* with its net

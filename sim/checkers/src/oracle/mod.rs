@@ -1,4 +1,4 @@
-//! The oracle: a second, deliberately naive implementation of docs/reference/rules.md that works from the
+//! The oracle: a second, deliberately naive implementation of docs/internals/rules.md that works from the
 //! bytes of the log.
 //!
 //! It shares no code with the ledger. [`entry`] decodes log entries, and [`model`] holds assets, statements

@@ -1,4 +1,4 @@
-//! The data of markets (docs/reference/rules.md, section 11). Energy is in Wh, prices in millionths per kWh,
+//! The data of markets (docs/internals/rules.md, section 11). Energy is in Wh, prices in millionths per kWh,
 //! and payments in millionths, positive if the member pays.
 
 use std::collections::BTreeMap;

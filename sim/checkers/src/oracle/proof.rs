@@ -1,4 +1,4 @@
-//! Offline verification of a proof (docs/reference/rules.md, section 7) from its JSON and a list of keys.
+//! Offline verification of a proof (docs/internals/rules.md, section 7) from its JSON and a list of keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 

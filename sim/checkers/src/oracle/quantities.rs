@@ -1,4 +1,4 @@
-//! The quantities of rules 3 (docs/reference/rules.md, "Quantities" and "Resale"), followed literally: every
+//! The quantities of rules 3 (docs/internals/rules.md, "Quantities" and "Resale"), followed literally: every
 //! list is scanned, and every surplus is recomputed from the meters.
 //!
 //! Priorities are served in ascending order over all owners, each in the four steps of

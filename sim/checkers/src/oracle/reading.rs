@@ -1,4 +1,4 @@
-//! Meter readings (docs/reference/rules.md, section 4): the difference between two readings is booked per
+//! Meter readings (docs/internals/rules.md, section 4): the difference between two readings is booked per
 //! epoch and tariff, unless marked totals have that energy.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! Sealing under rules 1 (docs/reference/rules.md, "Rules 1"): contracts are served as each asset is sealed.
+//! Sealing under rules 1 (docs/internals/rules.md, "Rules 1"): contracts are served as each asset is sealed.
 
 use std::collections::{BTreeMap, BTreeSet};
 

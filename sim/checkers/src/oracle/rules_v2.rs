@@ -1,4 +1,4 @@
-//! Sealing under rules 2 and later (docs/reference/rules.md, sections 4 and 6): computes each posting's
+//! Sealing under rules 2 and later (docs/internals/rules.md, sections 4 and 6): computes each posting's
 //! target and books the difference.
 //!
 //! - Statements are only ever appended. A posting that has too much is reduced by a statement in the other

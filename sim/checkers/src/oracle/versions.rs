@@ -1,4 +1,4 @@
-//! The versions of a PPA (docs/reference/rules.md, "Versions of a contract").
+//! The versions of a PPA (docs/internals/rules.md, "Versions of a contract").
 
 use super::model::{Contract, Oracle, Refused, Terms, refuse_if};
 

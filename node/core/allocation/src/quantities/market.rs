@@ -1,5 +1,5 @@
 //! What the non-firm contracts have delivered so far, and how one contract or pool delivers more
-//! (docs/reference/rules.md, "Serving a contract" and "Pools"). [`Market::serve_directly`] is the place to
+//! (docs/internals/rules.md, "Serving a contract" and "Pools"). [`Market::serve_directly`] is the place to
 //! start. Auctions have no part in this.
 //!
 //! - A delivery is booked to both accounts at once, so the next contract sees only the supply and demand that

@@ -1,4 +1,4 @@
-//! The energy that each contract delivers from rules 3 on (docs/reference/rules.md, "Quantities").
+//! The energy that each contract delivers from rules 3 on (docs/internals/rules.md, "Quantities").
 //!
 //! Priorities are served one after another, lowest number first, over all owners. Each has four steps:
 //!

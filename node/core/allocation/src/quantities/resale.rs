@@ -1,4 +1,4 @@
-//! Resale (docs/reference/rules.md, "Resale"): a trader borrows from its purchases, sells, and then buys
+//! Resale (docs/internals/rules.md, "Resale"): a trader borrows from its purchases, sells, and then buys
 //! exactly what it sold.
 //!
 //! Consecutive sales that may draw on the same purchases form one batch. A buying pool is thus apportioned

@@ -1,4 +1,4 @@
-//! Runs the same input through the oracle, which follows docs/reference/rules.md literally.
+//! Runs the same input through the oracle, which follows docs/internals/rules.md literally.
 
 use checkers::oracle::allocation::{self as oracle, Community, Mix};
 use gridseal_deal::{Delivered, Delivery, Direction, Flow, ROOT, Reason, Rules, Terms, Values};

@@ -1,5 +1,5 @@
 //! How a community's terms are expressed as assets and contracts, and how its quantities are read back
-//! (docs/guides/invoices.md).
+//! (docs/guides/communities.md).
 //!
 //! `wanted` derives the assets and contracts from the terms, `observed` reads those that a ledger has, and
 //! `plan` turns the difference into actions. `reader` is the inverse of `wanted`.

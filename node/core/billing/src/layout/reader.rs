@@ -161,7 +161,8 @@ impl Reader {
             }
         }
 
-        // A member's meters are netted within each quarter-hour (docs/guides/invoices.md, "What is billed").
+        // A member's meters are netted within each quarter-hour. See "What is billed" in
+        // docs/guides/communities.md.
         for member in &mut quantities.members {
             let own_use = member.drawn.min(member.produced);
             member.drawn -= own_use;

@@ -1,6 +1,6 @@
 //! The rules and contracts that express a community's terms.
 //!
-//! docs/reference/formats.md, "The layout in the ledger", lists the assets and what each is for.
+//! docs/internals/formats.md, "The layout in the ledger", lists the assets and what each is for.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Units: integer newtypes with the bounds of `docs/reference/rules.md`.
+//! Units: integer newtypes with the bounds of `docs/internals/rules.md`.
 //!
 //! No floating point is used between the API and a digest. [`round_decimal`] rounds an input once, and
 //! [`round_div`] rounds products. Both round halves away from zero.

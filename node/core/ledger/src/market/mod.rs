@@ -1,4 +1,4 @@
-//! Markets (docs/reference/rules.md, "Markets"): terms, orders, and the clearing of one book as a pure
+//! Markets (docs/internals/rules.md, "Markets"): terms, orders, and the clearing of one book as a pure
 //! function.
 //!
 //! Energy is in watt-hours, prices are in millionths of the currency per kWh, and payments in millionths,

@@ -1,4 +1,4 @@
-//! The domain types, a file for each term of `docs/reference/rules.md`.
+//! The domain types, a file for each term of `docs/internals/rules.md`.
 
 pub mod allowance;
 pub mod asset;

@@ -1,4 +1,4 @@
-//! Checks that several proofs belong to one history (docs/reference/rules.md, "Digests, blocks and
+//! Checks that several proofs belong to one history (docs/internals/rules.md, "Digests, blocks and
 //! certificates").
 //!
 //! [`crate::query::certificate::verify`] shows that a quorum signed one seal. It can't show that the same

@@ -2,7 +2,7 @@
 //!
 //! A set is trusted if it is the genesis's, or if the quorum of a trusted set of voters or the threshold of a
 //! trusted set of admins [endorsed](Action::Endorse) it. Signing a recovery endorses its members
-//! (docs/reference/rules.md, "Endorsements").
+//! (docs/internals/rules.md, "Endorsements").
 
 use crate::crypto::digest::ClusterId;
 use crate::crypto::key::PublicKey;

@@ -1,4 +1,4 @@
-//! Checks the signatures and hashes that tie a proof's content to the voters (docs/reference/rules.md,
+//! Checks the signatures and hashes that tie a proof's content to the voters (docs/internals/rules.md,
 //! "Digests, blocks and certificates").
 //!
 //! ```text

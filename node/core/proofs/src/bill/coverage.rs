@@ -247,7 +247,7 @@ pub(super) fn corrected(earlier: &Proof, current: &Proof, clock: &Clock) -> Resu
             is_recovered || is_same_clearing || clearing(before).is_none(),
             "epoch {epoch}: the earlier bill has a clearing that the new one lacks"
         );
-        // A sealed prefix never changes (docs/reference/rules.md, "Invariants"), so a correction only
+        // A sealed prefix never changes (docs/internals/rules.md, "Invariants"), so a correction only
         // appends.
         require!(
             is_recovered || statements(after).starts_with(statements(before)),

@@ -1,7 +1,7 @@
 //! An epoch's fills and imbalance. The clearing gives the fills and the prices, and the sealed journal how
 //! much of each is backed.
 //!
-//! The rule is in docs/reference/rules.md, "Backing and imbalance".
+//! The rule is in docs/internals/rules.md, "Backing and imbalance".
 
 use std::collections::BTreeMap;
 

@@ -5,7 +5,7 @@
 //! prevents this for some actions, and must keep applying old logs unchanged, so the leader does it for the
 //! others. It takes them one at a time, like membership changes.
 //!
-//! The cases are listed in docs/reference/rules.md, "Late signatures".
+//! The cases are listed in docs/internals/rules.md, "Late signatures".
 
 use ledger::{Action, Envelope, Ledger, NodeId, Outcome, PublicKey, ROOT, Refusal};
 

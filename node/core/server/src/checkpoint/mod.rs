@@ -5,7 +5,7 @@
 //! and its [`certifier`] hashes and signs it, and collects the other voters' signatures. Only then is the
 //! snapshot written, with its certificate, so all that a node stores, sends or backs up is certified. The
 //! [`verifier`] checks a snapshot before it is used, and [`files`] the files that it refers to. The rules are
-//! in docs/reference/rules.md, "Checkpoints".
+//! in docs/internals/rules.md, "Checkpoints".
 
 pub(crate) mod certifier;
 pub(crate) mod files;

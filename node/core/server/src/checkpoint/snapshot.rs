@@ -72,7 +72,7 @@ impl Snapshot {
         self.check_certificate(anchor, position)
     }
 
-    /// Checks that the voters signed exactly this state (docs/reference/rules.md, "Checkpoints").
+    /// Checks that the voters signed exactly this state (docs/internals/rules.md, "Checkpoints").
     fn check_certificate(&self, anchor: &Anchor, position: &Position) -> Result<(), String> {
         let Some(certificate) = &self.certificate else {
             let is_required = anchor.genesis().rules() >= Some(RULES) || self.ledger.rules() >= RULES;

@@ -1,4 +1,4 @@
-//! Counts the voters' signatures of a checkpoint (docs/reference/rules.md, "Checkpoints").
+//! Counts the voters' signatures of a checkpoint (docs/internals/rules.md, "Checkpoints").
 
 use ledger::checkpoint::{Certificate, Context};
 use ledger::{Digest, Envelope, NodeId, PublicKey};

@@ -1,4 +1,4 @@
-//! The digests of statements and seals, their blocks, and certification (docs/reference/rules.md, section 7).
+//! The digests of statements and seals, their blocks, and certification (docs/internals/rules.md, section 7).
 
 use std::collections::BTreeSet;
 

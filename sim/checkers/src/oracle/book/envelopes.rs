@@ -1,5 +1,5 @@
 //! An envelope's way to its execution: admission, deduplication, limits and consent
-//! (docs/reference/rules.md, section 8).
+//! (docs/internals/rules.md, section 8).
 
 use super::{Answered, Applied, Book, NonceEntry};
 use crate::oracle::answer::Answer;

@@ -1,4 +1,4 @@
-//! The oracle's state machine: authorization, expiry and deduplication (docs/reference/rules.md, section 8)
+//! The oracle's state machine: authorization, expiry and deduplication (docs/internals/rules.md, section 8)
 //! and blocks (section 7), around [`super::model`].
 //!
 //! A header's running digest `state` is taken from the ledger, since its input is unspecified. Other checkers

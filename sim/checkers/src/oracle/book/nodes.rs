@@ -1,4 +1,4 @@
-//! Nodes, their keys and votes, and the adoption of rules (docs/reference/rules.md, sections 7, 8 and 10).
+//! Nodes, their keys and votes, and the adoption of rules (docs/internals/rules.md, sections 7, 8 and 10).
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Clears the books whose gate has come, by trying every price (docs/reference/rules.md, "Clearing").
+//! Clears the books whose gate has come, by trying every price (docs/internals/rules.md, "Clearing").
 
 use std::collections::BTreeSet;
 

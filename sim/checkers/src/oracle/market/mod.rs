@@ -1,4 +1,4 @@
-//! Markets (docs/reference/rules.md, section 11): terms, members and orders. `clearing` has the auction, and
+//! Markets (docs/internals/rules.md, section 11): terms, members and orders. `clearing` has the auction, and
 //! `backing` the deliveries. [`results`] records what the ledger under test did, for [`crate::market`].
 
 mod backing;

@@ -1,4 +1,4 @@
-//! Statements, the journals that they form, and settlements (docs/reference/rules.md, section 4).
+//! Statements, the journals that they form, and settlements (docs/internals/rules.md, section 4).
 
 use super::{Oracle, ROOT, Rule, Rules, Seal, Statement};
 

@@ -1,4 +1,4 @@
-//! The refusals and steps of sealing that all rules share (docs/reference/rules.md, section 6).
+//! The refusals and steps of sealing that all rules share (docs/internals/rules.md, section 6).
 
 use super::{Allocation, LIMIT, Oracle, ROOT, Refused, Seal, Sealed, refuse_if};
 

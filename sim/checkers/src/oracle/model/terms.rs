@@ -1,4 +1,4 @@
-//! Rules, contracts and merit orders, each with a value for every epoch (docs/reference/rules.md, section 3).
+//! Rules, contracts and merit orders, each with a value for every epoch (docs/internals/rules.md, section 3).
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Allowances for old values (docs/reference/rules.md, "The past").
+//! Allowances for old values (docs/internals/rules.md, "The past").
 
 use crate::oracle::entry::{Allowance, Settlement};
 use crate::oracle::model::{DAY_MS, Refused, refuse_if};

@@ -1,4 +1,4 @@
-//! The horizon and the budgets of rules 4 (docs/reference/rules.md, "Limits").
+//! The horizon and the budgets of rules 4 (docs/internals/rules.md, "Limits").
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;

@@ -1,4 +1,4 @@
-//! Who has to sign an action besides its author, and from which epoch it applies (docs/reference/rules.md,
+//! Who has to sign an action besides its author, and from which epoch it applies (docs/internals/rules.md,
 //! "Contracts between two parties" and "The past").
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! The members whose consent a change needs because of their orders or fills (docs/reference/rules.md,
+//! The members whose consent a change needs because of their orders or fills (docs/internals/rules.md,
 //! "Protected orders").
 
 use std::collections::BTreeSet;

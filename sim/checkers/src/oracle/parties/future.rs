@@ -1,4 +1,4 @@
-//! Consent for the future (docs/reference/rules.md, "The future"): which contracts an action touches, and
+//! Consent for the future (docs/internals/rules.md, "The future"): which contracts an action touches, and
 //! whose signatures it therefore needs.
 
 use std::collections::BTreeSet;

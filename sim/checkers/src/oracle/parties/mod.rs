@@ -1,4 +1,4 @@
-//! Authorization and consent among several parties (docs/reference/rules.md, section 8).
+//! Authorization and consent among several parties (docs/internals/rules.md, section 8).
 //!
 //! `state` holds keys, grants, proposals and pending actions. `roles` decides which actions a key may sign,
 //! `consent` who else must sign, and `decision` combines both. `past` compares allocations to check that the

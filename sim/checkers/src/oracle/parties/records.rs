@@ -1,4 +1,4 @@
-//! Documents and billing runs (docs/reference/rules.md, "Records").
+//! Documents and billing runs (docs/internals/rules.md, "Records").
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Decides which actions a key's own roles allow (docs/reference/rules.md, "Keys" and "Roles").
+//! Decides which actions a key's own roles allow (docs/internals/rules.md, "Keys" and "Roles").
 
 use std::collections::BTreeMap;
 

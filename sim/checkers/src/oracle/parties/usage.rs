@@ -1,4 +1,4 @@
-//! The limits that admins have set, and what each key holds (docs/reference/rules.md, "Limits").
+//! The limits that admins have set, and what each key holds (docs/internals/rules.md, "Limits").
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
 //! The consent that an action needs besides its author's role: nobody changes a contract or the past alone
-//! (docs/reference/rules.md, "Contracts between two parties", "The past" and "Versions and consent").
+//! (docs/internals/rules.md, "Contracts between two parties", "The past" and "Versions and consent").
 
 use super::counterparties::Changed;
 use crate::base::units::Epoch;

@@ -1,5 +1,5 @@
 //! Finds the parties whose deliveries a retroactive change can alter, from their contracts and without
-//! reallocating old epochs (docs/reference/rules.md, "The past").
+//! reallocating old epochs (docs/internals/rules.md, "The past").
 
 use crate::base::units::Epoch;
 use crate::model::asset::{AssetId, Handle, ROOT_HANDLE};

@@ -1,5 +1,5 @@
 //! The contracts that a change of future terms touches: those that it reaches, unless it is ordinary business
-//! for them (docs/reference/rules.md, "The future").
+//! for them (docs/internals/rules.md, "The future").
 
 use super::reach::{Way, around};
 use crate::base::units::{EPOCHS, Epoch};
@@ -354,7 +354,7 @@ fn fixed_share(record: &Record) -> Option<u32> {
     }
 }
 
-/// Whether two contracts agree in all that makes a pool (docs/reference/rules.md, "Pools").
+/// Whether two contracts agree in all that makes a pool (docs/internals/rules.md, "Pools").
 fn same_pool(one: &Record, other: &Record, from: Epoch) -> bool {
     one.owner == other.owner
         && one.contract.terms.direction == other.contract.terms.direction

@@ -1,5 +1,5 @@
 //! Keeps a party's contracts from blocking others: by figures too large to seal, or by taking their ids
-//! (docs/reference/rules.md, "Bounds on contracts").
+//! (docs/internals/rules.md, "Bounds on contracts").
 
 use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;

@@ -1,4 +1,4 @@
-//! Authorization: decides whose signatures an action needs (docs/reference/rules.md, "Who may do what"). An
+//! Authorization: decides whose signatures an action needs (docs/internals/rules.md, "Who may do what"). An
 //! action that has them can still be refused when it is executed, and `KnowRules`, `Withdraw`, `Endorse` and
 //! `Cosign` check their signer only then.
 //!

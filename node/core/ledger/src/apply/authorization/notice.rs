@@ -1,5 +1,5 @@
 //! Consent for the future: during its notice period, a contract is safe from changes that its sides have not
-//! signed (docs/reference/rules.md, "The future"). A proposal has no such protection, and lapses instead.
+//! signed (docs/internals/rules.md, "The future"). A proposal has no such protection, and lapses instead.
 
 use super::impact::{Impact, Kind};
 use super::orders::{Exposed, Items};
@@ -138,7 +138,7 @@ impl Ledger {
         }
     }
 
-    /// The open proposals that lapse if the author's action is executed (docs/reference/rules.md, "Contracts
+    /// The open proposals that lapse if the author's action is executed (docs/internals/rules.md, "Contracts
     /// between two parties").
     pub(crate) fn lapsing_proposals(&self, author: &PublicKey, action: &Action) -> Vec<ContractId> {
         if self.safeguards.proposals.is_empty() || self.access.is_unrestricted(author) {

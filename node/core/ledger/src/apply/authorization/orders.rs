@@ -1,5 +1,5 @@
 //! Finds the members whose orders or fills a change would put below a non-firm contract, which would take
-//! their energy first (docs/reference/rules.md, "Protected orders").
+//! their energy first (docs/internals/rules.md, "Protected orders").
 
 use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;

@@ -1,4 +1,4 @@
-//! How far a change of future terms reaches (docs/reference/rules.md, "The future"). Unlike a change of the
+//! How far a change of future terms reaches (docs/internals/rules.md, "The future"). Unlike a change of the
 //! past, it doesn't pass through contracts with other parties, or one contract would freeze a market.
 
 use crate::base::units::Epoch;

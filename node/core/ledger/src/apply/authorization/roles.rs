@@ -1,4 +1,4 @@
-//! The role that each action needs (docs/reference/rules.md, "Roles").
+//! The role that each action needs (docs/internals/rules.md, "Roles").
 
 use crate::base::units::Epoch;
 use crate::crypto::key::PublicKey;

@@ -1,4 +1,4 @@
-//! What an action costs, in bytes (docs/reference/rules.md, "Limits" and "Markets and limits"). The weights
+//! What an action costs, in bytes (docs/internals/rules.md, "Limits" and "Markets and limits"). The weights
 //! approximate a node's memory, but they are part of the rules and don't follow its layout.
 
 use crate::base::units::{Epoch, Timestamp, Wh};

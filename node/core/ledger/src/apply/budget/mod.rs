@@ -1,4 +1,4 @@
-//! The horizon and the budgets of rules 4 (docs/reference/rules.md, "Limits"). An action's [`cost`] is
+//! The horizon and the budgets of rules 4 (docs/internals/rules.md, "Limits"). An action's [`cost`] is
 //! checked before its execution and charged after it, so the code that books and seals knows nothing of them.
 
 pub(super) mod cost;

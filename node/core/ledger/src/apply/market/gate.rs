@@ -1,4 +1,4 @@
-//! Clears the books whose gate has come, however late (docs/reference/rules.md, "Clearing"). If late books
+//! Clears the books whose gate has come, however late (docs/internals/rules.md, "Clearing"). If late books
 //! were void, a leader could watch the delivery and then choose.
 
 use crate::base::epoch_set::only;

@@ -1,4 +1,4 @@
-//! Puts lists of orders into their books, all or none (docs/reference/rules.md, "Orders").
+//! Puts lists of orders into their books, all or none (docs/internals/rules.md, "Orders").
 
 use crate::apply::batch::accepted;
 use crate::base::units::{Epoch, Timestamp};

@@ -1,5 +1,5 @@
 //! Opens and closes markets, admits and suspends members, and keeps a market's asset out of every other role
-//! (docs/reference/rules.md, "Market terms and members").
+//! (docs/internals/rules.md, "Market terms and members").
 
 use crate::apply::batch::accepted;
 use crate::base::units::Epoch;

@@ -1,4 +1,4 @@
-//! Keeps register readings and marked totals from booking the same energy (docs/reference/rules.md, "Marked
+//! Keeps register readings and marked totals from booking the same energy (docs/internals/rules.md, "Marked
 //! totals").
 //!
 //! The marked epochs stay in memory. A reading can thus be checked as a whole before its first stage is

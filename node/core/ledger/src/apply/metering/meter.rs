@@ -1,5 +1,5 @@
 //! The actions reserved for the metering party: setting a meter's direction and exchanging its device
-//! (docs/reference/rules.md, "Meter readings").
+//! (docs/internals/rules.md, "Meter readings").
 
 use crate::base::units::{Epoch, Timestamp, Wh};
 use crate::log::event::Event;

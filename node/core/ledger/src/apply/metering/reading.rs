@@ -1,4 +1,4 @@
-//! Applies cumulative meter readings (docs/reference/rules.md, "Meter readings").
+//! Applies cumulative meter readings (docs/internals/rules.md, "Meter readings").
 
 use crate::base::units::{Epoch, GramsCo2, Timestamp, Wh};
 use crate::log::event::Event;

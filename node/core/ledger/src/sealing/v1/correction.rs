@@ -1,5 +1,5 @@
 //! Corrections under rules 1: the next version of a seal, which covers the late statements and reverses no
-//! booking (docs/reference/rules.md, "Corrections").
+//! booking (docs/internals/rules.md, "Corrections").
 
 use crate::base::units::Epoch;
 use crate::log::refusal::Refusal;

@@ -1,7 +1,7 @@
 //! Seals a whole epoch under rules 1: downstream before upstream, and contract owners before their partners.
 //!
 //! Passes repeat until one produces no seal. A pass is O(n log n) in the epoch's assets with their upstreams,
-//! downstreams and contracts; other assets are never visited. The steps are those of docs/reference/rules.md,
+//! downstreams and contracts; other assets are never visited. The steps are those of docs/internals/rules.md,
 //! "Sealing a whole epoch".
 
 use crate::base::radix_map::RadixMap;

@@ -2,7 +2,7 @@
 //! result.
 //!
 //! That function is pure, so a refused seal changes nothing. The steps are those of
-//! docs/reference/rules.md, "Sealing an asset".
+//! docs/internals/rules.md, "Sealing an asset".
 
 pub mod correction;
 pub mod epoch;

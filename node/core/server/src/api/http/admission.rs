@@ -16,7 +16,7 @@ pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action
     ids::check(backend, action).await
 }
 
-/// Refuses an action that requires rules that aren't in force (docs/reference/rules.md, "Which rules are in
+/// Refuses an action that requires rules that aren't in force (docs/internals/rules.md, "Which rules are in
 /// force").
 async fn check_rules(backend: &dyn Backend, action: &Action) -> Result<(), ApiError> {
     if check_applied_rules(backend, action).is_ok() {

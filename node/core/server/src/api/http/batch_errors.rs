@@ -192,7 +192,7 @@ fn bad_place(row: usize, place: usize, meter_count: usize) -> Option<BadRow> {
     })
 }
 
-/// A reading's time is too far ahead of the ledger's time, or of the last reading (docs/reference/rules.md,
+/// A reading's time is too far ahead of the ledger's time, or of the last reading (docs/internals/rules.md,
 /// "Meter readings").
 fn bad_reading_time(ledger: &Ledger, time: Option<Timestamp>) -> BadRow {
     let expected = if time.is_some_and(|time| time > ledger.now().plus(AHEAD_MS)) {

@@ -239,7 +239,7 @@ async fn get(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     };
 
     let mut shown = wire::disclosed(&ledger, &contract);
-    // A PPA is named by its first id (docs/reference/rules.md, "Versions of a contract"). Only a request for
+    // A PPA is named by its first id (docs/internals/rules.md, "Versions of a contract"). Only a request for
     // the PPA is told which version is in force.
     let names_ppa = ppa.terms().id == id;
     shown.version_id = if names_ppa {

@@ -139,7 +139,7 @@ impl NewVersion {
     }
 
     /// Warns of a new energy outside `load_min..=load_max`. A version inherits these limits
-    /// (docs/reference/rules.md, "Versions of a contract").
+    /// (docs/internals/rules.md, "Versions of a contract").
     fn limit_note(&self, terms: &Terms) -> Option<String> {
         let energy = self.replacement.energy;
         let limit = match terms.load_max {

@@ -125,7 +125,7 @@ impl Submitted {
         let ranked = contracts.by_rank(order);
         let mut ppas: Vec<_> = (0..ranked.len()).map(|place| ranked.ppa(place)).collect();
         // A later order may have moved the listed contracts, so sort them by their recorded priorities
-        // (docs/reference/rules.md, "Terms apply per epoch").
+        // (docs/internals/rules.md, "Terms apply per epoch").
         ppas.sort_by_key(|ppa| {
             let comes_last = order.has_sales_last() && ppa.terms().direction == Direction::To;
             let priority = listed.get(&ppa.age()).map(|recorded| recorded.priority);
@@ -202,7 +202,7 @@ impl Submitted {
             if let Delivery::Shared { share } = ppa.terms().delivery
                 && !has_ended(ppa, epoch)
             {
-                // Contracts with and without a share form separate pools (docs/reference/rules.md, "Pools").
+                // Contracts with and without a share form separate pools (docs/internals/rules.md, "Pools").
                 let pool = (ppa.terms().direction, share.is_some(), ppa.as_of(epoch).priority);
                 pools.entry(pool).or_default().push(Member {
                     age: ppa.age(),

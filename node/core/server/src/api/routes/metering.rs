@@ -51,7 +51,7 @@ fn stage(ledger: &Ledger, action: &Action, max_archived: usize) -> Option<Action
     let epoch_ms = ledger.epoch_ms()?;
     let end = time.unwrap_or(ledger.now());
 
-    // The ledger refuses a reading that spans too many epochs (docs/reference/rules.md, "Meter readings").
+    // The ledger refuses a reading that spans too many epochs (docs/internals/rules.md, "Meter readings").
     let beyond_archive_limit = ledger.needs_of(action).into_iter().nth(max_archived);
     let beyond_span_limit = last.time.get().checked_div(epoch_ms)? + MOST_EPOCHS;
     let stage_epoch =

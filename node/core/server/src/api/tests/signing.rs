@@ -132,7 +132,7 @@ fn every_kind_of_action_has_a_vector_and_matches_it() {
     assert_eq!(
         tags,
         known.collect(),
-        "add the new action to docs/reference/formats.md and to the vectors"
+        "add the new action to docs/internals/formats.md and to the vectors"
     );
 }
 

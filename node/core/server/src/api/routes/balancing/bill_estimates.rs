@@ -42,7 +42,7 @@ fn deciding_partners(ledger: &Ledger, proof: &Proof) -> AssetEpochs {
         }
 
         // An owner's meters limit all non-firm contracts, and a partner's all but a sale of whatever is
-        // available (docs/reference/rules.md, "Serving a contract").
+        // available (docs/internals/rules.md, "Serving a contract").
         let ignores_partner = (terms.delivery, terms.direction) == (Delivery::AsAvailable, Direction::To);
         let partner = if terms.partner == proof.asset {
             &terms.asset

@@ -51,7 +51,7 @@ async fn proof(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         });
     };
 
-    // With these, a verifier needs only the genesis (docs/reference/rules.md, "Digests, blocks and
+    // With these, a verifier needs only the genesis (docs/internals/rules.md, "Digests, blocks and
     // certificates").
     let generation = ledger.generation_proof(proof.header.index);
     let links = links::for_voters(&ledger, &proof.voters);

@@ -249,7 +249,7 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     Ok(respond(status, JSON, |count| count * INVOICE_BYTES, write))
 }
 
-/// A final run's record in base64url, for `community.record` (docs/reference/rules.md, "Records").
+/// A final run's record in base64url, for `community.record` (docs/internals/rules.md, "Records").
 fn signed_record(finished: &Finished, invoices: &Invoices, allow_missing: bool) -> Result<String, Obstacle> {
     if let Some((code, message)) = &finished.computed.obstacle {
         return Err(new_obstacle(code, message.clone()));

@@ -203,7 +203,7 @@ async fn fills(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         let backed = if is_shown { sealed_wh } else { None };
         let missing = (is_shown && fill.is_some()).then(|| ledger.missing_meters(&asset, epoch));
 
-        // The rest of the fill is imbalance (docs/reference/rules.md, "Backing and imbalance").
+        // The rest of the fill is imbalance (docs/internals/rules.md, "Backing and imbalance").
         let (imbalance, imbalance_payment) = match (backed, fill) {
             (Some(backed_wh), Some(fill)) => terms.and_then(|terms| terms.imbalance(fill, backed_wh)).unzip(),
             (Some(_), None) => (Some(0), Some(0)),

@@ -79,7 +79,7 @@ pub(crate) async fn response(
         return outcome::response(request, receipt).await;
     };
 
-    // Contracts are allocated before fills are backed (docs/reference/rules.md, "Backing and imbalance").
+    // Contracts are allocated before fills are backed (docs/internals/rules.md, "Backing and imbalance").
     let ledger = request.ledger();
     let note = members.iter().find_map(|(asset, epoch)| {
         let contract = quoted_id(ledger.contracts_by_need(asset, *epoch).first()?);

@@ -19,7 +19,7 @@ pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::access::Limits>(|request| Box::pin(list(request))).scope(ReadScope::Filtered),
 ];
 
-/// The limits of a key, or the defaults for `None` (docs/reference/rules.md, "Limits").
+/// The limits of a key, or the defaults for `None` (docs/internals/rules.md, "Limits").
 fn values(ledger: &Ledger, key: Option<&PublicKey>) -> Limits {
     Limit::ALL
         .iter()

@@ -33,7 +33,7 @@ pub(crate) const ROUTES: &[Route] =
             .scope(ReadScope::Filtered),
     ];
 
-/// Whether the action still needs a signature that this key can give (docs/reference/rules.md, "Pending
+/// Whether the action still needs a signature that this key can give (docs/internals/rules.md, "Pending
 /// actions").
 fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {
     let access = ledger.access();

@@ -118,7 +118,7 @@ fn epochs_and_meters(ledger: &Ledger, action: &Action) -> Vec<(u64, AssetId)> {
 /// The old and new sums of each meter that the reader may read.
 pub(super) async fn sums(request: &ApiRequest, action: &Action) -> Result<Vec<PendingValues>, ApiError> {
     let readable = request.reader.readable(&request.ledger(), Part::Values);
-    // An allowance declares the old sums itself, and the ledger doesn't check them (docs/reference/rules.md,
+    // An allowance declares the old sums itself, and the ledger doesn't check them (docs/internals/rules.md,
     // "The past").
     let declared = matches!(action, Action::AllowValues { .. });
     let all = if let Action::AllowValues { allowances } = action {
@@ -159,7 +159,7 @@ async fn compare(
         let (old_wh, direction) = booked(&*request.ledger_at(epoch).await?, meter, epoch, label);
 
         // A total counts what is drawn, but a settlement's sign depends on its meter's direction
-        // (docs/reference/rules.md, "Settlements" and "Totals").
+        // (docs/internals/rules.md, "Settlements" and "Totals").
         let mut new_wh = old_wh;
         for value in same_total {
             new_wh = if !adds {

@@ -1,5 +1,5 @@
 //! Every action, signed by every kind of key. The expected results follow "Who may do what" in
-//! `docs/reference/rules.md`.
+//! `docs/internals/rules.md`.
 
 use std::collections::BTreeSet;
 

@@ -64,7 +64,7 @@ impl<'a> Deal<'a> {
         }
     }
 
-    /// Whether this side's meter values limit the delivery (docs/reference/rules.md, "Serving a contract").
+    /// Whether this side's meter values limit the delivery (docs/internals/rules.md, "Serving a contract").
     pub(super) fn depends_on(&self, side: &AssetId) -> bool {
         match (self.terms.delivery, self.terms.direction) {
             (Delivery::Firm, _) => false,

@@ -52,7 +52,7 @@ pub(super) fn of<'a>(case: &Case<'a>, sides: &Sides<'a>) -> ByPpa<'a> {
     found
 }
 
-/// Adds the billed asset's proposals that can still be confirmed (docs/reference/rules.md, "Contracts between
+/// Adds the billed asset's proposals that can still be confirmed (docs/internals/rules.md, "Contracts between
 /// two parties").
 fn add_proposals<'a>(case: &Case<'a>, found: &mut ByPpa<'a>) {
     for place in 0..case.ppas.len() {
@@ -72,7 +72,7 @@ fn add_proposals<'a>(case: &Case<'a>, found: &mut ByPpa<'a>) {
     }
 }
 
-/// Adds the actions that lack signatures (docs/reference/rules.md, "Pending actions").
+/// Adds the actions that lack signatures (docs/internals/rules.md, "Pending actions").
 fn add_pending_actions<'a>(case: &Case<'a>, sides: &Sides<'a>, found: &mut ByPpa<'a>) {
     let access = case.ledger.access();
     // Reversed, so that the nearest way to a side wins.

@@ -357,7 +357,7 @@ fn seal_advice(case: &Case<'_>, first: u64, last: u64) -> String {
     let from = epoch_text::start(first, case.time.epoch_ms);
     let to = epoch_text::end(last, case.time.epoch_ms);
 
-    // Sealing whole epochs needs that role (docs/reference/rules.md, "Roles").
+    // Sealing whole epochs needs that role (docs/internals/rules.md, "Roles").
     if !case.reader.has_everywhere(case.ledger, &[Role::Operator]) {
         return format!(
             "Ask a party with the role `operator` on `*` to seal the epochs from {from} to {to}, and bill again"

@@ -120,7 +120,7 @@ fn remembered<'a>(
             continue;
         };
 
-        // An action may have stopped before the end of its range (docs/reference/rules.md, "A whole epoch").
+        // An action may have stopped before the end of its range (docs/internals/rules.md, "A whole epoch").
         let (range, epochs_done) = match outcome {
             Outcome::EpochsSealed { range, seals, .. } => (*range, seals.len()),
             _ => (EpochRange::of(start), 1),
