@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use super::run_report::RunReport;
 use super::waits;
-use super::waits::outage::{Step, endings, outages};
-use super::waits::sidelined::{Sidelined, Write, overlap};
+use super::waits::outage::{self, Step, endings, outages};
+use super::waits::sidelined::{self, Sidelined, Write, overlap};
 use crate::faults::timeline::{Event, EventKind};
 use crate::support::availability::{Availability, Wait, WaitAtNode, Warning};
 use crate::support::latency::{Distribution, Latency};

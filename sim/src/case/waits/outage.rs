@@ -51,14 +51,14 @@ pub(in crate::case) fn tick_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
 
 /// What happens to a write. Of simultaneous steps, the earlier variant comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Step {
+pub(in crate::case) enum Step {
     Sent,
     Failed,
     Acknowledged,
 }
 
 /// The clients' writes, each with the time and the kind of its end.
-pub(super) fn endings(writes: &[Write]) -> impl Iterator<Item = (&Attempt, u64, Step)> {
+pub(in crate::case) fn endings(writes: &[Write]) -> impl Iterator<Item = (&Attempt, u64, Step)> {
     writes.iter().filter_map(|(ended_ms, attempt)| {
         let ending = match attempt.heard {
             AttemptResult::Done => Step::Acknowledged,
