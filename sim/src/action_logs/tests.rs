@@ -127,10 +127,8 @@ impl Run {
 
     /// The voters by the newest entry that a node had at some time, in its log or in its snapshot.
     fn voters(&self, node: u64, at_ms: u64) -> &[BTreeSet<u64>] {
-        let purges = self.recording.purges.iter();
-        let purge = purges
-            .filter(|purge| purge.node == node && purge.at_ms <= at_ms)
-            .next_back();
+        let mut purges = self.recording.purges.iter();
+        let purge = purges.rfind(|purge| purge.node == node && purge.at_ms <= at_ms);
         let snapshot = purge.and_then(|purge| purge.up_to);
 
         for entry in self.recording.entries.iter().rev() {
