@@ -21,6 +21,7 @@ CRATES = {"gridseal_server": "gridseal", "gridseal_deal": "deal"} | {
     for name in ("gridseal", "ledger", "raft", "meters", "study", "market", "billing", "gridseal_table", "charts", "data")
 }
 CRATES |= {"gridseal_client": "gridseal_client", "gridseal_proofs": "proofs", "gridseal_protocol": "protocol"}
+CRATES |= {"sim": "sim", "checkers": "checkers"}
 # Items of other crates that the tests can name, by crate and name.
 FOREIGN = {
     ("bytes", "Bytes"): "hyper::body::Bytes",

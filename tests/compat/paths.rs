@@ -4,7 +4,7 @@
 //! Checked are paths, literals of structs and variants, the types of fields and constants, signatures,
 //! implemented traits, and the methods that a trait requires. Not checked are the members of generic types,
 //! the signatures of generic functions, most third-party types (`_` in the list), and the crates of the
-//! simulator and the local cluster. Of the oldest release, only names were recorded.
+//! local cluster, the generated logs and the planted bugs. Of the oldest release, only names were recorded.
 
 #![allow(
     unused,

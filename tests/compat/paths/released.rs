@@ -4,10 +4,25 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     billing::Energy, billing::Gap, billing::Head, billing::Invoice, billing::Invoicing, billing::Item, billing::Line, billing::Meter, billing::Month,
     billing::MonthRun, billing::Quantities, billing::Rate, billing::RunResult, billing::Schedule, billing::Series, billing::SeriesSet, billing::Span,
     billing::Stored, billing::Trade, billing::Vat, billing::When, billing::layout::Ids, billing::layout::Observed, billing::layout::Plan,
-    billing::layout::PriceChange, billing::layout::Reader, deal::Components, deal::Contract, deal::Delivered, deal::Delivery, deal::Direction, deal::Flow,
-    deal::IncrementalAllocation, deal::InputError, deal::Reason, deal::Rules, deal::Values, deal::auction::Auction, deal::auction::Clearing,
-    deal::auction::Order, deal::auction::Pricing, deal::auction::Side, deal::flows::AssetFlows, deal::flows::EnergyCo2, deal::flows::Residual,
-    ed25519_dalek::SigningKey, futures::future::BoxFuture, gridseal::archive::ArchiveStatus, gridseal::audit::kept_log::Contents,
+    billing::layout::PriceChange, billing::layout::Reader, checkers::clients::rights::LogGrowth, checkers::clients::waiters::Waiters,
+    checkers::consensus::isolation::IncompatibleNodes, checkers::consensus::isolation::Isolation, checkers::consensus::progress::Ceiling,
+    checkers::consensus::progress::Leading, checkers::consensus::progress::Pace, checkers::consensus::progress::Stability, checkers::consensus::raft::Finding,
+    checkers::consensus::raft::Raft, checkers::consensus::recovery::View, checkers::consensus::replay::Membership, checkers::consensus::states::States,
+    checkers::evidence::Evidence, checkers::evidence::Unchecked, checkers::history::Credential, checkers::history::Moment, checkers::history::PrivateRead,
+    checkers::history::ProgramWrite, checkers::history::RefusedRead, checkers::history::Repeat, checkers::history::Reported, checkers::history::SealSeen,
+    checkers::history::Shown, checkers::history::Wait, checkers::history::market::MarketRead, checkers::history::market::OrderRequest,
+    checkers::history::services::Audit, checkers::history::services::EventBatch, checkers::history::services::Forwarded,
+    checkers::history::services::IssuedBill, checkers::history::services::Services, checkers::history::write_response::WriteResponse,
+    checkers::monitor::Conclusion, checkers::monitor::Monitor, checkers::oracle::answer::Answer, checkers::oracle::book::Answered,
+    checkers::oracle::comparison::FirstAnswer, checkers::oracle::entry::Key, checkers::oracle::grant::AccessChange,
+    checkers::oracle::market::results::SealedEpoch, checkers::oracle::model::Oracle, checkers::oracle::model::Refused, checkers::oracle::orders::Filled,
+    checkers::oracle::orders::MarketAction, checkers::oracle::parties::Parties, checkers::oracle::proof::Proven, checkers::services::Findings,
+    checkers::signatures::attestation::Attestations, checkers::signatures::chains::Chains, checkers::storage::failstop::Damaged,
+    checkers::storage::failstop::FailStop, checkers::storage::retention::Retention, checkers::wal::Changes, checkers::wal::Directory, checkers::wal::DiskView,
+    checkers::wal::LogId, checkers::wal::SnapshotFile, checkers::wal::Tail, checkers::wal::Vote, deal::Components, deal::Contract, deal::Delivered,
+    deal::Delivery, deal::Direction, deal::Flow, deal::IncrementalAllocation, deal::InputError, deal::Reason, deal::Rules, deal::Values, deal::auction::Auction,
+    deal::auction::Clearing, deal::auction::Order, deal::auction::Pricing, deal::auction::Side, deal::flows::AssetFlows, deal::flows::EnergyCo2,
+    deal::flows::Residual, ed25519_dalek::SigningKey, futures::future::BoxFuture, gridseal::archive::ArchiveStatus, gridseal::audit::kept_log::Contents,
     gridseal::audit::kept_log::Part, gridseal::audit::record::Record, gridseal::audit::replay::AuditError, gridseal::audit::replay::Replay,
     gridseal::audit::replay::Report, gridseal::backend::Backend, gridseal::backend::ChangeRefusal, gridseal::backend::Health, gridseal::backend::NodeStatus,
     gridseal::backend::Receipt, gridseal::backend::Registry, gridseal::backend::RequestError, gridseal::base::config::Actors, gridseal::base::config::Archiving,
@@ -133,20 +148,35 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     raft::LogPolicy, raft::MonitoredDisk, raft::Network, raft::NoService, raft::NodeKey, raft::Offer, raft::Payload, raft::PeerAddr, raft::PeerTls,
     raft::Priority, raft::ProposeError, raft::Quarantine, raft::ReadError, raft::Rejection, raft::Replica, raft::RestoreError, raft::Secret, raft::Service,
     raft::SnapshotPolicy, raft::SnapshotVerifier, raft::StartOptions, raft::StateMachine, raft::Stream, raft::TcpNetwork, raft::WaitError, raft::offline::Image,
-    raft::offline::Owner, serde::Serialize, serde::de::DeserializeOwned, std::borrow::Borrow, std::boxed::Box, std::clone::Clone, std::cmp::Eq, std::cmp::Ord,
-    std::cmp::PartialEq, std::cmp::PartialOrd, std::collections::BTreeMap, std::collections::BTreeSet, std::convert::AsRef, std::convert::From,
-    std::convert::Into, std::convert::TryFrom, std::default::Default, std::fmt::Arguments, std::fmt::Debug, std::fmt::Display, std::fs::File, std::hash::Hash,
-    std::io::Error, std::io::Read, std::iter::FromIterator, std::iter::IntoIterator, std::iter::Iterator, std::marker::Copy, std::marker::Send,
-    std::marker::Sized, std::marker::Sync, std::marker::Unpin, std::ops::Add, std::ops::AddAssign, std::ops::Deref, std::ops::DerefMut, std::ops::Fn,
-    std::ops::FnMut, std::ops::FnOnce, std::ops::Neg, std::ops::Range, std::ops::RangeInclusive, std::ops::Sub, std::ops::SubAssign, std::option::Option,
-    std::path::Path, std::path::PathBuf, std::process::ExitCode, std::result::Result, std::str::FromStr, std::string::String, std::string::ToString,
-    std::sync::Arc, std::time::Duration, std::vec::Vec, study::Account, study::Agent, study::Assessment, study::Bills, study::Certification, study::Community,
-    study::CommunityError, study::EpochAllocation, study::Frame, study::FrameColumn, study::Group, study::Indicators, study::InputsFound, study::Intensity,
-    study::LedgerSetup, study::ManifestEntry, study::MemberBill, study::MemberQuantities, study::MeterFiles, study::MeterReading, study::MeterTable,
-    study::MeterValues, study::Observation, study::ObservationRanges, study::Operation, study::PreparedStudy, study::Price, study::QuarterHour,
-    study::RandomAgreements, study::Results, study::SealFigures, study::Seals, study::Share, study::Sharing, study::SharingKey, study::SharingPrice,
-    study::SteppedMarket, study::Study, study::Supplied, study::Tariff, study::TimeOfUse, study::Traded, study::TradingRound, study::Variant, study::WattHours,
-    tokio::sync::watch::Receiver};
+    raft::offline::Owner, serde::Serialize, serde::de::DeserializeOwned, sim::case::Case, sim::case::CaseError, sim::case::Expect,
+    sim::case::expect::CommunityExpectation, sim::commands::DisasterArgs, sim::commands::ReplayArgs, sim::commands::RunArgs, sim::commands::ScenarioArgs,
+    sim::commands::SeedArgs, sim::community::Output, sim::community::Overrides, sim::community::Scenario, sim::community::sweep::SweepArgs,
+    sim::env::clock::Time, sim::env::clock::WallClock, sim::env::disk::Damage, sim::env::disk::DiskFaults, sim::env::disk::FaultStats, sim::env::disk::Mount,
+    sim::env::disk::SimDisk, sim::env::entropy::SimEntropy, sim::env::host::Machine, sim::env::host::Program, sim::env::network::NetHandle,
+    sim::env::network::Quality, sim::env::network::SimNet, sim::env::world::Corruption, sim::env::world::Setup, sim::env::world::Stop, sim::env::world::World,
+    sim::faults::Fault, sim::faults::FileKind, sim::faults::LineProperty, sim::faults::LinkKind, sim::faults::Loss, sim::faults::duration::DurationText,
+    sim::faults::syntax::Step, sim::faults::syntax::TimedFault, sim::faults::timeline::Attempt, sim::faults::timeline::AttemptResult,
+    sim::faults::timeline::Cut, sim::faults::timeline::EventKind, sim::faults::timeline::NodePhase, sim::faults::timeline::Timeline,
+    sim::faults::timeline::Topology, sim::harness::cluster::ClusterSetup, sim::harness::cluster::ClusterView, sim::harness::cluster::Shared,
+    sim::harness::observer::Observer, sim::harness::run::OutputArgs, sim::mutants::Control, sim::mutants::Mutant, sim::program::OutputLine,
+    sim::program::ProgramReport, sim::program::ProgramSpec, sim::support::rng::PerMillion, sim::support::rng::Rng, sim::support::trace::Layer,
+    sim::support::trace::Origin, sim::support::watchdog::Watchdog, sim::tools::bench::BenchArgs, sim::tools::bench::Speed, sim::tools::explore::Exploration,
+    sim::tools::explore::ExploreArgs, sim::tools::explore::FailedSeed, sim::tools::shrink::ShrinkArgs, sim::workload::Mix, sim::workload::admin::Admin,
+    sim::workload::adversary::Adversary, sim::workload::http::Http, sim::workload::http::NoResponse, sim::workload::http::Response, std::borrow::Borrow,
+    std::borrow::Cow, std::boxed::Box, std::clone::Clone, std::cmp::Eq, std::cmp::Ord, std::cmp::PartialEq, std::cmp::PartialOrd, std::collections::BTreeMap,
+    std::collections::BTreeSet, std::convert::AsRef, std::convert::From, std::convert::Into, std::convert::TryFrom, std::default::Default, std::ffi::OsString,
+    std::fmt::Arguments, std::fmt::Debug, std::fmt::Display, std::fs::File, std::hash::Hash, std::io::Error, std::io::Read, std::io::Write,
+    std::iter::FromIterator, std::iter::IntoIterator, std::iter::Iterator, std::marker::Copy, std::marker::Send, std::marker::Sized, std::marker::Sync,
+    std::marker::Unpin, std::net::IpAddr, std::ops::Add, std::ops::AddAssign, std::ops::Deref, std::ops::DerefMut, std::ops::Fn, std::ops::FnMut,
+    std::ops::FnOnce, std::ops::Index, std::ops::IndexMut, std::ops::Neg, std::ops::Range, std::ops::RangeInclusive, std::ops::Sub, std::ops::SubAssign,
+    std::option::Option, std::path::Path, std::path::PathBuf, std::process::ExitCode, std::rc::Rc, std::result::Result, std::str::FromStr, std::string::String,
+    std::string::ToString, std::sync::Arc, std::time::Duration, std::vec::Vec, study::Account, study::Agent, study::Assessment, study::Bills,
+    study::Certification, study::Community, study::CommunityError, study::EpochAllocation, study::Frame, study::FrameColumn, study::Group, study::Indicators,
+    study::InputsFound, study::Intensity, study::LedgerSetup, study::ManifestEntry, study::MemberBill, study::MemberQuantities, study::MeterFiles,
+    study::MeterReading, study::MeterTable, study::MeterValues, study::Observation, study::ObservationRanges, study::Operation, study::PreparedStudy,
+    study::Price, study::QuarterHour, study::RandomAgreements, study::Results, study::SealFigures, study::Seals, study::Share, study::Sharing,
+    study::SharingKey, study::SharingPrice, study::SteppedMarket, study::Study, study::Supplied, study::Tariff, study::TimeOfUse, study::Traded,
+    study::TradingRound, study::Variant, study::WattHours, tokio::sync::watch::Receiver};
 
 constants!(billing: ALWAYS: Span, PROOF_FORMAT: &str);
 items!(billing: ALWAYS Account Agreement Amounts Billed Calendar Certificate Correction Day Delivery Details Difference Direction Energy Entry Error Gap Head
@@ -308,6 +338,455 @@ reads!(billing::money::Prices: buy: i64, sell: i64, energy: i64, net_energy: i64
 calls!(charts: script() -> String);
 constants!(charts: PACKED: &[u8]);
 items!(charts: PACKED script);
+calls!(checkers: check(&checkers::history::History) -> Vec<checkers::Violation>);
+items!(checkers: Violation check clients consensus coverage evidence history market monitor oracle services signatures storage subject wal wording);
+builds!(checkers::Violation: at_ms: u64, checker: &'static str, what: String);
+implements!(checkers::Violation: Clone, Debug, Eq, PartialEq, Send, Serialize, Sync);
+items!(checkers::clients: answers durability exactly_once immutability metrics programs reads requests rights waiters);
+calls!(checkers::clients::answers: audit_id(&str, u64, usize) -> String, check(&checkers::history::History, &checkers::oracle::book::Book) -> Vec<String>);
+items!(checkers::clients::answers: audit_id check);
+calls!(checkers::clients::durability: check(&checkers::history::History) -> Vec<(u64, String)>);
+items!(checkers::clients::durability: check);
+calls!(checkers::clients::exactly_once: nonce(&str) -> checkers::oracle::entry::Nonce, repeated(&checkers::history::History) -> Vec<(u64, String)>);
+items!(checkers::clients::exactly_once: check nonce repeated);
+calls!(checkers::clients::immutability: check(&checkers::history::History) -> Vec<(u64, String)>);
+items!(checkers::clients::immutability: check);
+calls!(checkers::clients::metrics: check(&checkers::history::History) -> Vec<(u64, String)>);
+items!(checkers::clients::metrics: check);
+calls!(checkers::clients::programs: check(&checkers::history::History, &[ProgramWrite], &[FirstAnswer], u64) -> Vec<(u64, &'static str, String)>);
+constants!(checkers::clients::programs: DOUBLE_BOOKING: &str, WRITES: &str);
+items!(checkers::clients::programs: DOUBLE_BOOKING WRITES check);
+calls!(checkers::clients::reads: check(&checkers::history::History) -> Vec<(u64, String)>);
+items!(checkers::clients::reads: check);
+calls!(checkers::clients::requests: differs(&serde_json::Value, &checkers::oracle::entry::Action) -> Option<String>);
+items!(checkers::clients::requests: differs);
+items!(checkers::clients::rights: LogGrowth Verdict check);
+calls!(LogGrowth: look(&mut LogGrowth, u64, u64, u64) -> ());
+implements!(LogGrowth: Clone, Debug, Default, Send, Sync);
+builds!(checkers::clients::rights::Verdict: found: Vec<(u64, String)>, seen: BTreeMap<&'static str, u64>);
+implements!(checkers::clients::rights::Verdict: Debug, Default, Send, Sync);
+constants!(checkers::clients::waiters: ANSWERED_WITHIN_MS: u64);
+items!(checkers::clients::waiters: ANSWERED_WITHIN_MS Waiters);
+calls!(Waiters: look(&mut Waiters, u64, u64, u64, &[(u64, bool)]) -> Option<String>);
+implements!(Waiters: Clone, Debug, Default, Send, Sync);
+items!(checkers::consensus: agreement isolation progress raft recovery replay states);
+calls!(checkers::consensus::agreement: check(&checkers::history::History) -> Vec<(u64, String)>);
+items!(checkers::consensus::agreement: check);
+items!(checkers::consensus::isolation: IncompatibleNodes Isolation);
+calls!(IncompatibleNodes: look(&mut IncompatibleNodes, &BTreeMap<u64, u64>, u64, u64) -> (u64, Option<String>));
+implements!(IncompatibleNodes: Clone, Debug, Default, Send, Sync);
+calls!(Isolation: look(&mut Isolation, u64, &BTreeSet<u64>) -> (), forget(&mut Isolation) -> (), end(&mut Isolation, u64) -> (), refused(&Isolation,
+    &checkers::history::History) -> u64, check(&Isolation, &checkers::history::History) -> Vec<(u64, String)>);
+implements!(Isolation: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+calls!(checkers::consensus::progress: majority_ms(&[BTreeSet<u64>], &BTreeMap<u64, u64>) -> u64, check(&checkers::history::History, &Stability) -> Vec<(u64,
+    String)>, steady(&checkers::history::History, &Stability) -> Vec<(u64, String)>);
+constants!(checkers::consensus::progress: SETTLED_MS: u64, TRIED_MS: u64, WAITED_MS: u64);
+items!(checkers::consensus::progress: Ceiling Leading Pace Period SETTLED_MS Stability TRIED_MS WAITED_MS check majority_ms steady);
+calls!(Ceiling: look(&mut Ceiling, u64, &BTreeMap<u64, u64>, Vec<&'_ [BTreeSet<u64>]>) -> (), too_fast(&Ceiling, u64, u64) -> Option<String>);
+implements!(Ceiling: Clone, Debug, Default, Send, Sync);
+builds!(Leading: node: u64, term: u64, clock_ms: u64, may_jump: bool, ledger_ms: u64, state: [u8; 32]);
+implements!(Leading: Clone, Copy, Debug, Send, Sync);
+calls!(Pace: look(&mut Pace, u64, Option<Leading>) -> Option<String>);
+implements!(Pace: Clone, Debug, Default, Send, Sync);
+builds!(checkers::consensus::progress::Period: since_ms: u64, until_ms: u64, nodes: Vec<u64>);
+implements!(checkers::consensus::progress::Period: Clone, Debug, Eq, PartialEq, Send, Sync);
+calls!(Stability: look(&mut Stability, u64, Option<&[u64]>) -> (), end(&mut Stability, u64) -> (), majority(&Stability) -> &[u64], periods(&Stability) ->
+    &[checkers::consensus::progress::Period]);
+implements!(Stability: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+items!(checkers::consensus::raft: Finding Raft);
+calls!(Raft: new(BTreeSet<u64>) -> Raft, post_mortem() -> Raft, take_found(&mut Raft) -> Vec<Finding>, seen(&Raft) -> &BTreeMap<&'static str, u64>,
+    committed_to(&Raft) -> Option<u64>, backed_to(&Raft) -> Option<u64>, written_to(&Raft) -> Option<u64>, committed_log(&Raft) -> Option<BTreeMap<u64,
+    checkers::oracle::comparison::Payload>>, record(&mut Raft, u64, &checkers::wal::Record) -> (), snapshot(&mut Raft, u64, u64) -> (), broken(&mut Raft, u64,
+    &str) -> (), applied(&mut Raft, u64, u64) -> (), leads(&mut Raft, u64, u64) -> (), end(&mut Raft) -> ());
+implements!(Raft: Clone, Debug, Default, Send, Sync);
+constants!(checkers::consensus::recovery: LEADER_MS: u64, EQUAL_MS: u64, CERTIFIED_MS: u64);
+items!(checkers::consensus::recovery: CERTIFIED_MS EQUAL_MS LEADER_MS Recovery View);
+calls!(checkers::consensus::recovery::Recovery: look(&mut checkers::consensus::recovery::Recovery, u64, Option<&BTreeMap<u64, View>>) -> Vec<Finding>);
+implements!(checkers::consensus::recovery::Recovery: Clone, Debug, Default, Send, Sync);
+builds!(View: term: u64, leader: Option<u64>, applied: Option<u64>, state: [u8; 32], newest_block: Option<u64>, certified: Option<u64>);
+implements!(View: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+calls!(checkers::consensus::replay: memberships(&BTreeMap<u64, checkers::oracle::comparison::Payload>, &BTreeMap<(u64, u64), Membership>) -> Vec<String>,
+    half_changed(&checkers::history::History, &BTreeMap<u64, checkers::oracle::comparison::Payload>) -> Option<String>);
+items!(checkers::consensus::replay: Files Membership Snapshots check half_changed memberships shown);
+items!(checkers::consensus::states: States);
+calls!(States: look(&mut States, u64, u64, u64, Option<checkers::oracle::digest::Hash>) -> Vec<Finding>, check(&States, &BTreeMap<u64, String>) ->
+    Vec<Finding>);
+implements!(States: Clone, Debug, Default, Send, Sync);
+calls!(checkers::coverage: missing(Vec<&'_ str>) -> BTreeSet<&'static str>, of(&BTreeMap<&'static str, u64>) -> BTreeMap<&'static str, u64>);
+constants!(checkers::coverage: TRADED: &str, STATES: &[&str], PARTIES: &[&str]);
+items!(checkers::coverage: PARTIES STATES TRADED missing of);
+items!(checkers::evidence: Evidence Unchecked);
+calls!(Evidence: add(&mut Evidence, &'static str, u64, Cow<'static, str>) -> (), end_early(&mut Evidence, &[&'static str]) -> (), ended_early(&Evidence) ->
+    bool, leave_out(&mut Evidence, u64, &'static str, &[&'static str]) -> (), merge(&mut Evidence, &Evidence) -> (), checkers(&Evidence) -> _, counts(&Evidence,
+    &str) -> _, describe(&Evidence, &str) -> Result<String, Unchecked>, left_out(&Evidence) -> _, left_out_of(&Evidence, &str) -> Vec<u64>);
+implements!(Evidence: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+reads!(Evidence: seals_compared: u64, deliveries_compared: u64);
+implements!(Unchecked: Clone, Copy, Debug, Display, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+variants!(Unchecked: NothingToCheck {} EndedEarly {} NotRun {});
+calls!(checkers::history: reported(&str, &'_ [serde_json::Value]) -> Vec<(&'_ str, &'_ serde_json::Value)>);
+items!(checkers::history: Credential History Moment Operation Outcome PrivateRead ProgramWrite Query Read RefusedRead Repeat Reported SealSeen Shown Wait market
+    reported services write_response);
+implements!(Credential: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+variants!(Credential: Missing {} Invalid {} Token {key: [u8; 32], expires_ms: u64});
+builds!(checkers::history::History: operations: Vec<checkers::history::Operation>, waits: Vec<Wait>, repeats: Vec<Repeat>, reads: Vec<checkers::history::Read>,
+    private_reads: Vec<PrivateRead>, refused_reads: Vec<RefusedRead>, seals: Vec<SealSeen>, oddities: Vec<(u64, String)>, began: Vec<(u64, u64)>, shown:
+    BTreeMap<u64, Shown>, counts: BTreeMap<&'static str, u64>, phase: String, moments: u64);
+calls!(checkers::history::History: moment(&mut checkers::history::History, u64) -> Moment, count(&mut checkers::history::History, &'static str) -> ());
+implements!(checkers::history::History: Clone, Debug, Default, Send, Sync);
+builds!(Moment: ms: u64, place: u64);
+calls!(Moment: at(u64) -> Moment);
+implements!(Moment: Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+builds!(checkers::history::Operation: key: String, keyed: bool, action: String, body: serde_json::Value, settles: Vec<Reported>, asked: Moment, ended: Moment,
+    outcome: checkers::history::Outcome, told: Option<WriteResponse>);
+implements!(checkers::history::Operation: Clone, Debug, Default, Send, Sync);
+implements!(checkers::history::Outcome: Clone, Debug, Default, Display, PartialEq, Send, Sync);
+variants!(checkers::history::Outcome: Unknown {} Done {} Refused {0: u16, 1: String});
+builds!(PrivateRead: node: u64, local: bool, credential: Credential, asked: Moment, answered: Moment, status: u16, query: checkers::history::Query);
+implements!(PrivateRead: Clone, Debug, Send, Sync);
+builds!(ProgramWrite: program: String, action: String, id: Option<([u8; 32], [u8; 16])>, settles: Vec<Reported>, asked_ms: u64, outcome:
+    checkers::history::Outcome, index: Option<u64>);
+implements!(ProgramWrite: Clone, Debug, Default, Send, Sync);
+builds!(checkers::history::Query: action: String, params: serde_json::Value, body: serde_json::Value);
+implements!(checkers::history::Query: Clone, Debug, PartialEq, Send, Sync);
+builds!(checkers::history::Read: node: u64, local: bool, ready_since: Option<Moment>, asset: String, epoch: u64, asked: Moment, answered: Moment, labels:
+    Vec<String>, watermark: u64, sealed: Vec<serde_json::Value>);
+implements!(checkers::history::Read: Clone, Debug, Default, Send, Sync);
+builds!(RefusedRead: node: u64, asked: Moment, answered: Moment);
+implements!(RefusedRead: Clone, Copy, Debug, Send, Sync);
+builds!(Repeat: key: String, at_ms: u64, node: u64, first: (u16, serde_json::Value), again: (u16, serde_json::Value));
+implements!(Repeat: Clone, Debug, PartialEq, Send, Sync);
+builds!(Reported: meter: String, epoch: u64, consumption: i64, label: String);
+implements!(Reported: Clone, Debug, Display, Eq, PartialEq, Send, Sync);
+builds!(SealSeen: at_ms: u64, node: u64, asset: String, epoch: u64, version: u64, digest: String, token: Option<u64>);
+implements!(SealSeen: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+builds!(Shown: status: serde_json::Value, blocks: Vec<serde_json::Value>, journals: BTreeMap<(String, u64), serde_json::Value>, proofs: BTreeMap<(String, u64,
+    u64), serde_json::Value>, contracts: Vec<serde_json::Value>, metrics: BTreeMap<String, u64>, asked: Vec<checkers::history::Query>);
+implements!(Shown: Clone, Debug, Default, Send, Sync);
+builds!(Wait: node: u64, since_ms: u64, until_ms: u64);
+implements!(Wait: Clone, Copy, Debug, Send, Sync);
+items!(checkers::history::market: MarketRead Order OrderRequest Placed);
+implements!(MarketRead: Clone, Debug, Send, Sync);
+variants!(MarketRead: Orders {0: serde_json::Value, 1: u64} Book {0: serde_json::Value});
+calls!(OrderRequest: new(checkers::oracle::orders::Placed, u64) -> OrderRequest, of(&[u8], u64) -> Vec<OrderRequest>);
+implements!(OrderRequest: Clone, Debug, Send, Sync);
+reads!(OrderRequest: placed: checkers::oracle::orders::Placed, asked_ms: u64, outcome: checkers::history::Outcome, index: Option<u64>);
+items!(checkers::history::services: Audit BillingRun EventBatch Forwarded IssuedBill Services);
+calls!(Audit: new((u64, u64), Vec<(u64, checkers::oracle::comparison::Payload)>, Result<serde_json::Value, String>) -> Audit);
+implements!(Audit: Clone, Debug, Send, Sync);
+reads!(Audit: at_ms: u64, node: u64, log: Vec<(u64, checkers::oracle::comparison::Payload)>, report: Result<serde_json::Value, String>);
+implements!(checkers::history::services::BillingRun: Clone, Debug, Default, Send, Sync);
+reads!(checkers::history::services::BillingRun: at_ms: u64, node: u64, community: String, month: String, last_epoch: u64, is_recorded: bool, body:
+    serde_json::Value);
+implements!(EventBatch: Clone, Debug, Default, Send, Sync);
+reads!(EventBatch: at_ms: u64, node: u64, asset: Option<String>, after: u64, until: u64, has_gap: bool, statements: Vec<serde_json::Value>, seals:
+    Vec<serde_json::Value>);
+implements!(Forwarded: Clone, Debug, Default, Send, Sync);
+reads!(Forwarded: at_ms: u64, meter: String, drawn: BTreeMap<u64, i128>);
+calls!(IssuedBill: new((u64, u64), (&str, RangeInclusive<u64>), serde_json::Value, Result<serde_json::Value, String>) -> IssuedBill);
+implements!(IssuedBill: Clone, Debug, Send, Sync);
+reads!(IssuedBill: at_ms: u64, node: u64, asset: String, epochs: RangeInclusive<u64>, known_index: u64, bill: serde_json::Value, verified:
+    Result<serde_json::Value, String>);
+implements!(Services: Clone, Debug, Default, Send, Sync);
+reads!(Services: bills: Vec<IssuedBill>, events: Vec<EventBatch>, audits: Vec<Audit>, forwarded: Vec<Forwarded>, billing_runs:
+    Vec<checkers::history::services::BillingRun>, run_lists: Vec<(u64, serde_json::Value)>, orders: Vec<OrderRequest>, market_reads: Vec<(u64, MarketRead)>,
+    program_writes: Vec<ProgramWrite>, program_reads: Vec<_>, programs_known_index: u64);
+calls!(checkers::history::write_response: parse(&str, &serde_json::Value, &serde_json::Value) -> WriteResponse);
+items!(checkers::history::write_response: WriteResponse parse);
+builds!(WriteResponse: index: Option<u64>, words: String, accepted: Option<u64>, differs: Option<String>);
+implements!(WriteResponse: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+calls!(checkers::market: check_settlement(&SealedEpoch, &[checkers::oracle::orders::Clearing]) -> Vec<String>);
+constants!(checkers::market: CHECKER: &str);
+items!(checkers::market: CHECKER check check_clearings check_settlement);
+items!(checkers::monitor: Conclusion Monitor NodeStatus);
+builds!(Conclusion: violations: Vec<checkers::Violation>, reached: BTreeMap<&'static str, u64>, replayed: Option<u64>);
+implements!(Conclusion: Send, Sync);
+calls!(Monitor: new(BTreeSet<u64>, BTreeSet<u64>) -> Monitor, distrust_disks(&mut Monitor) -> (), distrust_signer(&mut Monitor, u64) -> (), is_broken(&Monitor)
+    -> bool, violations(&Monitor) -> &[checkers::Violation], committed_to(&Monitor) -> Option<u64>, written_to(&Monitor) -> Option<u64>, was_durable(&mut
+    Monitor, u64, &str, Bytes) -> (), halted(&mut Monitor, u64) -> (), excuse(&mut Monitor, u64) -> (), look_at_disks(&mut Monitor, u64, Vec<(u64, u64, &'_ (dyn
+    DiskView))>) -> (), has_applied(&mut Monitor, u64, u64) -> (), look_at_node(&mut Monitor, u64, u64, &checkers::monitor::NodeStatus) -> (), look_at_all(&mut
+    Monitor, u64, Option<&BTreeMap<u64, View>>) -> (), complain(&mut Monitor, u64, &'static str, Vec<String>) -> (), count(&mut Monitor, &'static str, u64) ->
+    (), reached(&Monitor) -> BTreeMap<&'static str, u64>, checked(&mut Monitor, &'static str, u64, &'static str) -> (), set_services(&mut Monitor, Services) ->
+    (), evidence(&Monitor) -> Evidence);
+implements!(Monitor: Default, Send, Sync);
+reads!(Monitor: stability: Stability, serving: Stability, isolation: Isolation);
+builds!(checkers::monitor::NodeStatus: leads: Option<u64>, applied: Option<u64>, state: Option<checkers::oracle::digest::Hash>, life: u64);
+implements!(checkers::monitor::NodeStatus: Clone, Copy, Debug, Default, Send, Sync);
+items!(checkers::oracle: allocation answer book by_epoch comparison digest entry grant invariants laws market model orders parties proof quantities reading
+    subject versions);
+calls!(checkers::oracle::allocation: deal(&checkers::oracle::allocation::Community) -> Vec<checkers::oracle::allocation::Delivered>);
+items!(checkers::oracle::allocation: Community Contract Delivered Delivery Mix deal);
+builds!(checkers::oracle::allocation::Community: epoch: u64, upstream_from: Vec<Option<usize>>, upstream_to: Vec<Option<usize>>, made:
+    Vec<checkers::oracle::allocation::Mix>, used: Vec<checkers::oracle::allocation::Mix>, contracts: Vec<checkers::oracle::allocation::Contract>);
+implements!(checkers::oracle::allocation::Community: Clone, Debug, Default, Send, Sync);
+builds!(checkers::oracle::allocation::Contract: owner: usize, partner: usize, sells: bool, delivery: checkers::oracle::allocation::Delivery, priority: i64, age:
+    u64, load_min: i128, price: i128, cap: i128);
+implements!(checkers::oracle::allocation::Contract: Clone, Copy, Debug, Send, Sync);
+builds!(checkers::oracle::allocation::Delivered: trade: checkers::oracle::allocation::Mix, counter_co2: i128, reason: Option<&'static str>);
+implements!(checkers::oracle::allocation::Delivered: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+implements!(checkers::oracle::allocation::Delivery: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+variants!(checkers::oracle::allocation::Delivery: AsAvailable {} Matched {} Firm {} Shared {0: Option<i128>});
+builds!(checkers::oracle::allocation::Mix: energy: i128, co2: i128);
+implements!(checkers::oracle::allocation::Mix: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
+items!(checkers::oracle::answer: Answer);
+calls!(Answer: code(&Answer) -> Option<&str>, heard(&Answer) -> String, seals(&Answer) -> Vec<&checkers::oracle::model::Seal>);
+implements!(Answer: Clone, Debug, Display, PartialEq, Send, Sync);
+variants!(Answer: Done {} From {0: u64} Totals {statements: u64, booked: u64, late: u64} Reading {0: checkers::oracle::model::Reading, 1: bool} Rules {0: u64}
+    Refused {0: String} Settled {0: Vec<Result<checkers::oracle::model::Seal, String>>} Sealed {0: Box<checkers::oracle::model::Seal>} Epoch {0:
+    Vec<checkers::oracle::model::Seal>, 1: Vec<(String, String)>} Approved {0: usize} Pending {0: Vec<String>, 1: usize} Deferred {0: Vec<String>, 1: u64}
+    Epochs {0: Vec<Vec<checkers::oracle::model::Seal>>, 1: Vec<(String, String)>});
+calls!(checkers::oracle::book: quorum(usize) -> usize);
+items!(checkers::oracle::book: Answered Applied Block Book quorum);
+builds!(Answered: signer: Key, nonce: checkers::oracle::entry::Nonce, answer: Answer, index: u64, duplicate: bool, let_in: bool);
+implements!(Answered: Clone, Debug, PartialEq, Send, Sync);
+builds!(checkers::oracle::book::Applied: answers: Vec<Answered>, asked: Vec<checkers::oracle::entry::Action>, booked: Vec<(u64,
+    checkers::oracle::model::Statement)>, seals: Vec<checkers::oracle::digest::Hash>, attested: Vec<Option<&'static str>>, certified: Vec<u64>, overtaken: u64,
+    reached: Vec<&'static str>);
+implements!(checkers::oracle::book::Applied: Clone, Debug, Default, PartialEq, Send, Sync);
+builds!(checkers::oracle::book::Block: header: String, digest: checkers::oracle::digest::Hash, seals: Vec<checkers::oracle::digest::Hash>, voters: Vec<Vec<(u64,
+    Option<Key>)>>, signers: BTreeSet<u64>, certified: bool);
+calls!(checkers::oracle::book::Block: has_quorum(&checkers::oracle::book::Block) -> bool);
+implements!(checkers::oracle::book::Block: Clone, Debug, Send, Sync);
+calls!(checkers::oracle::book::Book: membership(&mut checkers::oracle::book::Book, Vec<BTreeSet<u64>>) -> (), apply(&mut checkers::oracle::book::Book, u64,
+    &[u8], checkers::oracle::digest::Hash) -> checkers::oracle::book::Applied, rules_changed_since(&checkers::oracle::book::Book, u64) -> bool,
+    configs(&checkers::oracle::book::Book) -> &[BTreeSet<u64>], nonces(&checkers::oracle::book::Book) -> _, booked(&checkers::oracle::book::Book) -> _,
+    versions(&checkers::oracle::book::Book, &str, u64) -> &[checkers::oracle::digest::Hash], metadata(&checkers::oracle::book::Book, &str) -> _,
+    type_of(&checkers::oracle::book::Book, &str) -> Option<&str>, time(&checkers::oracle::book::Book, u64) -> u64);
+implements!(checkers::oracle::book::Book: Clone, Default, Send, Sync);
+reads!(checkers::oracle::book::Book: oracle: Oracle, cluster: Option<checkers::oracle::digest::Hash>, now: u64, parties: Parties, unconsented: Vec<String>,
+    all_keys: BTreeSet<(u64, Key)>, booked_last: BTreeMap<String, u64>, blocks: BTreeMap<u64, checkers::oracle::book::Block>, markets:
+    checkers::oracle::market::results::Results);
+items!(checkers::oracle::by_epoch: ByEpoch);
+items!(checkers::oracle::comparison: Comparison Difference FirstAnswer Kind Payload);
+builds!(checkers::oracle::comparison::Difference: index: u64, kind: checkers::oracle::comparison::Kind, what: String);
+implements!(checkers::oracle::comparison::Difference: Clone, Debug, Eq, PartialEq, Send, Sync);
+builds!(FirstAnswer: nonce: checkers::oracle::entry::Nonce, index: u64, code: Option<String>, words: String, asked: checkers::oracle::entry::Action);
+implements!(FirstAnswer: Clone, Debug, Send, Sync);
+calls!(checkers::oracle::comparison::Kind: checker(checkers::oracle::comparison::Kind) -> &'static str);
+implements!(checkers::oracle::comparison::Kind: Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+variants!(checkers::oracle::comparison::Kind: Result {} Authority {} Once {} Certificate {});
+implements!(checkers::oracle::comparison::Payload: Clone, Debug, Eq, PartialEq, Send, Sync);
+variants!(checkers::oracle::comparison::Payload: Blank {} App {0: Bytes} Membership {0: Vec<BTreeSet<u64>>});
+calls!(checkers::oracle::digest: digest(&str, &[u8]) -> checkers::oracle::digest::Hash, root(&[checkers::oracle::digest::Hash]) ->
+    checkers::oracle::digest::Hash, node(&checkers::oracle::digest::Hash, &checkers::oracle::digest::Hash) -> checkers::oracle::digest::Hash, verifies(&Key,
+    &[u8], &[u8; 64]) -> bool, base64url(&[u8]) -> String, from_base64url(&str) -> Option<Vec<u8>>, thumbprint(&Key) -> String, protected(&Key, &str) -> String,
+    signs_header(&Key, &str, &[u8; 64]) -> bool, hex(&[u8]) -> String, statement(u64, u64, &checkers::oracle::model::Statement) ->
+    checkers::oracle::digest::Hash, seal(&checkers::oracle::digest::Hash, &checkers::oracle::digest::Hash, &checkers::oracle::digest::Hash,
+    &checkers::oracle::model::Seal, &[Key]) -> checkers::oracle::digest::Hash, terms(&checkers::oracle::model::Terms, u64) -> checkers::oracle::digest::Hash,
+    voters(&[Vec<(u64, Option<Key>)>]) -> checkers::oracle::digest::Hash);
+constants!(checkers::oracle::digest: TYP_BLOCK: &str);
+items!(checkers::oracle::digest: Hash Key TYP_BLOCK base64url digest from_base64url hex node protected root seal signs_header statement terms thumbprint
+    verifies voters);
+calls!(checkers::oracle::entry: decode(&[u8]) -> Option<checkers::oracle::entry::Entry>);
+items!(checkers::oracle::entry: Action Allowance Attestation Body Entry Envelope Genesis Key Nonce Record Run Settlement decode);
+implements!(checkers::oracle::entry::Action: Clone, Debug, Eq, PartialEq, Send, Sync);
+variants!(checkers::oracle::entry::Action: UpsertAsset {asset: String, kind: Option<String>, rule: Option<[Option<String>; 2]>, metadata: BTreeMap<String,
+    String>, valid_from: Option<u64>} AddContract {terms: checkers::oracle::model::Terms, status: String, priority: i64} ChangeContract {contract: String,
+    change: String, valid_from: Option<u64>} SetMeritOrder {asset: String, contracts: Vec<String>, valid_from: Option<u64>} Settle {settlements:
+    Vec<checkers::oracle::entry::Settlement>} SetTotals {totals: Vec<checkers::oracle::entry::Settlement>, flows: Option<Vec<Option<String>>>} Seal {asset:
+    String, epoch: u64} Correct {asset: String, epoch: u64} SealEpoch {epoch: u64, under: Option<String>} SealEpochs {first: u64, last: u64} SetAuditRule
+    {asset: String, approvals: u64, auditors: Vec<Key>} Approve {asset: String, epoch: u64} RegisterNode {node: u64, key: Key, peer: Option<String>} RevokeNode
+    {node: u64} PromoteNode {node: u64} AddRoster {roster: checkers::oracle::digest::Hash, meters: Vec<String>} SettleRoster {roster:
+    checkers::oracle::digest::Hash, epoch: u64, label: String, rows: Vec<(u32, i64, i64)>, totals: bool} UpdateReading {meter: String, time: Option<u64>,
+    reading: i64, stage: bool} KnowRules {node: u64, rules: u64} AdoptRules {rules: u64} Batch {items: Vec<checkers::oracle::entry::Action>} Propose {terms:
+    checkers::oracle::model::Terms, priority: i64, notice: u64} Confirm {contract: String, terms: checkers::oracle::digest::Hash} Access {0: AccessChange}
+    Endorse {voters: Vec<(u64, Option<Key>)>, admins: Vec<Key>} SetDirection {meter: String, fed_in: bool} Exchange {meter: String, time: Option<u64>, reading:
+    i64} Allow {0: Vec<checkers::oracle::entry::Allowance>} Cosign {0: checkers::oracle::digest::Hash} Record {0: String, 1: checkers::oracle::entry::Record}
+    Market {0: MarketAction} Replace {0: checkers::oracle::versions::Replacement});
+implements!(checkers::oracle::entry::Allowance: Clone, Debug, Eq, PartialEq, Send, Sync);
+builds!(checkers::oracle::entry::Attestation: node: u64, index: u64, header: [u8; 32], signature: [u8; 64]);
+implements!(checkers::oracle::entry::Attestation: Clone, Debug, Eq, PartialEq, Send, Sync);
+implements!(checkers::oracle::entry::Body: Clone, Debug, Eq, PartialEq, Send, Sync);
+variants!(checkers::oracle::entry::Body: Genesis {0: checkers::oracle::entry::Genesis} Envelopes {0: Vec<checkers::oracle::entry::Envelope>} Attestations {0:
+    Vec<checkers::oracle::entry::Attestation>} Tick {} Jump {} EmptyBlock {});
+builds!(checkers::oracle::entry::Entry: at: u64, body: checkers::oracle::entry::Body);
+implements!(checkers::oracle::entry::Entry: Clone, Debug, Eq, PartialEq, Send, Sync);
+builds!(checkers::oracle::entry::Envelope: signer: Key, nonce: checkers::oracle::entry::Nonce, not_after: u64, action: checkers::oracle::entry::Action,
+    action_bytes: Vec<u8>, newer: bool, signed: Vec<u8>, signature: [u8; 64]);
+implements!(checkers::oracle::entry::Envelope: Clone, Debug, Eq, PartialEq, Send, Sync);
+builds!(checkers::oracle::entry::Genesis: bytes: Vec<u8>, epoch_ms: u64, nodes: Vec<(u64, Key)>, admins: Vec<Key>, gateways: Vec<Key>, development: bool, joint:
+    bool, rules: u64);
+implements!(checkers::oracle::entry::Genesis: Clone, Debug, Eq, PartialEq, Send, Sync);
+implements!(checkers::oracle::entry::Record: Clone, Debug, Eq, PartialEq, Send, Sync);
+variants!(checkers::oracle::entry::Record: Document {name: String, version: u64, valid_from: u64, bytes: usize} Run {0: checkers::oracle::entry::Run});
+implements!(checkers::oracle::entry::Run: Clone, Debug, Eq, PartialEq, Send, Sync);
+builds!(checkers::oracle::entry::Settlement: meter: String, epoch: u64, consumption: i64, label: String, co2eq: i64, autoseal: Option<u64>);
+implements!(checkers::oracle::entry::Settlement: Clone, Debug, Eq, PartialEq, Send, Sync);
+items!(checkers::oracle::grant: AccessChange Grant Policy Scope);
+implements!(AccessChange: Clone, Debug, Eq, PartialEq, Send, Sync);
+variants!(AccessChange: Grant {0: checkers::oracle::grant::Grant} Revoke {0: checkers::oracle::grant::Grant} SetAdmins {0: Vec<Key>} ReplaceKey {0: Key, 1:
+    Option<Key>} SetPolicy {0: checkers::oracle::grant::Policy} SetLimits {0: Option<Key>, 1: bool, 2: Vec<(String, u64)>} Withdraw {0:
+    checkers::oracle::digest::Hash});
+builds!(checkers::oracle::grant::Grant: key: Key, role: String, scope: checkers::oracle::grant::Scope);
+implements!(checkers::oracle::grant::Grant: Clone, Debug, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+builds!(checkers::oracle::grant::Policy: auto: bool, grace: u64, window: u64);
+implements!(checkers::oracle::grant::Policy: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+calls!(checkers::oracle::grant::Scope: includes(&checkers::oracle::grant::Scope, &checkers::oracle::grant::Scope) -> bool);
+implements!(checkers::oracle::grant::Scope: Clone, Debug, Display, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+variants!(checkers::oracle::grant::Scope: All {} Prefix {0: String} Asset {0: String});
+calls!(checkers::oracle::invariants: check(&checkers::oracle::book::Book) -> Vec<(&'static str, String)>);
+items!(checkers::oracle::invariants: check);
+calls!(checkers::oracle::laws: check(&checkers::oracle::allocation::Community, &[i128], fn(&checkers::oracle::allocation::Community) -> Vec<i128>) -> Vec<(u8,
+    String)>);
+items!(checkers::oracle::laws: check);
+items!(checkers::oracle::market: results);
+items!(checkers::oracle::market::results: Accepted Results SealedEpoch Trade);
+builds!(checkers::oracle::market::results::Accepted: placed: checkers::oracle::orders::Placed, at: u64, terms: Option<checkers::oracle::orders::MarketTerms>);
+implements!(checkers::oracle::market::results::Accepted: Clone, Debug, Send, Sync);
+implements!(checkers::oracle::market::results::Results: Clone, Debug, Default, Send, Sync);
+reads!(checkers::oracle::market::results::Results: accepted: Vec<checkers::oracle::market::results::Accepted>, clearings:
+    Vec<checkers::oracle::orders::Clearing>, sealed: Vec<SealedEpoch>);
+builds!(SealedEpoch: epoch: u64, block: u64, contracts_back_fills: bool, statements: Vec<checkers::oracle::model::Statement>, imbalances: BTreeMap<String,
+    Filled>, contracts: Vec<checkers::oracle::market::results::Trade>, links: BTreeSet<(String, String)>);
+implements!(SealedEpoch: Clone, Debug, Send, Sync);
+builds!(checkers::oracle::market::results::Trade: id: String, owner: String, partner: String, owner_sells: bool, is_firm: bool, without_market:
+    Option<checkers::oracle::allocation::Mix>);
+implements!(checkers::oracle::market::results::Trade: Clone, Debug, Send, Sync);
+constants!(checkers::oracle::model: ROOT: &str);
+items!(checkers::oracle::model: Contract Oracle ROOT Reading Refused Rule Rules Seal Sealed Served Statement Terms);
+calls!(checkers::oracle::model::Contract: status(&checkers::oracle::model::Contract, u64) -> &str, is_valid(&checkers::oracle::model::Contract, u64) -> bool,
+    terms_in(&checkers::oracle::model::Contract, u64) -> &checkers::oracle::model::Terms);
+implements!(checkers::oracle::model::Contract: Clone, Debug, Send, Sync);
+reads!(checkers::oracle::model::Contract: terms: checkers::oracle::model::Terms, age: u64, priority: checkers::oracle::by_epoch::ByEpoch<i64>);
+calls!(Oracle: of_epoch(&Oracle, u64) -> _, journal(&Oracle, &str, u64) -> Vec<checkers::oracle::model::Statement>, unsealed(&Oracle, &str, u64) ->
+    Vec<checkers::oracle::model::Statement>, is_open(&Oracle, &str, u64) -> bool, balanced(&Oracle, &str) -> i128, settle(&mut Oracle, &str, u64, i128, i128,
+    &str) -> (), seal(&mut Oracle, &str, u64) -> Result<checkers::oracle::model::Seal, Refused>, correct(&mut Oracle, &str, u64) ->
+    Result<checkers::oracle::model::Seal, Refused>, seal_epoch(&mut Oracle, u64, Option<&str>) -> Result<checkers::oracle::model::Sealed, Refused>,
+    rules_of(&Oracle, u64) -> checkers::oracle::model::Rules, rule(&Oracle, &str, u64) -> checkers::oracle::model::Rule, upstreams(&Oracle, &str, u64) ->
+    (String, String), downstream(&Oracle, &str, u64) -> Vec<String>, known(&Oracle, &str) -> bool, name(&mut Oracle, &str) -> (), after_sealed(&Oracle, &str) ->
+    u64, after_booked(&Oracle, &str) -> u64, rule_from(&Oracle, &str, Option<u64>) -> u64, upsert(&mut Oracle, &str, checkers::oracle::model::Rule, u64) ->
+    Result<(), Refused>, add_contract(&mut Oracle, checkers::oracle::model::Terms, &str, i64) -> Result<u64, Refused>, change_contract(&mut Oracle, &str, &str,
+    Option<u64>) -> Result<u64, Refused>, set_merit_order(&mut Oracle, &str, &[String], Option<u64>) -> Result<u64, Refused>, merit_order(&Oracle, &str, u64) ->
+    Vec<&checkers::oracle::model::Contract>, ppa(&Oracle, &str) -> Option<&checkers::oracle::model::Contract>);
+implements!(Oracle: Clone, Default, Send, Sync);
+reads!(Oracle: in_force: checkers::oracle::model::Rules, clock: (u64, u64), assets: BTreeSet<String>, rules: BTreeMap<String,
+    checkers::oracle::by_epoch::ByEpoch<checkers::oracle::model::Rule>>, contracts: BTreeMap<String, checkers::oracle::model::Contract>, rosters: BTreeMap<[u8;
+    32], Vec<String>>, statements: Vec<checkers::oracle::model::Statement>, seals: Vec<checkers::oracle::model::Seal>, audit: BTreeMap<String, (usize,
+    BTreeSet<String>)>, approvals: BTreeSet<(String, u64, String)>);
+builds!(checkers::oracle::model::Reading: time: u64, value: i128, totals: [i128; 2], energy: i128, co2: i128, stage: bool);
+implements!(checkers::oracle::model::Reading: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
+builds!(checkers::oracle::model::Rule: from: Option<String>, to: Option<String>);
+calls!(checkers::oracle::model::Rule: names(&checkers::oracle::model::Rule) -> _);
+implements!(checkers::oracle::model::Rule: Clone, Debug, Default, Send, Sync);
+implements!(checkers::oracle::model::Rules: Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+variants!(checkers::oracle::model::Rules: One {} Two {} Three {} Four {} Five {});
+builds!(checkers::oracle::model::Seal: asset: String, epoch: u64, version: usize, watermark: usize, residual: i128, position: i128, standing: Option<i128>,
+    energy_in: i128, energy_out: i128, co2_in: i128, co2_out: i128, upstream_from: String, upstream_to: String, contracts: Vec<checkers::oracle::model::Served>,
+    approvals: Vec<String>, booked: usize);
+implements!(checkers::oracle::model::Seal: Clone, Debug, Default, PartialEq, Send, Sync);
+builds!(checkers::oracle::model::Served: contract: String, energy: i128, total: Option<i128>, reason: Option<&'static str>);
+implements!(checkers::oracle::model::Served: Clone, Debug, PartialEq, Send, Sync);
+builds!(checkers::oracle::model::Statement: from: String, to: String, epoch: u64, energy: i128, co2: i128, back: bool, kind: &'static str, label: String, meter:
+    Option<String>, closing: Option<String>, contract: Option<String>, value: Option<i128>);
+calls!(checkers::oracle::model::Statement: counts(&checkers::oracle::model::Statement) -> (&str, &str, i128, i128));
+implements!(checkers::oracle::model::Statement: Clone, Debug, Display, PartialEq, Send, Sync);
+builds!(checkers::oracle::model::Terms: id: String, asset: String, partner: String, direction: String, delivery: String, share: Option<u64>, energy: i64,
+    load_min: i64, load_max: Option<i64>, energy_total: Option<i64>, valid_from: Option<u64>, valid_until: Option<u64>, price: i64);
+implements!(checkers::oracle::model::Terms: Clone, Debug, Eq, PartialEq, Send, Sync);
+items!(checkers::oracle::orders: Clearing Filled MarketAction MarketTerms Order Placed Position TRADED);
+builds!(checkers::oracle::orders::Clearing: market: String, epoch: u64, block: u64, terms: checkers::oracle::orders::MarketTerms, gate_at: u64, cleared_at: u64,
+    price: Option<i128>, volume: i128, surplus: i128, positions: Vec<checkers::oracle::orders::Position>);
+implements!(checkers::oracle::orders::Clearing: Clone, Debug, Display, Eq, PartialEq, Send, Sync);
+builds!(Filled: energy: i128, payment: i128);
+implements!(Filled: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
+implements!(MarketAction: Clone, Debug, Eq, PartialEq, Send, Sync);
+variants!(MarketAction: SetTerms {0: String, 1: Option<checkers::oracle::orders::MarketTerms>} Admit {0: String, 1: Vec<String>} Suspend {0: String, 1:
+    Vec<String>} SetOrders {0: Vec<checkers::oracle::orders::Placed>});
+builds!(checkers::oracle::orders::MarketTerms: kind: String, price_rule: String, k: u64, gate: u64, horizon: u64, max_energy: i128, min_price: i128, max_price:
+    i128, imbalance_buy: i128, imbalance_sell: i128);
+implements!(checkers::oracle::orders::MarketTerms: Clone, Debug, Eq, PartialEq, Send, Sync);
+builds!(checkers::oracle::orders::Order: is_bid: bool, energy: i128, price: i128);
+calls!(checkers::oracle::orders::Order: to_json(&checkers::oracle::orders::Order) -> serde_json::Value);
+implements!(checkers::oracle::orders::Order: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+builds!(checkers::oracle::orders::Placed: market: String, asset: String, epoch: u64, revision: u64, orders: Vec<checkers::oracle::orders::Order>);
+implements!(checkers::oracle::orders::Placed: Clone, Debug, Display, Eq, PartialEq, Send, Sync);
+builds!(checkers::oracle::orders::Position: placed: checkers::oracle::orders::Placed, results: Vec<Filled>, bought: i128, payment: i128);
+implements!(checkers::oracle::orders::Position: Clone, Debug, Eq, PartialEq, Send, Sync);
+items!(checkers::oracle::parties: Parties);
+calls!(Parties: holds(&Parties, &Key, &str, &checkers::oracle::grant::Scope) -> bool, has_grants(&Parties, &Key) -> bool, has_rights(&Parties, &Key) -> bool);
+implements!(Parties: Clone, Debug, Default, Send, Sync);
+reads!(Parties: joint: bool, admins: BTreeSet<Key>, grants: BTreeSet<checkers::oracle::grant::Grant>, revoked: BTreeSet<Key>);
+calls!(checkers::oracle::proof: verify(&serde_json::Value, &[(u64, Key)]) -> Result<Proven, String>);
+items!(checkers::oracle::proof: Proven verify);
+builds!(Proven: digest: checkers::oracle::digest::Hash, header: String, signers: BTreeSet<u64>);
+implements!(Proven: Clone, Debug, Eq, PartialEq, Send, Sync);
+calls!(checkers::oracle::quantities: allocate(&checkers::oracle::allocation::Community) -> Vec<checkers::oracle::allocation::Delivered>);
+items!(checkers::oracle::quantities: allocate);
+items!(checkers::oracle::subject: Applied EnvelopeResult Subject);
+items!(checkers::oracle::versions: Replacement);
+implements!(checkers::oracle::versions::Replacement: Clone, Debug, Eq, PartialEq, Send, Sync);
+items!(checkers::services: Findings audit billing bills events forward readings);
+implements!(Findings: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+reads!(Findings: violations: Vec<(u64, String)>, compared: u64);
+calls!(checkers::services::audit: check(&Services, &BTreeMap<u64, checkers::oracle::comparison::Payload>, &checkers::oracle::book::Book) -> Findings);
+items!(checkers::services::audit: check);
+calls!(checkers::services::billing: check(&Services, &checkers::oracle::book::Book) -> Findings);
+items!(checkers::services::billing: check);
+calls!(checkers::services::bills: check(&Services, &checkers::oracle::book::Book) -> Findings);
+items!(checkers::services::bills: check);
+calls!(checkers::services::events: check(&Services, &checkers::oracle::book::Book) -> Findings);
+items!(checkers::services::events: check);
+calls!(checkers::services::forward: check(&Services, &checkers::oracle::book::Book) -> Findings);
+items!(checkers::services::forward: check);
+calls!(checkers::services::readings: check(&checkers::history::History, &checkers::oracle::book::Book) -> Findings);
+items!(checkers::services::readings: check);
+items!(checkers::signatures: attestation certificates chains tokens);
+items!(checkers::signatures::attestation: Attestations);
+calls!(Attestations: new(BTreeSet<u64>) -> Attestations, distrust_disks(&mut Attestations) -> (), distrust_signer(&mut Attestations, u64) -> (), take_found(&mut
+    Attestations) -> Vec<Finding>, on_disk(&mut Attestations, u64, u64, (u64, checkers::oracle::digest::Hash), Option<u64>) -> (), had(&mut Attestations, u64,
+    u64) -> (), applied(&mut Attestations, u64, Option<u64>, u64) -> (), entry(&mut Attestations, &[u8], Option<u64>) -> (), tokens(&Attestations,
+    &checkers::history::History) -> Vec<(u64, Finding)>, uncomputed(&Attestations, &checkers::history::History) -> Vec<(u64, Finding)>, idle(&Attestations,
+    &checkers::history::History, fn(u64) -> Option<u64>) -> Vec<Finding>, check(&Attestations, &checkers::oracle::book::Book) -> Vec<Finding>);
+implements!(Attestations: Clone, Debug, Default, Send, Sync);
+items!(checkers::signatures::certificates: check);
+items!(checkers::signatures::chains: Chains);
+calls!(Chains: add(&mut Chains, u64, checkers::oracle::digest::Hash, checkers::oracle::digest::Hash) -> (), signed(&mut Chains, u64,
+    checkers::oracle::digest::Hash) -> Option<Finding>, certified(&mut Chains, checkers::oracle::digest::Hash) -> Option<Finding>, has_signed(&Chains, u64,
+    checkers::oracle::digest::Hash) -> bool, signatures(&Chains) -> u64);
+implements!(Chains: Debug, Default, Send, Sync);
+calls!(checkers::signatures::tokens: check(&checkers::history::History, &checkers::oracle::book::Book) -> Vec<String>);
+items!(checkers::signatures::tokens: check);
+items!(checkers::storage: archive failstop retention);
+calls!(checkers::storage::archive: wanting(&str) -> Option<&str>, at_rest(u64, &(dyn DiskView), &BTreeMap<String, checkers::oracle::digest::Hash>) ->
+    Vec<String>, tables(&BTreeMap<&str, &Bytes>, &checkers::oracle::book::Book, fn(&Bytes) -> Result<Vec<serde_json::Value>, String>) -> Vec<String>);
+items!(checkers::storage::archive: at_rest tables wanting);
+calls!(checkers::storage::failstop: stopped(u64, bool, &str) -> Option<String>);
+items!(checkers::storage::failstop: Damaged FailStop stopped);
+calls!(Damaged: look(&mut Damaged, u64, &(dyn DiskView), bool) -> Option<String>);
+implements!(Damaged: Clone, Debug, Default, Send, Sync);
+calls!(FailStop: look(&mut FailStop, u64, u64, bool, bool) -> Option<String>);
+implements!(FailStop: Clone, Debug, Default, Send, Sync);
+calls!(checkers::storage::retention: of_newest_snapshot(&(dyn DiskView)) -> Vec<String>, left_alone(u64, &(dyn DiskView), u64, u64, u64) -> Option<String>,
+    at_rest(u64, &(dyn DiskView), u64, &[String], &BTreeSet<String>) -> Vec<String>);
+items!(checkers::storage::retention: Retention at_rest left_alone of_newest_snapshot);
+calls!(Retention: taken(&mut Retention, u64, &str) -> (), look(&mut Retention, u64, &(dyn DiskView)) -> Option<String>);
+implements!(Retention: Clone, Debug, Default, Send, Sync);
+items!(checkers::subject: Applied EnvelopeResult Subject);
+builds!(checkers::subject::Applied: answers: Vec<checkers::subject::EnvelopeResult>, booked: Vec<(u64, checkers::oracle::model::Statement)>, seals:
+    Vec<checkers::oracle::digest::Hash>, block: Option<String>, attested: Vec<Option<String>>, certified: Vec<u64>);
+implements!(checkers::subject::Applied: Clone, Debug, Default, PartialEq, Send, Sync);
+builds!(checkers::subject::EnvelopeResult: answer: String, duplicate: bool);
+implements!(checkers::subject::EnvelopeResult: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+calls!(checkers::wal: segments(&(dyn DiskView)) -> Vec<(u64, Vec<checkers::wal::Record>)>, snapshots(&(dyn DiskView)) -> BTreeSet<u64>, snapshot(&(dyn
+    DiskView), u64) -> Option<SnapshotFile>, signed(&(dyn DiskView)) -> Option<(u64, [u8; 32])>);
+items!(checkers::wal: Changes Directory DiskView Leader LogId Record SnapshotFile Tail Vote segments signed snapshot snapshots);
+implements!(Changes: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+reads!(Changes: records: Vec<checkers::wal::Record>, breaks: Vec<String>);
+builds!(Directory: 0: PathBuf);
+implements!(Directory: Clone, Debug, DiskView, Send, Sync);
+builds!(checkers::wal::Leader: term: u64, node: u64);
+implements!(checkers::wal::Leader: Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+builds!(LogId: leader: checkers::wal::Leader, index: u64);
+implements!(LogId: Clone, Copy, Debug, Default, Display, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+implements!(checkers::wal::Record: Clone, Debug, Eq, PartialEq, Send, Sync);
+variants!(checkers::wal::Record: Checkpoint {vote: Option<Vote>, purged: Option<LogId>, committed: Option<LogId>} Vote {0: Vote} Entry {0: LogId, 1:
+    checkers::oracle::comparison::Payload} Truncate {0: Option<LogId>} Committed {0: LogId} Purge {0: LogId});
+builds!(SnapshotFile: index: u64, membership: Option<(Option<u64>, Vec<BTreeSet<u64>>)>, body: Bytes);
+implements!(SnapshotFile: Clone, Debug, Eq, PartialEq, Send, Sync);
+calls!(Tail: news(&mut Tail, &(dyn DiskView)) -> Changes);
+implements!(Tail: Clone, Debug, Default, Send, Sync);
+calls!(checkers::wording: counted(u64, &str) -> String, nodes(Vec<&'_ u64>) -> String, voters(&[BTreeSet<u64>]) -> String, short(&str) -> &str, seal(&str, u64,
+    u64) -> String, json(&serde_json::Value) -> String, difference(&serde_json::Value, &serde_json::Value) -> String);
+items!(checkers::wording: counted difference json list nodes or_none seal short voters);
 constants!(data: WEEK: &str);
 items!(data: WEEK);
 calls!(deal: apportion(i64, &[i64], u64, &mut Vec<i64>) -> (), splitmix64(u64) -> u64, allocate(&deal::Network, &Values) -> Result<Vec<Delivered>, InputError>,
@@ -2900,6 +3379,343 @@ implements!(Image: Send, Sync);
 awaits!(Owner: of(Arc<(dyn Disk)>) -> std::io::Result<Option<Owner>>);
 builds!(Owner: group: [u8; 32], node: u64, disk: Option<u128>);
 implements!(Owner: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+items!(sim: case chaos commands community env examples faults harness mutants program support tools workload);
+calls!(sim::case: load(&Path) -> Result<Case, CaseError>, parse(&str, &str) -> Result<Case, CaseError>);
+items!(sim::case: Case CaseError Expect expect load parse report);
+builds!(Case: title: String, about: String, seed: u64, nodes: u64, clients: u64, duration_ms: u64, rough: bool, drawn: bool, lying_disks: bool, parties: bool,
+    corrupt: BTreeMap<u64, ByzantineConfig>, mix: Mix, mute: BTreeSet<String>, steps: Vec<(u64, Fault)>, expect: Vec<Expect>);
+calls!(Case: founders(u64) -> u64, of_seed(u64, u64, u64) -> Case, of_parties(u64, Option<u64>, u64) -> Case, unmet(&Case, &sim::case::report::Report) ->
+    Vec<String>, judge(&Case, &sim::case::report::Report) -> Vec<(String, Result<(), String>)>, programs(&Case) -> _, to_toml(&Case) -> String, run(&Case) ->
+    std::io::Result<sim::case::report::Report>);
+implements!(Case: Clone, Debug, Default, PartialEq, Send, Sync);
+builds!(CaseError: file: String, line: usize, what: String);
+implements!(CaseError: Clone, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
+calls!(Expect: read(&str, u64, &(dyn Fn(u64) -> bool)) -> Result<Expect, String>, begins_ms(&Expect) -> u64, broken(&Expect) -> Option<&str>, judge(&Expect,
+    &Case, &sim::case::report::Report) -> Result<(), String>);
+implements!(Expect: Clone, Debug, Display, Eq, PartialEq, Send, Sync);
+variants!(Expect: Promises {} Breaks {0: String} NothingLost {} Agreement {} Certified {} Leader {0: u64} MinorityRefuses {} Acknowledges {node: u64, yes: bool,
+    from_ms: u64, to_ms: u64} Answers {0: u64, 1: u64} Alarm {0: u64} Stops {0: u64} CatchesUp {0: u64, 1: u64} Leads {0: u64, 1: u64} AtLeast {0: u64, 1:
+    String} AtMost {0: u64, 1: String} WritesResume {0: u64} Refuses {0: u64, 1: u64} Community {0: Box<CommunityExpectation>} Program {0: Box<ProgramSpec>}
+    CertificatesWithin {0: u64});
+constants!(sim::case::expect: SENTENCES: [&str; 15]);
+items!(sim::case::expect: CommunityExpectation Expect SENTENCES);
+implements!(CommunityExpectation: Clone, Debug, Eq, PartialEq, Send, Sync);
+items!(sim::case::report: Report);
+builds!(sim::case::report::Report: seed: u64, ok: bool, trace: String, events: u64, virtual_s: f64, wall_s: f64, violations: Vec<checkers::Violation>, counts:
+    BTreeMap<&'static str, u64>, story: Vec<(u64, String)>, reached: BTreeMap<&'static str, u64>, faults: BTreeMap<&'static str, u64>, bugs: BTreeMap<&'static
+    str, u64>, timeline: Timeline, recent: Vec<String>);
+calls!(sim::case::report::Report: new(u64, &World) -> sim::case::report::Report, count(&mut sim::case::report::Report, &'static str, u64) -> (),
+    programs(&sim::case::report::Report) -> _, finish(&mut sim::case::report::Report, sim::support::trace::Summary, f64) -> (),
+    to_text(&sim::case::report::Report) -> String);
+implements!(sim::case::report::Report: Clone, Debug, Send, Serialize, Sync);
+calls!(sim::chaos: main(&sim::chaos::Options) -> std::io::Result<bool>);
+items!(sim::chaos: Options main);
+implements!(sim::chaos::Options: Clone, Debug, Send, Sync);
+calls!(sim::commands: can_write(Option<&Path>) -> std::io::Result<()>, run(&RunArgs) -> std::io::Result<bool>, raft(&SeedArgs) -> std::io::Result<bool>,
+    disaster(&DisasterArgs) -> std::io::Result<bool>, mutants(&sim::mutants::Options) -> std::io::Result<bool>, explore(&ExploreArgs) -> std::io::Result<bool>,
+    shrink(&ShrinkArgs) -> std::io::Result<bool>, replay(&ReplayArgs) -> std::io::Result<bool>, scenario(&ScenarioArgs) -> std::io::Result<bool>,
+    bench(&BenchArgs) -> std::io::Result<bool>);
+items!(sim::commands: DisasterArgs ReplayArgs RunArgs ScenarioArgs SeedArgs bench can_write disaster explore mutants raft replay run scenario shrink);
+builds!(DisasterArgs: seed: u64, nodes: Option<u64>, virtual_s: u64, output: OutputArgs);
+implements!(DisasterArgs: Clone, Debug, Send, Sync);
+builds!(ReplayArgs: file: PathBuf, plant: Option<String>, html: Option<PathBuf>, output: OutputArgs, community: sim::community::Options);
+implements!(ReplayArgs: Clone, Debug, Send, Sync);
+builds!(RunArgs: seed: SeedArgs, joiner: bool, parties: bool, plant: Option<String>, html: Option<PathBuf>);
+implements!(RunArgs: Clone, Debug, Send, Sync);
+builds!(ScenarioArgs: files: Vec<PathBuf>, json: bool, html: Option<PathBuf>, community: sim::community::Options);
+implements!(ScenarioArgs: Clone, Debug, Send, Sync);
+builds!(SeedArgs: seed: u64, nodes: Option<u64>, virtual_s: u64, calm: bool, lying_disks: bool, output: OutputArgs);
+implements!(SeedArgs: Clone, Debug, Send, Sync);
+calls!(sim::community: execute(&Path, &sim::community::Options, &Output<'_>) -> std::io::Result<bool>, is_scenario(&Path) -> bool, load(&Path, Overrides) ->
+    Result<Scenario, CaseError>);
+items!(sim::community: Options Output Overrides Scenario execute is_scenario load sweep);
+builds!(sim::community::Options: overrides: Overrides, out: Option<PathBuf>);
+implements!(sim::community::Options: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+builds!(Output: args: &'_ OutputArgs, html: Option<&'_ Path>, is_replay: bool);
+implements!(Output: Send, Sync);
+builds!(Overrides: seed: Option<u64>, nodes: Option<u64>, grace: Option<u64>);
+implements!(Overrides: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
+implements!(Scenario: Clone, Send, Sync);
+calls!(sim::community::sweep: run(&SweepArgs) -> std::io::Result<bool>);
+items!(sim::community::sweep: SweepArgs run);
+builds!(SweepArgs: file: PathBuf, seeds: Option<Range<u64>>, nodes: Vec<u64>, grace: Vec<u64>, jobs: u64, limit_s: u64, out: Option<PathBuf>);
+implements!(SweepArgs: Clone, Debug, Send, Sync);
+items!(sim::env: clock disk entropy host network world);
+constants!(sim::env::clock: EPOCH_MS: u64);
+items!(sim::env::clock: EPOCH_MS Time WallClock);
+calls!(Time: now_ms(&Time) -> u64, real() -> Time);
+implements!(Time: Clone, Debug, Default, Send, Sync);
+calls!(WallClock: new(Time, i64, i64) -> WallClock, now_ms(&WallClock) -> u64, jump(&WallClock, i64) -> ());
+implements!(WallClock: Clock, Clone, Debug, Send, Sync);
+items!(sim::env::disk: Damage DiskFaults FaultStats Loss Mount SimDisk);
+implements!(Damage: Clone, Copy, Debug, Display, Eq, PartialEq, Send, Sync);
+variants!(Damage: Flip {at: u64, bit: u8} Cut {at: u64} Lose {});
+builds!(DiskFaults: sync_ms: RangeInclusive<u64>, read_ms: RangeInclusive<u64>, slow_sync: PerMillion, slow_sync_ms: RangeInclusive<u64>, hangs_ms: u64,
+    sync_error: PerMillion, misdirected: PerMillion, capacity: Option<u64>, lies: bool);
+implements!(DiskFaults: Clone, Debug, Default, Send, Sync);
+builds!(FaultStats: unsynced: Vec<Box<str>>, full: u64, astray: u64);
+implements!(FaultStats: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+implements!(Mount: Clone, Disk, Send, Sync);
+calls!(SimDisk: durable_version(&SimDisk) -> u64, new(Rng) -> SimDisk, mount(&SimDisk) -> Mount, unmount(&SimDisk) -> (), crash(&SimDisk, Loss) -> (),
+    wipe(&SimDisk) -> (), copy_of(&SimDisk, &SimDisk) -> (), change(&SimDisk, fn(&mut DiskFaults) -> ()) -> (), faults(&SimDisk) -> DiskFaults,
+    fail_next_sync(&SimDisk) -> (), fail_next_sync_beside(&SimDisk, &str) -> (), set_trap(&SimDisk, &str) -> (), sprung(&SimDisk) -> Option<Box<str>>,
+    disarm_faults(&SimDisk) -> (), sync_failed(&SimDisk) -> bool, fault_was_hit(&SimDisk) -> bool, fault_stats(&SimDisk) -> FaultStats, rot(&SimDisk, &str, u64,
+    u8) -> bool, spoil(&SimDisk, &str, u64) -> bool, harm(&SimDisk, &str, Damage) -> bool, settled(&SimDisk, &str) -> Option<Bytes>, files(&SimDisk) ->
+    Vec<(String, u64)>, work(&SimDisk) -> (u64, u64));
+implements!(SimDisk: Clone, DiskView, Send, Sync);
+items!(sim::env::entropy: SimEntropy);
+calls!(SimEntropy: new(Rng) -> SimEntropy);
+implements!(SimEntropy: Debug, Entropy, Send, Sync);
+calls!(sim::env::host: ip(u64) -> IpAddr);
+constants!(sim::env::host: TICK: Duration, SPINS: &str);
+items!(sim::env::host: Host Machine Program SPINS TICK ip);
+calls!(sim::env::host::Host: new(u64, Origin, u64, SimNet, Time, WallClock, Program) -> sim::env::host::Host, id(&sim::env::host::Host) -> u64,
+    ip(&sim::env::host::Host) -> IpAddr, disk(&sim::env::host::Host) -> &SimDisk, clock(&sim::env::host::Host) -> &WallClock, is_running(&sim::env::host::Host)
+    -> bool, is_awake(&sim::env::host::Host, u64) -> bool, exited(&sim::env::host::Host) -> Option<&Result<(), String>>, set_newer(&mut sim::env::host::Host,
+    bool) -> bool, is_newer(&sim::env::host::Host) -> bool, ask_to_end(&sim::env::host::Host) -> (), start(&mut sim::env::host::Host) -> std::io::Result<()>,
+    run(&mut sim::env::host::Host) -> (), crash(&mut sim::env::host::Host, bool, Option<Loss>) -> (), pause(&mut sim::env::host::Host, u64) -> ());
+builds!(Machine: id: u64, boot: u64, disk: Mount, network: NetHandle, clock: WallClock, entropy: Arc<SimEntropy>, time: Time, stop: Receiver<bool>);
+implements!(Machine: Send, Sync);
+calls!(sim::env::network: draw_quality(&mut Rng) -> Quality);
+items!(sim::env::network: NetHandle Quality SimNet draw_quality);
+implements!(NetHandle: Clone, Network, Send, Sync);
+builds!(Quality: latency_ms: RangeInclusive<u64>, spike: PerMillion, spike_ms: RangeInclusive<u64>, loss: PerMillion, reset: PerMillion, split: PerMillion);
+implements!(Quality: Clone, Debug, Default, Send, Sync);
+calls!(SimNet: new(Rng) -> SimNet, attach(&SimNet, IpAddr, bool) -> NetHandle, crash(&SimNet, IpAddr, bool) -> (), advance(&SimNet, u64) -> (), cut(&SimNet,
+    IpAddr, IpAddr) -> (), cuts_version(&SimNet) -> u64, cuts(&SimNet) -> BTreeSet<(IpAddr, IpAddr)>, heal(&SimNet, fn(IpAddr, IpAddr) -> bool) -> (),
+    restore_quality(&SimNet) -> (), set_quality(&SimNet, IpAddr, IpAddr, Quality) -> (), reset(&SimNet, IpAddr, IpAddr) -> (), lose(&SimNet, IpAddr, IpAddr) ->
+    (), watch(&SimNet, u16, &'static str) -> (), sightings(&SimNet) -> u64, work(&SimNet) -> (u64, u64));
+implements!(SimNet: Clone, Send, Sync);
+constants!(sim::env::world: AMID_CHANGE: &str, CLIENTS: u64);
+items!(sim::env::world: AMID_CHANGE CLIENTS Corruption Setup Stop World);
+builds!(Corruption: node: u64, name: String, content: Bytes);
+implements!(Corruption: Clone, Debug, Send, Sync);
+builds!(Setup: seed: u64, nodes: u64, node: Program, clients: Option<Program>, leader: Rc<(dyn Fn() -> Option<u64>)>, leader_of_change: Rc<(dyn Fn() ->
+    Option<u64>)>, new_key: Rc<(dyn Fn(u64) -> ())>, plan: sim::faults::Plan, rough: bool);
+builds!(Stop: at_ms: u64, node: u64, why: String, disk_fault: bool, livelocked: bool);
+implements!(Stop: Clone, Debug, Send, Sync);
+calls!(World: new(Setup) -> std::io::Result<World>, now_ms(&World) -> u64, quiet_from_ms(&World) -> u64, nodes(&World) -> &[sim::env::host::Host], net(&World)
+    -> &SimNet, story(&World) -> &[(u64, String)], stops(&World) -> &[Stop], corruptions(&World) -> &[Corruption], ended(&World) -> u64, cut_short(&World) ->
+    &[Box<str>], schedule(&mut World, u64, Fault) -> (), clients_done(&World) -> bool, clients_failed(&World) -> Option<String>, step(&mut World) ->
+    std::io::Result<()>);
+calls!(sim::examples: write(&str) -> std::io::Result<bool>);
+items!(sim::examples: write);
+calls!(sim::faults: joiners(&[(u64, Fault)]) -> BTreeSet<u64>);
+constants!(sim::faults: BLINK_MS: u64, HANG_CUT_MS: u64, STALLED_MS: u64, STRAND_MS: u64, STRAND_HEALS_MS: u64);
+items!(sim::faults: BLINK_MS Fault FileKind HANG_CUT_MS LineProperty LinkKind Loss Plan STALLED_MS STRAND_HEALS_MS STRAND_MS duration joiners syntax timeline);
+calls!(Fault: name(&Fault) -> &'static str, nodes(&Fault) -> Vec<u64>, to_step(&Fault, u64) -> String, undone_by(&Fault) -> Option<Fault>, risks(&Fault) ->
+    Option<u64>, crash(u64, Option<Loss>) -> Fault, power_cut(u64, Loss) -> Fault, cuts(&Fault) -> bool, ends(Fault) -> Fault, is_order(&Fault) -> bool);
+implements!(Fault: Clone, Debug, Display, Eq, PartialEq, Send, Sync);
+variants!(Fault: Partition {0: BTreeSet<u64>} OneWay {0: u64, 1: u64} IsolateLeader {} BlinkLeader {0: u64} HangLeader {0: u64} StallFollowers {0: u64}
+    RestartFollower {0: u64} StrandLeader {0: u64} CornerLeader {0: u64} Heal {} Ends {0: Box<Fault>} Reset {0: u64, 1: u64} Lose {0: u64, 1: u64} Crash {node:
+    u64, silent: bool, loss: Option<Loss>} Start {0: u64} Pause {0: u64, 1: u64} FailSync {0: u64} FailFileSync {0: u64} CrashAtFile {0: u64} CrashAtChange {}
+    SlowDisk {0: u64, 1: bool} LateDisk {0: u64, 1: u64} Clock {0: u64, 1: i64} Cut {0: u64, 1: u64} Ring {} Shatter {} Bridge {0: u64} Link {0: u64, 1: u64, 2:
+    LinkKind} SlowNode {0: u64, 1: bool} FullDisk {0: u64, 1: bool} Rot {0: u64} Latent {0: u64} Misdirect {0: u64} DamageArchive {0: u64} EmptyDisk {0: u64}
+    WrongDisk {0: u64, 1: u64} Restart {0: u64} NewerBuild {0: u64, 1: bool} Join {0: u64} Promote {0: u64} Remove {0: u64} RemoveLeader {} RotateKey {0: u64}
+    Transfer {0: u64} Snapshot {0: u64} Undiallable {0: u64} UndiallableLeader {0: u64} Line {0: u64, 1: LineProperty, 2: u64} LoseFile {0: u64, 1: FileKind}
+    ShortenFile {0: u64, 1: FileKind} CrashAtFileKind {0: u64, 1: FileKind} OnLeader {0: Box<Fault>, 1: Option<u64>} HangDisk {0: u64} FailDirSync {0: u64, 1:
+    FileKind} ZeroLogEnd {0: u64} Smooth {} TunnelMtu {0: BTreeSet<u64>, 1: u64} Refuse {0: u64, 1: u64} NoCallBacks {0: u64});
+implements!(FileKind: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+variants!(FileKind: Log {} Snapshot {} Signed {});
+implements!(LineProperty: Clone, Copy, Debug, Display, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+variants!(LineProperty: RoundTrip {} PacketLoss {} Bandwidth {} Mtu {});
+implements!(LinkKind: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+variants!(LinkKind: Good {} Slow {} Lossy {} Breaking {} Delayed {0: u64});
+implements!(Loss: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+variants!(Loss: Nothing {} Everything {} Some {});
+builds!(sim::faults::Plan: steps: Vec<(u64, Fault)>, quiet_from_ms: u64);
+calls!(sim::faults::Plan: blackout(u64, u64, u64) -> sim::faults::Plan, draw(u64, u64, u64) -> sim::faults::Plan, draw_with_operations(u64, u64, u64) ->
+    sim::faults::Plan, add_joiner(&mut sim::faults::Plan, u64, u64) -> (), joiners(&sim::faults::Plan) -> BTreeSet<u64>, orders(&sim::faults::Plan) -> Vec<(u64,
+    Fault)>, damaged(&sim::faults::Plan) -> BTreeSet<u64>, at_risk(&sim::faults::Plan) -> BTreeSet<u64>, finish(&mut sim::faults::Plan, u64) -> ());
+implements!(sim::faults::Plan: Clone, Debug, Default, Send, Sync);
+calls!(sim::faults::duration: read_duration(&str) -> Result<u64, String>, duration(u64) -> String);
+items!(sim::faults::duration: DurationText duration read_duration);
+builds!(DurationText: 0: String);
+implements!(DurationText: Clone, Debug, Default, DeserializeOwned, Eq, PartialEq, Send, Sync);
+calls!(sim::faults::syntax: steps(&[TimedFault]) -> Vec<(u64, Fault)>, names() -> _);
+constants!(sim::faults::syntax: MOST: u64);
+items!(sim::faults::syntax: MOST Step TimedFault names steps);
+builds!(Step: at: DurationText, name: String, node: Option<u64>, nodes: Option<Vec<u64>>, other: Option<u64>, from: Option<u64>, to: Option<u64>, lasts:
+    Option<DurationText>, by: Option<String>, loses: Option<String>);
+calls!(Step: joiners(&Step) -> _, read(&Step, u64, &BTreeSet<u64>) -> Result<Vec<TimedFault>, String>);
+implements!(Step: Clone, Debug, Default, DeserializeOwned, Send, Sync);
+builds!(TimedFault: at_ms: u64, fault: Fault, until_ms: Option<u64>);
+implements!(TimedFault: Clone, Debug, Eq, PartialEq, Send, Sync);
+calls!(sim::faults::timeline: cuts(&[sim::faults::timeline::Event]) -> Vec<Cut>, begin() -> (), end() -> Timeline, note(EventKind) -> (), starts(u64) -> usize,
+    started(&mut usize) -> Vec<(u64, u64)>, sync(u64, bool) -> ());
+items!(sim::faults::timeline: Attempt AttemptResult Cut Event EventKind NodePhase Role Timeline Topology begin cuts end note started starts sync);
+builds!(Attempt: key: String, node: u64, action: String, asked_ms: u64, heard: AttemptResult);
+implements!(Attempt: Clone, Debug, Eq, PartialEq, Send, Sync);
+implements!(AttemptResult: Clone, Debug, Eq, PartialEq, Send, Sync);
+variants!(AttemptResult: Done {} Refused {0: u16, 1: String} Unsure {0: u16} NoResponse {});
+builds!(Cut: lasts: Range<u64>, fault: Fault, leader: Option<u64>);
+implements!(Cut: Clone, Debug, PartialEq, Send, Sync);
+builds!(sim::faults::timeline::Event: at_ms: u64, who: Origin, what: EventKind);
+implements!(sim::faults::timeline::Event: Clone, Debug, PartialEq, Send, Sync);
+implements!(EventKind: Clone, Debug, PartialEq, Send, Sync);
+variants!(EventKind: Fault {0: Fault} Aimed {0: u64} Removes {0: u64} Resolved {0: Fault, 1: u64} Quiet {} Up {} Down {} Stopped {0: String} Paused {0: u64}
+    Role {role: sim::faults::timeline::Role, term: u64} Sync {ms: u64, failed: bool} Certified {0: u64, 1: u64} Alarm {0: String} Attempt {0: Attempt} Sealed
+    {asset: String, epoch: u64, version: u64, block: Option<u64>} NewestBlock {index: u64, digest: String, new_seals: u64} CutOff {0: bool} Missed {due_ms: u64,
+    fault: Fault, why: &'static str} Measured {sentence: String, value: i64, evidence: String} Checked {0: Box<Evidence>} Program {0: Box<ProgramReport>}
+    Refuses {sender: u64, notice: String} Topology {0: Box<Topology>} ProgramCall {0: Attempt});
+implements!(NodePhase: Clone, Debug, Eq, PartialEq, Send, Sync);
+variants!(NodePhase: Off {0: String} Is {0: sim::faults::timeline::Role, 1: u64});
+implements!(sim::faults::timeline::Role: Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+variants!(sim::faults::timeline::Role: Leads {} Follows {} Seeks {});
+builds!(Timeline: events: Vec<sim::faults::timeline::Event>, begun: Vec<(u64, u64)>);
+calls!(Timeline: faults(&Timeline) -> BTreeMap<&'static str, u64>, nodes(&Timeline, u64) -> Vec<u64>, life(&Timeline, u64, u64) -> Vec<(Range<u64>, NodePhase)>,
+    of(&Timeline, u64) -> _);
+implements!(Timeline: Clone, Debug, Default, Send, Sync);
+implements!(Topology: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+items!(sim::harness: cluster disaster observer raft_only run scenario);
+calls!(sim::harness::cluster: key(u64, &str, u64) -> SigningKey, node_key(u64, NodeId, u64) -> SigningKey, peer(NodeId) -> String, public(&SigningKey) ->
+    PublicKey);
+items!(sim::harness::cluster: ClusterSetup ClusterView Shared key node_key peer public);
+calls!(ClusterSetup: new(&Case, &BTreeSet<u64>, Shared) -> Result<ClusterSetup, String>, seals_after(&ClusterSetup) -> Option<u64>, id(&ClusterSetup) -> Digest,
+    renew_key(&ClusterSetup, NodeId) -> (), program(&ClusterSetup) -> Program);
+implements!(ClusterSetup: Clone, Send, Sync);
+reads!(ClusterSetup: cluster: Cluster);
+calls!(ClusterView: noticed(&ClusterView) -> usize, gateway(&ClusterView, u64) -> Option<&Gateway>, life(&ClusterView, u64) -> u64, leader(&ClusterView) ->
+    Option<u64>, leader_of_change(&ClusterView) -> Option<u64>, leader_of_signed(&ClusterView) -> Option<u64>);
+implements!(ClusterView: Default, Send, Sync);
+reads!(ClusterView: violations: Vec<checkers::Violation>);
+calls!(sim::harness::disaster: run(u64, Option<u64>, u64) -> std::io::Result<sim::case::report::Report>);
+constants!(sim::harness::disaster: STATES: &[&str]);
+items!(sim::harness::disaster: STATES run);
+items!(sim::harness::observer: Observer);
+calls!(Observer: look_left_alone(&mut Observer, &World, &Log) -> (), look_at_rest(&mut Observer, &World, &Cluster) -> (), new(BTreeSet<u64>, BTreeSet<u64>,
+    Shared, sim::workload::roster::Shared) -> Observer, look(&mut Observer, &World) -> (), conclude(Observer, u64, &checkers::history::History) -> Conclusion);
+implements!(Observer: Send, Sync);
+reads!(Observer: watch: Monitor, origin_ms: u64);
+calls!(sim::harness::raft_only: run(&Case) -> std::io::Result<sim::case::report::Report>);
+items!(sim::harness::raft_only: run);
+items!(sim::harness::run: OutputArgs);
+builds!(OutputArgs: json: bool, log: Option<PathBuf>, traced: Option<String>);
+calls!(OutputArgs: with_json(bool) -> OutputArgs, run(&OutputArgs, u64, fn() -> std::io::Result<sim::case::report::Report>) ->
+    std::io::Result<sim::case::report::Report>);
+implements!(OutputArgs: Clone, Debug, Default, Send, Sync);
+calls!(sim::harness::scenario: run(&Case, &[&str]) -> std::io::Result<sim::case::report::Report>);
+items!(sim::harness::scenario: run);
+calls!(sim::mutants: run(&sim::mutants::Options, fn(&sim::mutants::Verdict) -> ()) -> std::io::Result<sim::mutants::Outcome>, plant(&str) -> Result<&'static
+    Mutant, String>, checkers() -> BTreeSet<&'static str>, reached() -> BTreeMap<&'static str, u64>);
+constants!(sim::mutants: FAMILIES: [&str; 9], MUTANTS: &[Mutant]);
+items!(sim::mutants: Control FAMILIES MUTANTS Mutant Options Outcome Verdict checkers plant reached run);
+builds!(Control: seeds: BTreeSet<u64>, fired: BTreeMap<u64, BTreeSet<String>>);
+implements!(Control: Clone, Debug, Default, Send, Serialize, Sync);
+builds!(Mutant: name: &'static str, family: &'static str, mistake: &'static str, expected: &'static [&'static str], joiner: bool);
+implements!(Mutant: Debug, Send, Sync);
+builds!(sim::mutants::Options: only: Vec<String>, families: bool, max_seeds: u64, jobs: usize, binary: Option<PathBuf>, json: bool);
+implements!(sim::mutants::Options: Clone, Debug, Send, Sync);
+builds!(sim::mutants::Outcome: verdicts: Vec<sim::mutants::Verdict>, control: Control);
+calls!(sim::mutants::Outcome: ok(&sim::mutants::Outcome) -> bool);
+implements!(sim::mutants::Outcome: Clone, Debug, Display, Send, Sync);
+builds!(sim::mutants::Verdict: name: &'static str, caught: bool, seed: u64, aimed: bool, virtual_s: f64, checker: Option<String>, expected_checker: &'static
+    str, expected: &'static [&'static str], others: BTreeSet<String>, joiner: bool, reached: u64);
+implements!(sim::mutants::Verdict: Clone, Debug, Display, Send, Serialize, Sync);
+items!(sim::program: OutputLine ProgramReport ProgramSpec);
+implements!(OutputLine: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
+reads!(OutputLine: at_ms: u64, text: String);
+implements!(ProgramReport: Clone, Debug, Display, Eq, PartialEq, Send, Serialize, Sync);
+reads!(ProgramReport: name: String, command: Vec<String>, exit_code: Option<i32>, failure: Option<&'static str>, ended_ms: u64, requests: u64, output:
+    Vec<OutputLine>);
+implements!(ProgramSpec: Clone, Debug, Eq, PartialEq, Send, Sync);
+items!(sim::support: child program rng trace watchdog);
+calls!(sim::support::child: run(&Path, &[OsString], Duration) -> std::io::Result<sim::support::child::Outcome>);
+constants!(sim::support::child: REFUSED: &str);
+items!(sim::support::child: Outcome REFUSED Violation each run);
+builds!(sim::support::child::Outcome: trace: String, virtual_s: f64, wall_s: f64, violations: Vec<sim::support::child::Violation>, counts: BTreeMap<String,
+    u64>, faults: BTreeMap<String, u64>, reached: BTreeMap<String, u64>, bugs: BTreeMap<String, u64>);
+implements!(sim::support::child::Outcome: Clone, Debug, Default, DeserializeOwned, PartialEq, Send, Sync);
+builds!(sim::support::child::Violation: at_ms: u64, checker: String, what: String);
+implements!(sim::support::child::Violation: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Sync);
+calls!(sim::support::program: name() -> String, quoted(&str) -> String, is_in_checkout() -> bool);
+items!(sim::support::program: is_in_checkout name quoted);
+items!(sim::support::rng: PerMillion Rng);
+builds!(PerMillion: 0: u32);
+calls!(PerMillion: percent(u32) -> PerMillion);
+constants!(PerMillion: NEVER: PerMillion, ALWAYS: PerMillion);
+implements!(PerMillion: Clone, Copy, Debug, Default, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+calls!(Rng: new(u64) -> Rng, fork(u64, &str) -> Rng, next(&mut Rng) -> u64, below(&mut Rng, u64) -> u64, within(&mut Rng, RangeInclusive<u64>) -> u64,
+    index(&mut Rng, usize) -> usize, chance(&mut Rng, PerMillion) -> bool, fill(&mut Rng, &mut [u8]) -> ());
+implements!(Rng: Clone, Debug, Send, Sync);
+calls!(sim::support::trace: begin(Option<Box<(dyn Write)>>) -> (), end() -> Option<sim::support::trace::Summary>, enter(u64, Origin) -> (), current() -> (u64,
+    Origin), record(Arguments<'_>) -> ());
+items!(sim::support::trace: Layer Origin Summary begin current end enter record);
+implements!(Layer: Clone, Copy, Debug, Default, Send, Sync);
+implements!(Origin: Clone, Copy, Debug, Display, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+variants!(Origin: World {} Node {0: u64} Clients {});
+builds!(sim::support::trace::Summary: digest: String, events: u64, recent: Vec<String>);
+implements!(sim::support::trace::Summary: Clone, Debug, Send, Sync);
+calls!(sim::support::watchdog: turn(u64, Origin) -> (), rest() -> (), begin(u64, bool) -> Watchdog);
+constants!(sim::support::watchdog: CHECKER: &str);
+items!(sim::support::watchdog: CHECKER Watchdog begin rest turn);
+implements!(Watchdog: Send, Sync);
+items!(sim::tools: bench explore html shrink text_report);
+calls!(sim::tools::bench: run(&BenchArgs, u64) -> std::io::Result<Speed>);
+constants!(sim::tools::bench: TARGET: f64);
+items!(sim::tools::bench: BenchArgs Speed TARGET run);
+builds!(BenchArgs: virtual_s: u64, nodes: u64, clients: Vec<u64>, seed: u64, faults: bool, json: bool);
+implements!(BenchArgs: Clone, Debug, Send, Sync);
+builds!(Speed: clients: u64, speed: f64, virtual_s: f64, wall_s: f64, cpu_s: Option<f64>, cpu_speed: Option<f64>, events_per_s: f64, segments_per_s: f64,
+    syncs_per_s: f64, operations_per_s: f64, ok: bool);
+implements!(Speed: Clone, Debug, Display, Send, Serialize, Sync);
+calls!(sim::tools::explore: run(&ExploreArgs, &[&str]) -> std::io::Result<Exploration>);
+items!(sim::tools::explore: Exploration ExploreArgs FailedSeed run);
+implements!(Exploration: Clone, Debug, Default, Display, Send, Serialize, Sync);
+reads!(Exploration: ok: bool, seeds: u64, seeds_per_s: f64, virtual_s: f64, failed: Vec<FailedSeed>, faults: BTreeMap<String, u64>, states: BTreeMap<String,
+    u64>, unreached: Vec<String>);
+builds!(ExploreArgs: seeds: Range<u64>, jobs: u64, nodes: Option<u64>, virtual_s: u64, limit_s: u64, disasters: bool, parties: bool, json: bool);
+implements!(ExploreArgs: Clone, Debug, Send, Sync);
+builds!(FailedSeed: seed: u64, checker: String, at_ms: u64, what: String);
+implements!(FailedSeed: Clone, Debug, Display, Eq, PartialEq, Send, Serialize, Sync);
+calls!(sim::tools::html: page(&Case, &sim::case::report::Report) -> String);
+items!(sim::tools::html: page);
+calls!(sim::tools::shrink: smaller(Case, u64, u64, &mut (dyn FnMut(&Case) -> Option<u64>)) -> Case);
+items!(sim::tools::shrink: ShrinkArgs smaller);
+builds!(ShrinkArgs: file: Option<PathBuf>, seed: Option<u64>, nodes: Option<u64>, virtual_s: u64, lying_disks: bool, parties: bool, out: Option<PathBuf>,
+    budget_s: u64, tries: u64);
+calls!(ShrinkArgs: case(&ShrinkArgs) -> std::io::Result<Case>, run(&ShrinkArgs) -> std::io::Result<Option<(Case, PathBuf)>>);
+implements!(ShrinkArgs: Clone, Debug, Send, Sync);
+calls!(sim::tools::text_report: render(&Case, &sim::case::report::Report) -> String);
+items!(sim::tools::text_report: render);
+awaits!(sim::workload: run(Arc<sim::workload::Options>, SigningKey, Arc<(dyn Network)>, Time, Arc<_>) -> Result<(), String>);
+calls!(sim::workload: program(sim::workload::Options, Arc<_>) -> Program);
+constants!(sim::workload: AT_REST: &str, IDLE: Duration);
+items!(sim::workload: AT_REST IDLE Mix Options admin adversary http parties program roster run);
+calls!(Mix: of_seed(u64) -> Mix, is_large(&Mix) -> bool, begins_with_newer_rules(&Mix) -> bool, weights(&Mix) -> _);
+implements!(Mix: Clone, Copy, Debug, Default, DeserializeOwned, Eq, PartialEq, Send, Sync);
+builds!(sim::workload::Options: seed: u64, cluster: Digest, nodes: u64, clients: u64, until_ms: u64, mix: Mix, mute: BTreeSet<String>, excused: BTreeSet<u64>,
+    distrusted: BTreeSet<u64>, request_ms: u64, seals_after: Option<u64>, unmoved: bool, whole: bool, idle: bool, orders: Option<Vec<(u64, Fault)>>, roster:
+    sim::workload::roster::Shared);
+implements!(sim::workload::Options: Clone, Debug, Default, Send, Sync);
+items!(sim::workload::admin: Admin);
+awaits!(Admin: work(&mut Admin) -> (), remove_the_wrong_node(&mut Admin) -> (), expect_guest(&mut Admin) -> (), forget_guest(&mut Admin) -> (), tidy(&mut Admin,
+    Vec<u64>) -> Result<(), String>);
+builds!(Admin: rng: Rng, http: Http, time: Time, key: SigningKey, cosigner: Option<SigningKey>, orders: Vec<(u64, Fault)>, load: Arc<sim::workload::Options>,
+    history: Arc<_>);
+implements!(Admin: Send, Sync);
+items!(sim::workload::adversary: Adversary);
+awaits!(Adversary: work(Adversary, u64) -> ());
+builds!(Adversary: rng: Rng, http: Http, time: Time, meter: AssetId, gateway: SigningKey, load: Arc<sim::workload::Options>, history: Arc<_>);
+implements!(Adversary: Send, Sync);
+constants!(sim::workload::http: API_PORT: u16);
+items!(sim::workload::http: API_PORT Http NoResponse Response);
+awaits!(Http: call(&mut Http, u64, &str, Option<&str>, &serde_json::Value, Duration) -> Result<Response, NoResponse>, is_ready(&mut Http, u64, Duration) ->
+    Result<bool, NoResponse>, metrics(&mut Http, u64, Duration) -> Result<BTreeMap<String, u64>, NoResponse>, stream(&Http, u64, Duration) ->
+    Result<StreamClient, NoResponse>);
+calls!(Http: new(Arc<(dyn Network)>) -> Http);
+implements!(Http: Send, Sync);
+reads!(Http: token: Option<String>);
+implements!(NoResponse: Clone, Debug, Display, Eq, PartialEq, Send, Sync);
+variants!(NoResponse: NotSent {0: String} Deadline {} Broken {0: String});
+builds!(Response: status: u16, body: serde_json::Value, bytes: Bytes, now: Option<u64>, lacks: Option<&'static str>);
+implements!(Response: Clone, Debug, Display, PartialEq, Send, Sync);
+calls!(sim::workload::parties: program(sim::workload::Options, Arc<_>) -> Program);
+items!(sim::workload::parties: program);
+items!(sim::workload::roster: Roster Shared);
+builds!(sim::workload::roster::Roster: members: BTreeSet<u64>, left: BTreeSet<u64>, open: usize, away: Option<u64>, doomed: bool, halted: BTreeSet<u64>);
+calls!(sim::workload::roster::Roster: new(u64, usize) -> sim::workload::roster::Shared);
+implements!(sim::workload::roster::Roster: Clone, Debug, Default, Send, Sync);
 calls!(study: spreadsheet_text(&str) -> String);
 constants!(study: BASELINE: &str, EXAMPLE: [(&str, &str); 2]);
 items!(study: Account Action Agent Agreement Assessment BASELINE Bills Certification Community CommunityError Comparison Contract Delivery EXAMPLE
@@ -3102,6 +3918,22 @@ items!(study::indicators: gini jain self_consumption self_sufficiency sum);
 items!(study::operation: Operation Party);
 implements!(study::operation::Party: Clone, Debug, Send, Sync);
 reads!(study::operation::Party: name: String, address: Option<String>, iban: Option<String>, tax_id: Option<String>, vat_note: Option<String>);
+implementable! { impl<T> checkers::subject::Subject for Own<T> where Self: Sized {
+    fn new() -> Self { any() }
+    fn restore(_: &[u8]) -> Result<Self, String> { any() }
+    fn apply_blank(self: &mut Self, _: u64) -> () { any() }
+    fn apply_membership(self: &mut Self, _: u64, _: &[BTreeSet<u64>]) -> () { any() }
+    fn apply(self: &mut Self, _: u64, _: &[u8]) -> checkers::subject::Applied { any() }
+    fn state(self: &Self) -> checkers::oracle::digest::Hash { any() }
+    fn snapshot(self: &Self) -> Vec<u8> { any() }
+    fn remembers_like(self: &Self, _: &Self, _: &Key, _: &checkers::oracle::entry::Nonce) -> Result<(), String> { any() }
+    fn difference(self: &Self, _: &Self) -> Option<String> { any() }
+    fn verify(_: &serde_json::Value, _: &[(u64, Key)]) -> Result<checkers::oracle::digest::Hash, String> { any() }
+} }
+implementable! { impl<T> DiskView for Own<T> where Self:  {
+    fn list(self: &Self, _: &str) -> Vec<String> { any() }
+    fn read(self: &Self, _: &str, _: u64, _: usize) -> Vec<u8> { any() }
+} }
 implementable! { impl<T> Backend for Own<T> where Self: Send + Sync + 'static {
     fn submit(self: &Self, _: Action, _: Option<Nonce>) -> BoxFuture<'_, Result<Receipt, RequestError>> { any() }
     fn submit_envelope(self: &Self, _: Envelope) -> BoxFuture<'_, Result<Receipt, RequestError>> { any() }
