@@ -121,7 +121,7 @@ fn a_held_firm_contract_is_visible_and_is_sealed_once_it_can_be() {
         on_day(&cluster, &["seal"]),
         1,
         &[
-            "held in 4 of 96 epochs",
+            "held in 4 of 96 epochs, first at 2024-03-01T20:00Z: ",
             "approval_missing",
             "audit.approve assetId=factory epoch=",
         ],

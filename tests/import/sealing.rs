@@ -163,8 +163,8 @@ fn an_import_that_stopped_at_a_held_epoch_can_be_repeated() {
     set_rule(1);
     let file = two_meters("0.100");
     let (code, _, error) = node.run(&["--seal"], &[&file]);
-    let held = format!("epoch {} could not be sealed completely", FIRST + 70);
-    assert!(code == 1 && error.contains(&held), "{error}");
+    let held = "the epoch at 2025-03-04T16:30Z could not be sealed completely";
+    assert!(code == 1 && error.contains(held), "{error}");
     set_rule(0);
     assert_eq!(node.seal(&file)[1..], [0, 0, 130]);
     assert_eq!(

@@ -76,8 +76,8 @@ impl Command {
                     held += 1;
                     first_held.get_or_insert_with(|| {
                         format!(
-                            "epoch {}: {}",
-                            result.epoch,
+                            "{}: {}",
+                            epoch_text::start(result.epoch, epoch_ms),
                             held::describe(&result.held, result.epoch, epoch_ms)
                         )
                     });
@@ -90,7 +90,7 @@ impl Command {
         outln!("{changed} of {} epochs got new seals.", epochs.len());
         first_held.map_or(Ok(()), |first| {
             Err(Failure::Refused(format!(
-                "assets are held in {held} of {} epochs, first in {first}",
+                "assets are held in {held} of {} epochs, first at {first}",
                 epochs.len()
             )))
         })

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use proofs::epoch_text;
 use protocol::request::balancing::{Epochs, SealEpoch, SealEpochs};
 use protocol::response::books::epoch::EpochSummary;
 use protocol::response::books::seal::EpochResult;
@@ -112,8 +113,8 @@ pub(in crate::cli) async fn require_complete(client: &Client, result: &EpochResu
 
     let epoch_ms = EpochClock::fetch(client).await?.epoch_ms;
     Err(Failure::Refused(format!(
-        "epoch {} could not be sealed completely: {}",
-        result.epoch,
+        "the epoch at {} could not be sealed completely: {}",
+        epoch_text::start(result.epoch, epoch_ms),
         held::describe(&result.held, result.epoch, epoch_ms)
     )))
 }
