@@ -202,6 +202,51 @@ fn gate_a_pools_newcomer_needs_the_approvals_that_its_seller_is_told() {
         .iter()
         .map(|ppa| &ppa["priority"]);
     assert_eq!(Vec::from_iter(priorities), [1, 1, 1]);
+
+    // The notice protects against the seller's own assets.
+    let own = format!("ppa add own --buyer coop/hall {terms}");
+    let said = says(coop, &own, 0, "It waits for the operators of `factory/flat`");
+    assert!(
+        said.contains("reduces what") && !said.contains("don't have to"),
+        "{said}"
+    );
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_request_that_waits_counts_as_a_member_of_its_pool() {
+    let street = Street::found();
+    let coop = street.owner("coop/roof");
+    street.sell("ann", "factory/flat", "--from 2021-07-01");
+
+    // These need the approval of the first buyer, because they begin in the past.
+    let add = |id: &str, terms: &str| {
+        format!(
+            "ppa add {id} --seller coop/roof --buyer coop/{id} --energy 9kWh --price 10ct --from 2021-07-01 --delivery shared \
+             --key own.key{terms}"
+        )
+    };
+    for _ in 0..2 {
+        says(coop, &add("hall", " --share 60%"), 0, "not in effect yet");
+    }
+    says(coop, &add("barn", ""), 1, "Adding hall still waits");
+    says(coop, &add("barn", " --share 41%"), 1, "add up to 101 %");
+    says(coop, &add("hall", " --share 70% --force"), 0, "is withdrawn");
+
+    // The last place is now a worse one than that of the request.
+    signed(
+        coop,
+        "ppa add shop --seller coop/roof --buyer coop/shop --energy 1kWh --price 9ct",
+    );
+    says(coop, &add("barn", " --share 20%"), 0, "in a pool with hall.");
+    says(coop, &add("silo", " --share 11%"), 1, "add up to 101 %");
+    says(coop, &add("silo", " --share 10%"), 0, "not in effect yet");
+
+    street.approve_all();
+    let listed = json(coop, "ppa list --json --key own.key");
+    let all = listed.as_array().expect("a list").iter();
+    let shared = all.filter(|ppa| ppa["delivery"] == "shared");
+    assert_eq!(Vec::from_iter(shared.map(|ppa| &ppa["priority"])), [2, 2, 2]);
 }
 
 #[test]

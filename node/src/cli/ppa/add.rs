@@ -11,9 +11,9 @@ use protocol::response::books::ppa::{Ppa, Version};
 
 use super::conflicts::{self, Effect};
 use super::figures::Limit;
-use super::pool::{self, Newcomer, Sharing};
+use super::pool::{Admission, Newcomer, Sharing};
 use super::session::{Options, Session};
-use super::waiting::{Kind, NewPpa, Request};
+use super::waiting::{self, Kind, NewPpa, Request};
 use super::wording::{self, cents, how_to_replace, kwh, say};
 use super::{place, resealing};
 use crate::cli::printed_commands::{command_line, quoted};
@@ -101,30 +101,28 @@ impl Add {
         }
 
         let others = self.ppas_of_sides(&session).await?;
-        let pool_priority = self.pool_priority(&session, &others, &epochs)?;
+        let request = self.request(energy, given, epochs.end);
+        let admission = self.join_pool(&session, &others, &request, &epochs).await?;
         let twin = others
             .iter()
             .find(|other| other.roles() == self.roles() && other.overlaps(&epochs));
         let harm = twin.map(|twin| describe_overlap(&session, twin, epochs.start));
-        let request = self.request(energy, given, epochs.end);
         conflicts::resolve(&session, &request, &[], Effect::Write { harm }).await?;
 
+        let pool_priority = admission.as_ref().and_then(|admission| admission.priority);
         if acts_for_both {
-            self.create(
-                &session,
-                pool_priority.unwrap_or(last_priority(&others)),
-                energy,
-                epochs,
-            )
-            .await?;
+            let priority = pool_priority.unwrap_or(last_priority(&others));
+            self.create(&session, priority, energy, epochs).await?;
         } else {
-            self.propose(
-                &session,
-                pool_priority.map_or(Priority::Last, Priority::Number),
-                energy,
-                epochs,
-            )
-            .await?;
+            let priority = pool_priority.map_or(Priority::Last, Priority::Number);
+            self.propose(&session, priority, energy, epochs).await?;
+        }
+
+        if let Some(admission) = admission {
+            admission.describe_effect();
+            if !acts_for_both {
+                admission.describe_approvals(&session);
+            }
         }
         if let Some(twin) = twin.filter(|twin| twin.is_proposal()) {
             say(&format!("{}.", still_open(twin)));
@@ -142,13 +140,14 @@ impl Add {
         self.share.map(|share| f64::from(share) / f64::from(WHOLE_SHARE))
     }
 
-    /// The priority of the pool that it joins, if it joins one.
-    fn pool_priority(
+    /// `None` unless it is shared.
+    async fn join_pool(
         &self,
         session: &Session<'_>,
         others: &[Ppa],
+        request: &Request,
         epochs: &Range<u64>,
-    ) -> Result<Option<i64>, Failure> {
+    ) -> Result<Option<Admission<'_>>, Failure> {
         let Some(sharing) = self.sharing() else {
             return Ok(None);
         };
@@ -160,12 +159,18 @@ impl Add {
             )));
         }
 
+        // This command repeats or replaces those that it leaves out.
+        let next = session.calendar.next();
+        let mut waiting = waiting::read_all(&session.client, &[]).await?;
+        waiting.retain(|old| old.request != *request && !request.conflicts_with(&old.request, next, 0));
+
         let newcomer = Newcomer {
+            id: &self.id,
             seller: &self.seller,
             sharing,
             epochs: epochs.clone(),
         };
-        newcomer.priority(others, &session.calendar)
+        newcomer.admit(others, &waiting, &session.calendar).map(Some)
     }
 
     fn request(&self, energy: i64, from: Option<u64>, end: u64) -> Request {
@@ -218,7 +223,6 @@ impl Add {
                 how_to_replace(&self.id)
             ));
         }
-        pool::advise(session, new, &all);
         place::advise(session, new, &all);
     }
 

@@ -107,16 +107,7 @@ impl List {
 
     /// The requests that the reader has signed or is asked to sign.
     async fn requests(&self, client: &Client, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
-        let mut requests = Vec::new();
-        for signed in [true, false] {
-            for mut waiting in waiting::read(client, access::Pending::new().signed(signed), ppas).await? {
-                waiting.awaits_reader = !signed && client.signer().is_some();
-                requests.push(waiting);
-            }
-        }
-        requests.sort_by_key(|waiting| (waiting.request.from, waiting.digest));
-        requests.dedup_by_key(|waiting| waiting.digest);
-
+        let mut requests = waiting::read_all(client, ppas).await?;
         requests.retain(|waiting| match (&waiting.request.kind, &self.asset) {
             (Kind::Add(new), Some(asset)) => new.roles.contains(asset),
             _ => true,

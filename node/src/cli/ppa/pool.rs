@@ -6,12 +6,14 @@ use std::fmt;
 use std::ops::Range;
 
 use formatting::short_decimal;
-use ledger::model::contract::WHOLE_SHARE;
-use protocol::response::books::ppa::Ppa;
+use ledger::Action;
+use ledger::model::contract::{Delivery, Direction, WHOLE_SHARE};
+use protocol::response::books::ppa::{DatedPriority, Ppa};
 
 use super::calendar::Calendar;
 use super::session::Session;
-use super::wording::{listed, say};
+use super::waiting::Waiting;
+use super::wording::{listed, listed_ids, say};
 use crate::cli::Failure;
 use crate::cli::printed_commands::quoted;
 
@@ -51,48 +53,159 @@ impl fmt::Display for Sharing {
     }
 }
 
+/// A shared sale, or a request to add one that waits for approval.
+struct Member {
+    id: String,
+    buyer: String,
+    sharing: Sharing,
+    lifetime: Range<u64>,
+    /// From epoch 0 on.
+    priorities: Vec<DatedPriority>,
+    /// Whether it is only a request, which `gridseal ppa end` doesn't know.
+    is_waiting: bool,
+}
+
+impl Member {
+    /// `None` unless it is a shared sale of this seller that may deliver at some time.
+    fn of_ppa(ppa: &Ppa, seller: &str) -> Option<Member> {
+        if !is_shared_sale(ppa, seller) || !ppa.overlaps(&(0..u64::MAX)) {
+            return None;
+        }
+
+        Some(Member {
+            id: ppa.id().to_owned(),
+            buyer: ppa.roles()[1].to_owned(),
+            sharing: Sharing::of(ppa)?,
+            lifetime: ppa.lifetime(),
+            priorities: ppa.priorities.clone(),
+            is_waiting: false,
+        })
+    }
+
+    /// `None` unless it adds a shared sale of this seller.
+    fn of_request(waiting: &Waiting, seller: &str, next_epoch: u64) -> Option<Member> {
+        let Action::AddContract { terms, priority, .. } = &waiting.action else {
+            return None;
+        };
+        let Delivery::Shared { share } = terms.delivery else {
+            return None;
+        };
+        if terms.asset.as_str() != seller || terms.direction != Direction::To {
+            return None;
+        }
+
+        let end = terms.valid_until.map_or(u64::MAX, |last| last.get() + 1);
+        Some(Member {
+            id: terms.id.to_string(),
+            buyer: terms.partner.to_string(),
+            sharing: Sharing::new(share),
+            lifetime: waiting.request.start(next_epoch, 0)..end,
+            priorities: vec![DatedPriority {
+                valid_from: 0,
+                priority: *priority,
+            }],
+            is_waiting: true,
+        })
+    }
+
+    /// Those of these epochs in which it runs.
+    fn epochs_in(&self, epochs: &Range<u64>) -> Range<u64> {
+        self.lifetime.start.max(epochs.start)..self.lifetime.end.min(epochs.end)
+    }
+
+    fn priority_in(&self, epoch: u64) -> Option<i64> {
+        let dated = self.priorities.iter().rfind(|dated| dated.valid_from <= epoch)?;
+        Some(dated.priority)
+    }
+
+    /// The priorities that it has while it runs in these epochs.
+    fn priorities_in(&self, epochs: &Range<u64>) -> Vec<i64> {
+        let common = self.epochs_in(epochs);
+        let later = self
+            .priorities
+            .iter()
+            .filter(|dated| common.contains(&dated.valid_from));
+
+        let mut priorities = Vec::from_iter(later.map(|dated| dated.priority));
+        priorities.extend(self.priority_in(common.start));
+        priorities
+    }
+}
+
 /// A shared PPA that is about to be added.
 pub(super) struct Newcomer<'a> {
+    pub(super) id: &'a str,
     pub(super) seller: &'a str,
     pub(super) sharing: Sharing,
     pub(super) epochs: Range<u64>,
 }
 
-impl Newcomer<'_> {
-    /// The priority with which it joins its seller's pool; `None` if there is none. `known` includes all PPAs
-    /// of that seller.
-    pub(super) fn priority(&self, known: &[Ppa], calendar: &Calendar) -> Result<Option<i64>, Failure> {
-        let shared = known.iter().filter(|ppa| is_shared_sale(ppa, self.seller));
-        let shared = Vec::from_iter(shared.filter(|ppa| ppa.overlaps(&(0..u64::MAX))));
-        let members = Vec::from_iter(shared.iter().copied().filter(|ppa| ppa.overlaps(&self.epochs)));
-        if members.is_empty() {
-            // A later PPA may overlap both this one and those, and then needs them to have one priority.
-            return Ok(shared.last().map(|ppa| ppa.priority_in(self.epochs.start)));
+/// A newcomer that fits its seller's pool.
+pub(super) struct Admission<'a> {
+    newcomer: Newcomer<'a>,
+    /// `None` if the seller has never had a shared PPA.
+    pub(super) priority: Option<i64>,
+    /// The others of the pool while it runs.
+    members: Vec<Member>,
+}
+
+impl<'a> Newcomer<'a> {
+    /// `known` includes all PPAs of its seller. The requests that are `waiting` count too, because nothing
+    /// checks the pool when they are approved.
+    pub(super) fn admit(
+        self,
+        known: &[Ppa],
+        waiting: &[Waiting],
+        calendar: &Calendar,
+    ) -> Result<Admission<'a>, Failure> {
+        let mut members = Vec::from_iter(known.iter().filter_map(|ppa| Member::of_ppa(ppa, self.seller)));
+        for request in waiting {
+            // A deferred request is a PPA already.
+            if !known.iter().any(|ppa| ppa.id() == request.request.subject) {
+                members.extend(Member::of_request(request, self.seller, calendar.next()));
+            }
         }
+
+        // Even if it overlaps none, a later PPA may overlap both it and those, and then needs them to have
+        // one priority.
+        let newest_priority = members
+            .last()
+            .and_then(|member| member.priority_in(self.epochs.start));
+        members.retain(|member| !member.epochs_in(&self.epochs).is_empty());
 
         self.refuse_mix(&members)?;
         self.refuse_excess(&members, calendar)?;
+        Ok(Admission {
+            priority: self.common_priority(&members)?.or(newest_priority),
+            newcomer: self,
+            members,
+        })
+    }
 
-        let priorities = BTreeSet::from_iter(members.iter().flat_map(|ppa| self.priorities_beside(ppa)));
+    fn common_priority(&self, members: &[Member]) -> Result<Option<i64>, Failure> {
+        let priorities = BTreeSet::from_iter(
+            members
+                .iter()
+                .flat_map(|member| member.priorities_in(&self.epochs)),
+        );
         if priorities.len() > 1 {
-            return Err(Failure::Refused(format!(
-                "{} has no single pool to join, because the priorities of {} differ or change while this PPA runs. Choose dates in \
-                 which they have one priority, or end them and add them again",
-                quoted(self.seller),
-                listed(&members)
-            )));
+            return Err(refusal(
+                format!(
+                    "{} has no single pool to join, because the priorities of {} differ or change while this PPA runs. Choose dates in \
+                     which they have one priority, or end them and add them again",
+                    quoted(self.seller),
+                    ids(members)
+                ),
+                members,
+            ));
         }
         Ok(priorities.first().copied())
     }
 
-    fn refuse_mix(&self, members: &[&Ppa]) -> Result<(), Failure> {
+    fn refuse_mix(&self, members: &[Member]) -> Result<(), Failure> {
         let is_fixed = self.sharing != Sharing::ByNeed;
-        let others = Vec::from_iter(
-            members
-                .iter()
-                .copied()
-                .filter(|ppa| fixed_share(ppa).is_some() != is_fixed),
-        );
+        let differs = |member: &&Member| member.sharing.millionths().is_some() != is_fixed;
+        let others = Vec::from_iter(members.iter().filter(differs));
         if others.is_empty() {
             return Ok(());
         }
@@ -102,59 +215,96 @@ impl Newcomer<'_> {
         } else {
             ("by fixed shares", "Add --share")
         };
-        Err(Failure::Refused(format!(
+        let reason = format!(
             "{} shares {kind} under {}, so this PPA would form a second pool, which gets only the rest. {remedy}, or end those first",
             quoted(self.seller),
-            listed(&others)
-        )))
+            ids(others.iter().copied())
+        );
+        Err(refusal(reason, others))
     }
 
     /// The rules would scale all shares down, so that nobody got the agreed one.
-    fn refuse_excess(&self, members: &[&Ppa], calendar: &Calendar) -> Result<(), Failure> {
+    fn refuse_excess(&self, members: &[Member], calendar: &Calendar) -> Result<(), Failure> {
         let Some(own) = self.sharing.millionths() else {
             return Ok(());
         };
 
         // The sum rises only when a PPA starts.
-        let starts = members
-            .iter()
-            .map(|ppa| ppa.lifetime().start.max(self.epochs.start));
+        let starts = members.iter().map(|member| member.epochs_in(&self.epochs).start);
         for epoch in BTreeSet::from_iter(starts) {
-            let running = Vec::from_iter(
-                members
-                    .iter()
-                    .copied()
-                    .filter(|ppa| ppa.lifetime().contains(&epoch)),
-            );
-            let taken = total_share(&running);
+            let running = members.iter().filter(|member| member.lifetime.contains(&epoch));
+            let shares = running.clone().filter_map(|member| member.sharing.millionths());
+            let taken: u64 = shares.map(u64::from).sum();
+
             if taken + u64::from(own) > u64::from(WHOLE_SHARE) {
-                return Err(Failure::Refused(format!(
+                let reason = format!(
                     "from {}, the shares of {} would add up to {}, with {} under {}; expected at most 100 %. Lower --share, or end one \
                      of those first",
                     calendar.show(epoch),
                     quoted(self.seller),
                     percent(taken + u64::from(own)),
                     percent(taken),
-                    listed(&running)
-                )));
+                    ids(running.clone())
+                );
+                return Err(refusal(reason, running));
             }
         }
         Ok(())
     }
+}
 
-    /// The priorities that a member has while both run.
-    fn priorities_beside(&self, member: &Ppa) -> Vec<i64> {
-        let lifetime = member.lifetime();
-        let common = lifetime.start.max(self.epochs.start)..lifetime.end.min(self.epochs.end);
+impl Admission<'_> {
+    /// Says what the newcomer means for the others of its pool.
+    pub(super) fn describe_effect(&self) {
+        if self.members.is_empty() {
+            return;
+        }
 
-        let later = member
-            .priorities
-            .iter()
-            .filter(|dated| common.contains(&dated.valid_from));
-        let mut priorities = Vec::from_iter(later.map(|dated| dated.priority));
-        priorities.push(member.priority_in(common.start));
-        priorities
+        let effect = match self.newcomer.sharing {
+            Sharing::Fixed { .. } => "The others keep their shares.",
+            Sharing::ByNeed => "That reduces what the others get whenever the surplus isn't enough for all.",
+        };
+        say(&format!(
+            "{} is in a pool with {}. {effect}",
+            quoted(self.newcomer.id),
+            ids(&self.members)
+        ));
     }
+
+    /// Says whether the other buyers have a say in a proposal. For any other request, the node names those
+    /// who must sign.
+    pub(super) fn describe_approvals(&self, session: &Session<'_>) {
+        if self.members.iter().all(|member| session.operates(&member.buyer)) {
+            return;
+        }
+
+        // The past needs all counterparties, and the future no member of the pool (docs/internals/rules.md,
+        // "The past" and "The future").
+        if self.newcomer.epochs.start < session.calendar.next() {
+            say(
+                "It begins in the past, so once its buyer has approved it, the seller and the other buyers must approve it too. `gridseal pending` then shows it to them.",
+            );
+        } else {
+            say("Their buyers don't have to approve it.");
+        }
+    }
+}
+
+fn ids<'a>(members: impl IntoIterator<Item = &'a Member>) -> String {
+    listed_ids(members.into_iter().map(|member| member.id.as_str()))
+}
+
+/// Adds how to get rid of those members in the way that can't be ended, since they don't exist yet.
+fn refusal<'a>(mut reason: String, in_the_way: impl IntoIterator<Item = &'a Member>) -> Failure {
+    let waiting = Vec::from_iter(in_the_way.into_iter().filter(|member| member.is_waiting));
+    if !waiting.is_empty() {
+        reason += &format!(
+            ". Adding {} still waits for approval. To withdraw such a request, run `gridseal call access.withdraw digest=DIGEST` with \
+             the digest that `gridseal ppa list` shows",
+            ids(waiting)
+        );
+    }
+    Failure::Refused(reason)
 }
 
 fn is_shared_sale(ppa: &Ppa, seller: &str) -> bool {
@@ -164,14 +314,6 @@ fn is_shared_sale(ppa: &Ppa, seller: &str) -> bool {
 
 fn fixed_share(ppa: &Ppa) -> Option<u32> {
     Sharing::of(ppa)?.millionths()
-}
-
-/// In millionths.
-fn total_share(ppas: &[&Ppa]) -> u64 {
-    ppas.iter()
-        .filter_map(|ppa| fixed_share(ppa))
-        .map(u64::from)
-        .sum()
 }
 
 fn percent(millionths: u64) -> String {
@@ -185,44 +327,6 @@ pub(super) fn are_pooled(one: &Ppa, other: &Ppa, epoch: u64) -> bool {
         && is_shared_sale(other, seller)
         && one.priority_in(epoch) == other.priority_in(epoch)
         && fixed_share(one).is_some() == fixed_share(other).is_some()
-}
-
-/// Says what a new PPA means for the others of its pool, and whether their buyers have a say.
-pub(super) fn advise(session: &Session<'_>, new: &Ppa, all: &[Ppa]) {
-    let lifetime = new.lifetime();
-    let members = Vec::from_iter(all.iter().filter(|ppa| {
-        let start = lifetime.start.max(ppa.lifetime().start);
-        ppa.id() != new.id() && ppa.overlaps(&lifetime) && are_pooled(new, ppa, start)
-    }));
-    if members.is_empty() {
-        return;
-    }
-
-    let effect = if fixed_share(new).is_some() {
-        "The others keep their shares."
-    } else {
-        "That reduces what the others get whenever the surplus isn't enough for all."
-    };
-    say(&format!(
-        "{} is in a pool with {}. {effect}",
-        quoted(new.id()),
-        listed(&members)
-    ));
-
-    // The past needs all counterparties, and the future no member of the pool (docs/internals/rules.md,
-    // "The past" and "The future").
-    let has_other_parties = members.iter().any(|ppa| !session.operates(ppa.roles()[1]));
-    if !has_other_parties {
-        return;
-    }
-    let is_backdated = matches!(session.date(), Ok(Some(start)) if start < session.calendar.next());
-    if !is_backdated {
-        say("Their buyers don't have to approve it.");
-    } else if new.is_proposal() {
-        say(
-            "It begins in the past, so once its buyer has approved it, the seller and the other buyers must approve it too. `gridseal pending` then shows it to them.",
-        );
-    }
 }
 
 /// A sentence for each pool that one seller's sales form in this epoch.

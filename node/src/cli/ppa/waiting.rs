@@ -180,6 +180,7 @@ pub(super) struct Waiting {
     pub(super) deferred_until: Option<u64>,
     /// What it does beyond its figures, in parentheses, or nothing.
     caveats: String,
+    pub(super) action: Action,
 }
 
 impl Waiting {
@@ -227,6 +228,21 @@ fn caveats(action: &Action, ppas: &[Ppa]) -> String {
     format!(" ({})", caveats.join("; "))
 }
 
+/// The requests that the client has signed or is asked to sign, if they add a PPA or change one of these.
+pub(super) async fn read_all(client: &Client, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
+    let mut requests = Vec::new();
+    for signed in [true, false] {
+        for mut waiting in read(client, Pending::new().signed(signed), ppas).await? {
+            waiting.awaits_reader = !signed && client.signer().is_some();
+            requests.push(waiting);
+        }
+    }
+
+    requests.sort_by_key(|waiting| (waiting.request.from, waiting.digest));
+    requests.dedup_by_key(|waiting| waiting.digest);
+    Ok(requests)
+}
+
 /// Of the actions that a query selects, those that add a PPA or change one of these.
 pub(super) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Result<Vec<Waiting>, Failure> {
     let mut found = Vec::new();
@@ -256,6 +272,7 @@ pub(super) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Resul
                     missing: item.missing,
                     deferred_until: item.deferred_until,
                     caveats: caveats(&action, ppas),
+                    action,
                 });
             }
         }

@@ -33,7 +33,11 @@ pub(super) fn names<'a>(ids: impl IntoIterator<Item = &'a str>) -> String {
 }
 
 pub(super) fn listed(ppas: &[&Ppa]) -> String {
-    abridged_list(ppas.iter().map(|ppa| quoted(ppa.id())), MAX_NAMED)
+    listed_ids(ppas.iter().map(|ppa| ppa.id()))
+}
+
+pub(super) fn listed_ids<'a>(ids: impl IntoIterator<Item = &'a str>) -> String {
+    abridged_list(Vec::from_iter(ids).into_iter().map(quoted), MAX_NAMED)
 }
 
 /// How to correct a term that no version can change.
