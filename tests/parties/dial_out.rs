@@ -243,19 +243,57 @@ fn gate_a_copied_server_is_the_problem_that_status_reports() {
     healthy(villa, "nodes 1 and 3 only dial out");
 }
 
-#[test]
-#[ignore = "long: run by `.ci/run`"]
-fn gate_one_of_three_homes_is_recovered_on_the_server_and_not_at_home() {
-    let dir = tempfile::tempdir().expect("a directory");
+/// Founds a cluster of the server `coop`, the homes `barn` and `villa`, and `mill`.
+fn found_with_mill(dir: &Path, mill: &[&str]) -> [Party; 4] {
     let parties = [
-        with_card(dir.path(), "barn", 1, HOME),
-        with_card(dir.path(), "coop", 2, SERVER),
-        with_card(dir.path(), "mill", 3, HOME),
-        with_card(dir.path(), "villa", 4, HOME),
+        with_card(dir, "barn", 1, HOME),
+        with_card(dir, "coop", 2, SERVER),
+        with_card(dir, "mill", 3, mill),
+        with_card(dir, "villa", 4, HOME),
     ];
     for party in &parties {
         party.ok(&[&["keys", "genesis", "../mill.card"], &CARDS[..]].concat());
     }
+    parties
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_status_asks_for_the_missing_server_while_the_other_one_lags_behind_the_homes() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let [barn, coop, mill, villa] = &found_with_mill(dir.path(), SERVER);
+    let _homes = [barn, villa].map(|party| Running::start(party, &[]));
+    let [leading, lagging] = [coop, mill].map(|party| Running::start(party, &[]));
+    healthy(coop, "nodes 1 and 4 only dial out");
+    coop.ok(&["member", "lead", "--id", "2"]);
+
+    // This vote for a grant is an entry that node 3 misses, and it needs both homes to be committed.
+    drop(lagging);
+    let key = coop.ok(&["keys", "new", "work.key"]);
+    fs::write(coop.dir.join("work.pub"), key).expect("written");
+    coop.ok(&["role", "grant", "operator", "--to", "work.pub", "--on", "site/"]);
+
+    drop(leading);
+    let _lagging = Running::start(mill, &[]);
+    let out = eventually("the lagging server is the reported problem", SOON, || {
+        let (code, out, error) = barn.run(&["status"]);
+        (code == 3 && error.contains("node 3 can't be elected")).then_some(out)
+    });
+    let words = Vec::from_iter(out.split_whitespace()).join(" ");
+    assert!(
+        words.contains("start node 2. Only if that is impossible"),
+        "{out}"
+    );
+
+    let _leading = Running::start(coop, &[]);
+    healthy(barn, "nodes 1 and 4 only dial out");
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_one_of_three_homes_is_recovered_on_the_server_and_not_at_home() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let parties = found_with_mill(dir.path(), HOME);
     let [barn, coop, mill, villa] = &parties;
     let start = || parties.each_ref().map(|party| Running::start(party, &[]));
 

@@ -54,8 +54,9 @@ const RECHECK: Duration = Duration::from_millis(500);
 /// missing gateway key, an overdue epoch, blocks that former voters left uncertified, a lost archive file, or
 /// a wrong clock or ledger time; 3 no leader is confirmed by a majority, or a node sent no readable response,
 /// isn't ready, can't reach a voter, is stuck behind, has a hung disk, waits for an election that can't be
-/// held, refuses new values, was removed, belongs to another cluster, answers in place of another node, or
-/// has an injected fault that breaks a link.
+/// held, can't be elected because a node that only dials out has a newer log, refuses new values, was
+/// removed, belongs to another cluster, answers in place of another node, or has an injected fault that
+/// breaks a link.
 #[derive(Debug, Args)]
 pub(super) struct Status {
     /// Nodes to contact, as host:port or https://host:port; by default those of the cluster file.
@@ -359,6 +360,7 @@ fn statuses(reports: &[Report]) -> Vec<&NodeStatus> {
 /// broken links although all nodes respond, because a node may just have started.
 async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Causes, Vec<Problem>), Failure> {
     let poll = Poll::new(4 * PAUSE, REPROBE);
+    let mut has_seen_stalemate = false;
     loop {
         let (mut reports, dial_outs) = targets.ask(client).await?;
         let mut causes = Causes::of(&statuses(&reports));
@@ -373,6 +375,13 @@ async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Caus
         if causes.blockers.is_empty() {
             causes.stalemate = stalemate::find(&statuses(&reports), &causes.dial_outs);
         }
+
+        // An election between two nodes' answers looks like a stalemate, so ask again even if the time is up.
+        if causes.stalemate.is_some() && !has_seen_stalemate {
+            has_seen_stalemate = true;
+            continue;
+        }
+
         // A node that has seen the elections has also seen the faults of that time.
         let responding = reports.iter().filter(|report| report.own_status().is_some());
         if let Some(report) = responding.max_by_key(|report| report.own_status()?.recent_elections) {

@@ -39,10 +39,14 @@ impl Voter {
     }
 }
 
-/// `None` if a node leads or can win an election, or if a running voter doesn't report its last entry.
+/// `None` if there is a leader, if a node can win an election, or if a running voter doesn't report its last
+/// entry.
 pub(super) fn find(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Option<Stalemate> {
-    // A leader's followers may seem to be ahead of it, because they were asked later.
-    if statuses.iter().any(|status| status.leads()) {
+    // While a leader writes, the homes seem to be ahead, because they were asked later. That leader may have
+    // given no status. Homes still name a lost leader for a while, so only a server's word counts for it.
+    let shows_leader =
+        |status: &&Status| status.leads() || (status.leader.is_some() && !dial_outs.contains(&status.node));
+    if statuses.iter().any(shows_leader) {
         return None;
     }
 
@@ -196,6 +200,13 @@ mod tests {
         ] {
             assert_eq!(find_among("r2.5 d2.6 d2.6 d2.6", &first), None, "{first}");
         }
+    }
+
+    #[test]
+    fn a_leader_without_a_status_counts_if_a_server_names_it() {
+        let follows_node_2 = json!({"leader": 2});
+        assert_eq!(find_among("r2.5 r- d2.6 d2.6", &follows_node_2), None);
+        assert!(find_among("d2.6 r- r2.5 d2.6", &follows_node_2).is_some());
     }
 
     #[test]
