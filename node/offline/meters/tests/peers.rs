@@ -241,3 +241,128 @@ fn a_saved_layout_that_adds_a_sum_to_its_parts_keeps_its_result_with_a_warning()
     assert_eq!(found.totals(), (0, 2 * roof.energy_wh()));
     assert!(warns_of(&found, sum), "{:?}", found.summary.notes());
 }
+
+/// Like inverters with three parts each. In the headings, `#` is an inverter's number and `%` a part's.
+struct Plant {
+    total: &'static str,
+    part: &'static str,
+    inverters: usize,
+}
+
+impl Plant {
+    const HEADINGS: [(&str, &str); 4] = [
+        ("Inverter # total yield (kWh)", "Inverter # yield L% (kWh)"),
+        ("Inverter # yield (kWh)", "Inverter # yield L% (kWh)"),
+        ("Inverter # total yield (kWh)", "Inverter # string % yield (kWh)"),
+        ("Ertrag WR# (kWh)", "Ertrag WR# Phase % (kWh)"),
+    ];
+
+    fn all() -> Vec<Self> {
+        let with_count = |inverters| {
+            Self::HEADINGS.map(|(total, part)| Self {
+                total,
+                part,
+                inverters,
+            })
+        };
+        (2..=5).flat_map(with_count).collect()
+    }
+
+    fn part_wh(inverter: usize, part: usize, row: usize) -> i64 {
+        let sun = 500 + row * 7_919 % 700;
+        let deviation = (row * 31 + inverter * 17) * (part + 3) % 7;
+        (sun + deviation).cast_signed() as i64
+    }
+
+    fn total_of(&self, inverter: usize) -> Vec<PlantColumn> {
+        let total_wh = |row| (0..3).map(|part| Self::part_wh(inverter, part, row)).sum();
+        vec![PlantColumn {
+            heading: self.total.replace('#', &(inverter + 1).to_string()),
+            wh: (0..ROWS).map(total_wh).collect(),
+        }]
+    }
+
+    fn parts_of(&self, inverter: usize) -> Vec<PlantColumn> {
+        let heading = self.part.replace('#', &(inverter + 1).to_string());
+        let column = |part: usize| PlantColumn {
+            heading: heading.replace('%', &(part + 1).to_string()),
+            wh: (0..ROWS).map(|row| Self::part_wh(inverter, part, row)).collect(),
+        };
+        (0..3).map(column).collect()
+    }
+
+    fn totals(&self) -> Vec<PlantColumn> {
+        (0..self.inverters)
+            .flat_map(|inverter| self.total_of(inverter))
+            .collect()
+    }
+
+    fn parts(&self) -> Vec<PlantColumn> {
+        (0..self.inverters)
+            .flat_map(|inverter| self.parts_of(inverter))
+            .collect()
+    }
+}
+
+#[derive(Clone)]
+struct PlantColumn {
+    heading: String,
+    wh: Vec<i64>,
+}
+
+fn headings_of(columns: &[PlantColumn]) -> Vec<&str> {
+    columns.iter().map(|column| column.heading.as_str()).collect()
+}
+
+fn energy_of(columns: &[PlantColumn]) -> i64 {
+    columns.iter().flat_map(|column| &column.wh).sum()
+}
+
+fn read_plant(columns: &[PlantColumn], listed: &[PlantColumn]) -> Result<Read, Error> {
+    let cells = |row: usize| Vec::from_iter(columns.iter().map(|column| kwh(column.wh[row]))).join(";");
+    let text = format!(
+        "Time;{}\n{}",
+        headings_of(columns).join(";"),
+        quarters(ROWS, cells)
+    );
+    try_read("plant.csv", text.as_bytes(), &layout(&headings_of(listed)))
+}
+
+#[test]
+fn several_inverters_totals_are_never_added_to_their_parts() {
+    for plant in Plant::all() {
+        let totals = plant.totals();
+        let all = [plant.totals(), plant.parts()].concat();
+        let context = headings_of(&all);
+
+        let Err(Error::Ask { question, .. }) = read_plant(&all, &all) else {
+            panic!("no question about {context:?}");
+        };
+        let names_each_total = totals.iter().all(|total| question.contains(&total.heading));
+        assert!(names_each_total, "{question}");
+        assert!(
+            matches!(read_plant(&all, &[]), Err(Error::Ask { .. })),
+            "{context:?}"
+        );
+
+        for answer in [plant.totals(), plant.parts()] {
+            let read = read_plant(&all, &answer).expect("it is read");
+            assert_eq!(read.totals(), (0, energy_of(&totals)), "{context:?}");
+        }
+    }
+}
+
+#[test]
+fn one_inverters_total_does_not_contain_anothers_parts() {
+    for plant in Plant::all().into_iter().filter(|plant| plant.inverters == 2) {
+        let columns = [plant.total_of(0), plant.parts_of(1)].concat();
+        let expected = (0, energy_of(&columns));
+
+        let listed = read_plant(&columns, &columns).expect("it is read");
+        assert_eq!(listed.totals(), expected, "{}", plant.part);
+        match read_plant(&columns, &[]) {
+            Ok(read) => assert_eq!(read.totals(), expected, "{}", plant.part),
+            Err(error) => assert!(matches!(error, Error::Ask { .. }), "{error}"),
+        }
+    }
+}

@@ -25,6 +25,17 @@ fn is_general(word: &str) -> bool {
         || quantity::is_total(word)
 }
 
+/// Whether it may number a thing, as `2`, `wr2` and `b` do.
+fn is_number(word: &str) -> bool {
+    word.len() == 1 || word.ends_with(|c: char| c.is_ascii_digit())
+}
+
+/// A thing that a heading numbers: `inverter` and `2` of `Inverter 2`, or `wr` and `2` of `WR2`.
+struct Numbered<'a> {
+    kind: &'a str,
+    number: &'a str,
+}
+
 impl Heading {
     /// Whether it names an inverter's number or state, and not what that produced: `Inverter No.`
     pub(super) fn describes_inverter(&self) -> bool {
@@ -97,7 +108,6 @@ impl Heading {
 
     /// Whether they number two things of a kind: `Inverter 1` and `Inverter 2`, `Flat A` and `Flat B`.
     pub(crate) fn is_sibling_of(&self, other: &Self) -> bool {
-        let is_number = |word: &String| word.len() == 1 || word.ends_with(|c: char| c.is_ascii_digit());
         self.words.len() == other.words.len()
             && self
                 .words
@@ -114,6 +124,56 @@ impl Heading {
             && self.is_part() == other.is_part()
             && self.is_sibling_of(other)
             && !self.has_words_of(other)
+    }
+
+    /// Its words, once for each number, phase or tariff, with `#` in that place. Headings that have such a
+    /// pattern in common may divide one sum among them.
+    pub(crate) fn patterns(&self) -> Vec<Vec<&str>> {
+        let mut patterns = Vec::new();
+        for (place, word) in self.words.iter().enumerate() {
+            if is_number(word) || quantity::is_tariff(word) {
+                let mut pattern = Vec::from_iter(self.words.iter().map(String::as_str));
+                pattern[place] = "#";
+                patterns.push(pattern);
+            }
+        }
+        patterns
+    }
+
+    fn numbered_things(&self) -> Vec<Numbered<'_>> {
+        let mut things = Vec::new();
+        let mut previous = "";
+        for word in &self.words {
+            let letters = word.trim_end_matches(|c: char| c.is_ascii_digit());
+            let number = &word[letters.len()..];
+            if !number.is_empty() {
+                let kind = if letters.is_empty() { previous } else { letters };
+                things.push(Numbered { kind, number });
+            }
+            previous = word;
+        }
+        things
+    }
+
+    /// Whether it names a part of another device than `total` does: `Inverter 2 L1` beside `Inverter 1 total`.
+    fn is_part_of_peer_of(&self, total: &Self) -> bool {
+        if self.obis.is_some() || total.obis.is_some() {
+            return false;
+        }
+
+        let own_things = self.numbered_things();
+        let total_things = total.numbered_things();
+        let Some((device, total_device)) = own_things.first().zip(total_things.first()) else {
+            return false;
+        };
+        let is_part = self.is_part() || own_things.len() > total_things.len();
+        is_part && device.kind == total_device.kind && device.number != total_device.number
+    }
+
+    /// Whether it may name the sum of `parts`, as far as the numbers in the headings tell.
+    pub(crate) fn may_be_sum_of(&self, parts: &[&Self]) -> bool {
+        let has_peer = parts.iter().any(|part| self.is_peer_of(part));
+        !has_peer && !parts.iter().all(|part| part.is_part_of_peer_of(self))
     }
 
     /// Whether it names the total of `all`, and not, like `Inverter 1 total`, that of one among its peers.

@@ -203,10 +203,8 @@ fn are_subtotals(table: &Candidate<'_>, sums: &Series, parts: &Series) -> bool {
 /// like devices agree as closely as a sum does with its parts.
 fn may_be_sum(table: &Candidate<'_>, total: usize, parts: &[usize]) -> bool {
     let heading = &table.headings[total];
-    if parts
-        .iter()
-        .any(|part| heading.is_peer_of(&table.headings[*part]))
-    {
+    let part_headings = Vec::from_iter(parts.iter().map(|part| &table.headings[*part]));
+    if !heading.may_be_sum_of(&part_headings) {
         return false;
     }
 

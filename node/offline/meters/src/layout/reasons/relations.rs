@@ -1,5 +1,7 @@
 //! Finds series that repeat or sum each other, which contradicts the guess that they add up.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::heading::Heading;
 use crate::layout::companion::accumulates;
 use crate::layout::shape::{LIKELY_COUNTER, Trend};
@@ -87,6 +89,19 @@ impl Curve {
             && difference <= energy * TOLERANCE + rounding
     }
 
+    /// Whether it is the sum of `parts`, and its heading allows that.
+    fn repeats_parts(&self, parts: &[&Self], min_rows: usize) -> bool {
+        let headings = Vec::from_iter(parts.iter().map(|part| &part.heading));
+        if !self.heading.may_be_sum_of(&headings) {
+            return false;
+        }
+
+        // A single column that agrees with it may be a like device, unless that is a phase or a tariff.
+        let has_several_parts = parts.iter().filter(|part| part.sum() > 0.0).count() > 1;
+        let are_marked = headings.iter().all(|heading| heading.is_part());
+        (has_several_parts || are_marked) && self.is_sum_of(parts, min_rows)
+    }
+
     /// The finding if it repeats the sum or the mean of `other` in each row of a day or another period.
     pub(super) fn summarises(&self, other: &Self) -> Option<String> {
         let rows = self.amounts.iter().zip(&other.amounts);
@@ -152,18 +167,31 @@ impl Curve {
     }
 }
 
-/// Returns the index of the curve that is the sum of all others, unless it is the peer of one of them.
-pub(super) fn sum_of_others(curves: &[Curve], min_rows: usize) -> Option<usize> {
-    let energies = curves.iter().map(Curve::sum).enumerate();
-    let (index, _) = energies.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
-    let largest = &curves[index];
-    let others = Vec::from_iter(curves[..index].iter().chain(&curves[index + 1..]));
+/// Returns the indices of the curves that are the sum of all others, or of a family such as one inverter's
+/// phases. Other subsets aren't tried, because some of them would agree by chance.
+pub(super) fn sums_among(curves: &[Curve], min_rows: usize) -> BTreeSet<usize> {
+    let mut families = BTreeMap::<_, Vec<usize>>::new();
+    for (index, curve) in curves.iter().enumerate() {
+        for pattern in curve.heading.patterns() {
+            families.entry(pattern).or_default().push(index);
+        }
+    }
 
-    let has_peer = others
-        .iter()
-        .any(|other| largest.heading.is_peer_of(&other.heading));
-    let has_several_parts = others.iter().filter(|other| other.sum() > 0.0).count() > 1;
-    (has_several_parts && !has_peer && largest.is_sum_of(&others, min_rows)).then_some(index)
+    let mut sums = BTreeSet::new();
+    for family in families.values().filter(|family| family.len() > 1) {
+        let parts = Vec::from_iter(family.iter().map(|index| &curves[*index]));
+        let outsiders = (0..curves.len()).filter(|index| !family.contains(index));
+        sums.extend(outsiders.filter(|index| curves[*index].repeats_parts(&parts, min_rows)));
+    }
+
+    let energies = curves.iter().map(Curve::sum).enumerate();
+    if let Some((largest, _)) = energies.max_by(|(_, one), (_, other)| one.total_cmp(other)) {
+        let others = Vec::from_iter(curves[..largest].iter().chain(&curves[largest + 1..]));
+        if curves[largest].repeats_parts(&others, min_rows) {
+            sums.insert(largest);
+        }
+    }
+    sums
 }
 
 /// Why these series can't all be taken. At least `min_rows` rows with energy must show it.

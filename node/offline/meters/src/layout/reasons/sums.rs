@@ -152,7 +152,10 @@ impl<'a> Review<'a> {
                 Reason::Known
             };
             notes.settle(reason, "sums");
-            return self.stated_sum(sum, notes);
+            if table.given.options.lists_values() {
+                self.sums_beside_parts(sum, notes)?;
+            }
+            return Ok(());
         }
 
         // Tariffs add up, and so do phases, but not a tariff and a phase.
@@ -178,6 +181,7 @@ impl<'a> Review<'a> {
         if let Some(finding) = relations::contradiction(&curves, MIN_ROWS, repeats) {
             return Err(self.ask(sum, &finding));
         }
+        self.sums_beside_parts(sum, notes)?;
 
         if sum.iter().any(|one| !one.is_listed) {
             let what = if are_meters {
@@ -198,33 +202,34 @@ impl<'a> Review<'a> {
         Ok(())
     }
 
-    /// Asks if the user lists a sum beside its parts, and no heading calls it a total. A saved layout keeps
-    /// its results, so it only warns.
-    fn stated_sum(&self, sum: &[&Series], notes: &mut Notes) -> Result<(), Error> {
+    /// Asks if a sum is about to be added to its parts. A saved layout keeps its results, so it only warns.
+    fn sums_beside_parts(&self, sum: &[&Series], notes: &mut Notes) -> Result<(), Error> {
         let table = self.table;
         let added = Vec::from_iter(sum.iter().copied().filter(|one| !self.is_named_meter(one)));
-        if !table.given.options.lists_values() || added.len() <= 2 {
+        if added.len() <= 2 {
             return Ok(());
         }
 
         let curves: Vec<Curve> = added.iter().map(|one| self.curve(one)).collect();
-        let Some(index) = relations::sum_of_others(&curves, MIN_ROWS) else {
-            return Ok(());
-        };
-        let column = added[index].column;
-        let name = table.name(column);
-        if table.saved.is_none() {
+        let sums = relations::sums_among(&curves, MIN_ROWS);
+        let columns = Vec::from_iter(sums.into_iter().map(|index| added[index].column));
+        if table.saved.is_none() && !columns.is_empty() {
+            let names = Vec::from_iter(columns.iter().map(|column| table.name(*column)));
             let finding = format!(
-                "{name} is the sum of the other listed columns. Ignore it or them, or give it a `meter` of its own if it is further energy"
+                "other columns add up to {}. Ignore either a sum or its parts, or give it a `meter` of its own if it is further energy",
+                names.join(", and to ")
             );
             return Err(self.ask(&added, &finding));
         }
 
-        let what = format!(
-            "{name} is further energy, as when the layout was saved, although it is the sum of the other listed columns"
-        );
-        let advice = Advice::words("a new layout, saved without that column");
-        notes.decide(Assumption::warning(table.point([column]), what, advice));
+        for column in columns {
+            let what = format!(
+                "{} is further energy, as when the layout was saved, although it is the sum of other columns",
+                table.name(column)
+            );
+            let advice = Advice::words("a new layout, saved without that column");
+            notes.decide(Assumption::warning(table.point([column]), what, advice));
+        }
         Ok(())
     }
 
