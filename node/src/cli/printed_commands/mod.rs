@@ -4,6 +4,9 @@
 //! in backticks, or at the end of a line that is indented or has a colon before the command. [`as_called`]
 //! puts in the program's path, and the options with which the user reached the cluster. A command with
 //! `--key FILE` is for another party, who has a connection of its own.
+//!
+//! Messages also repeat the user's names, paths and lines. The program's name is therefore left alone in the
+//! middle of a sentence, and in double quotes.
 
 mod connection;
 mod program;
@@ -36,7 +39,7 @@ fn complete(text: &str, program: &str, connection: &Connection) -> String {
         rest = after;
 
         let preceding = &text[..text.len() - after.len() - NAME.len() - 1];
-        if !begins_word(preceding) || !begins_with_command(after) {
+        if !is_place_of_command(preceding) || !begins_with_command(after) {
             completed += "gridseal ";
             continue;
         }
@@ -53,9 +56,28 @@ fn complete(text: &str, program: &str, connection: &Connection) -> String {
     completed + rest
 }
 
-fn begins_word(preceding: &str) -> bool {
-    let previous = preceding.chars().next_back();
-    previous.is_none_or(|previous| previous.is_whitespace() || "`(".contains(previous))
+/// Whether a command of ours can follow this part of a message.
+fn is_place_of_command(preceding: &str) -> bool {
+    let line_so_far = preceding.rsplit('\n').next().unwrap_or_default();
+    let is_marked = ["`", "(", ": "].iter().any(|mark| line_so_far.ends_with(mark));
+    line_so_far.trim().is_empty() || (is_marked && !ends_in_double_quotes(line_so_far))
+}
+
+/// A quotation mark between backticks belongs to an id or a command, and opens nothing.
+fn ends_in_double_quotes(line: &str) -> bool {
+    let mut open = None;
+    let mut characters = line.chars();
+    while let Some(character) = characters.next() {
+        match (open, character) {
+            (None, '"' | '`') => open = Some(character),
+            (Some('"'), '\\') => {
+                characters.next();
+            }
+            (Some(mark), _) if mark == character => open = None,
+            _ => {}
+        }
+    }
+    open == Some('"')
 }
 
 /// Whether the text begins with a subcommand, or with the `[COMMAND]` of a usage line.

@@ -34,6 +34,26 @@ fn only_commands_get_the_programs_path() {
 }
 
 #[test]
+fn a_users_text_stays_as_it_is() {
+    let complete = |text: &str| complete(text, "t/gridseal", &connection("status"));
+    for text in [
+        r#"unknown time zone "my gridseal study zone""#,
+        r#"unknown member "a \" or: gridseal study x""#,
+        r#"unknown member "see `gridseal study`""#,
+        "unknown field `a gridseal study`, expected `name`",
+        "no file matches my gridseal study.csv",
+        "TOML parse error\n  |\n1 | gridseal study = 3\n",
+    ] {
+        assert_eq!(complete(text), text);
+    }
+
+    for before in [r#"The column "a`" is new"#, r#"The PPA `5" pipe` exists"#] {
+        let completed = complete(&format!("{before}; run `gridseal status`"));
+        assert_eq!(completed, format!("{before}; run `t/gridseal status`"));
+    }
+}
+
+#[test]
 fn a_command_gets_the_options_that_it_takes_once_and_never_the_token() {
     let admin = "--node https://a:1 --node b:2 --ca ca.pem";
     for (before, options, after) in [
