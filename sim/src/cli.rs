@@ -37,6 +37,10 @@ struct Cli {
     /// Writes an example scenario into the working directory, such as `outage`. Without a name, lists them.
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "")]
     example: Option<String>,
+    /// Prints an error as `{"error": …}` on standard output, so that the Python package can tell it from the
+    /// progress.
+    #[arg(long, hide = true, global = true)]
+    json_errors: bool,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -245,6 +249,10 @@ pub fn main() -> ExitCode {
         Ok(true) if server::base::output::has_failed() => ExitCode::from(2),
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
+        Err(error) if cli.json_errors => {
+            server::outln!("{}", serde_json::json!({"error": error.to_string()}));
+            ExitCode::from(2)
+        }
         Err(e) => {
             let called = PathBuf::from(std::env::args_os().next().unwrap_or_default());
             server::errln!("{}: {e}", called.file_name().unwrap_or("sim".as_ref()).display());

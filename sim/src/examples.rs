@@ -151,12 +151,8 @@ pub(crate) struct Source {
 
 impl Source {
     pub(crate) fn find(name: &Path) -> io::Result<Source> {
-        let example = name
-            .to_str()
-            .filter(|_| name.is_dir() || !name.exists())
-            .and_then(files);
         let (mut file, mut folder) = (name.to_owned(), None);
-        if let Some(files) = example {
+        if let Some(files) = example_named(name) {
             let temporary = tempfile::Builder::new().prefix("gridseal-example-").tempdir()?;
             write_files(temporary.path(), &files)?;
             file = temporary.path().join(&files[0].0);
@@ -171,27 +167,34 @@ impl Source {
 
     /// Like [`Source::find`], for a scenario that is about to run.
     pub(crate) fn open(name: &Path) -> io::Result<Source> {
-        Source::find(name).inspect(Source::warn_of_copy)
+        let source = Source::find(name)?;
+        if let Some(warning) = warning_of_copy(name) {
+            errln!("warning: {warning}");
+        }
+        Ok(source)
     }
 
     pub(crate) fn is_built_in(&self) -> bool {
         self.folder.is_some()
     }
+}
 
-    /// Warns if this is an example of which the working directory has a copy, because the user may have
-    /// edited that.
-    fn warn_of_copy(&self) {
-        let copy = self
-            .folder
-            .as_ref()
-            .and_then(|folder| self.file.strip_prefix(folder).ok());
-        if let Some(copy) = copy.filter(|copy| copy.exists()) {
-            errln!(
-                "warning: this runs the built-in example; to run your copy, name the file {}",
-                copy.display()
-            );
-        }
+/// Returns the files of the example that `name` stands for, unless there is a file of that name.
+fn example_named(name: &Path) -> Option<Vec<(String, String)>> {
+    if name.exists() && !name.is_dir() {
+        return None;
     }
+    files(name.to_str()?)
+}
+
+/// Returns a warning if `name` is an example of which the working directory has a copy, because the user may
+/// have edited that.
+pub(crate) fn warning_of_copy(name: &Path) -> Option<String> {
+    let files = example_named(name)?;
+    let (copy, _) = files.first()?;
+    Path::new(copy)
+        .exists()
+        .then(|| format!("this runs the built-in example; to run your copy, name the file {copy}"))
 }
 
 /// Writes an example's files, or lists the examples if the name is empty. Fails instead of overwriting a file

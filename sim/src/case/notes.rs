@@ -16,7 +16,8 @@ impl RunSpec {
     pub(crate) fn notes(&self, report: &Report) -> Vec<String> {
         let of_meters = self.trade.iter().flat_map(|trade| trade.sources.notes.clone());
         let mut notes = Vec::from_iter(of_meters.chain(self.timing_notes()));
-        notes.extend(self.brief_fault_warnings());
+        let of_faults = self.brief_fault_warnings();
+        notes.extend(of_faults.iter().map(|warning| format!("Warning: {warning}")));
         notes.extend(shortage_note(report));
         if has_disturbed_founding(report) {
             notes.push(FOUNDING.to_owned());
@@ -25,6 +26,12 @@ impl RunSpec {
             notes.push(FORGED_LOG.to_owned());
         }
         notes
+    }
+
+    /// Those of the [`Self::notes`] that warn of the scenario's input, without their label.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let of_meters = self.trade.iter().flat_map(|trade| trade.sources.warnings.clone());
+        of_meters.chain(self.brief_fault_warnings()).collect()
     }
 
     /// How to make the nodes of a scenario file more like real ones. A random run has no file to edit.
@@ -40,7 +47,7 @@ impl RunSpec {
         let brief = faults.filter(|fault| fault.virtual_ms < heartbeat_ms);
         let warnings = brief.map(|fault| {
             format!(
-                "Warning: the `{}` at {} lasts only {} ms of virtual time, which is less than a heartbeat of {heartbeat_ms} ms, so the nodes \
+                "the `{}` at {} lasts only {} ms of virtual time, which is less than a heartbeat of {heartbeat_ms} ms, so the nodes \
                  may not notice it. Its length is on the day's clock, where `15m` is one virtual second.",
                 fault.name, fault.at, fault.virtual_ms
             )

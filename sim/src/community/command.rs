@@ -128,7 +128,9 @@ pub(crate) fn execute_with(
         object["unmet"] = json!(case.unmet(report));
         object["inconclusive"] = json!(case.inconclusive(report));
         object["costs"] = json!(costs);
-        object["warnings"] = json!(scenario.warnings);
+        let mut warnings = scenario.warnings.clone();
+        warnings.extend(crate::examples::warning_of_copy(name));
+        object["warnings"] = json!(warnings);
         object["summary"] = json!(costs.as_ref().map(tables::summary));
         object["caveats"] = json!(costs.as_ref().map(tables::caveats));
         outln!("{}", assessment.added_to(object));

@@ -10,6 +10,7 @@ use super::text_report;
 use crate::case::RunSpec;
 use crate::case::assessment::Assessment;
 use crate::case::run_report::RunReport;
+use crate::examples;
 
 /// Prints text or one JSON object, and returns whether the scenario passed. `notes` are about the run's
 /// options.
@@ -22,15 +23,16 @@ pub(crate) fn print(
     detail: Detail,
 ) -> bool {
     let assessment = Assessment::new(case, run);
+    let mut warnings = case.warnings();
+    warnings.extend(examples::warning_of_copy(file));
     let file = file.display().to_string();
     let title = &case.title;
     notes.extend(case.notes(&run.report));
     notes.extend(case.advice());
     if as_json {
-        outln!(
-            "{}",
-            assessment.added_to(json!({"file": file, "title": title, "notes": notes, "report": run}))
-        );
+        let object =
+            json!({"file": file, "title": title, "notes": notes, "warnings": warnings, "report": run});
+        outln!("{}", assessment.added_to(object));
         return assessment.ok;
     }
 

@@ -90,7 +90,9 @@ impl MeterFile<'_> {
             Some(label) if label != meter => vec![selection.gaps(day)],
             _ => report.covered.gaps(meter, &day.quarters),
         };
+        let warnings = warnings(&report);
         let mut notes = describe(&report);
+        notes.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
         for mut gaps in gaps.into_iter().filter(|gaps| !gaps.is_empty()) {
             let nights = selection.take_nights(&mut gaps, day);
             if !gaps.is_empty() {
@@ -105,18 +107,23 @@ impl MeterFile<'_> {
             ));
         }
 
-        for note in notes {
-            let note = format!("{}: {note}", self.path).replace(char::is_control, " ");
-            // Several meters may share a file.
-            if !sources.notes.contains(&note) {
-                sources.notes.push(note);
-            }
-        }
+        self.record(&notes, &mut sources.notes);
+        self.record(&warnings, &mut sources.warnings);
         Ok(day
             .quarters
             .clone()
             .map(|quarter| selection.drawn(quarter))
             .collect())
+    }
+
+    /// Adds lines about the file, except those that another meter with the same file has added.
+    fn record(&self, lines: &[String], recorded: &mut Vec<String>) {
+        for line in lines {
+            let line = format!("{}: {line}", self.path).replace(char::is_control, " ");
+            if !recorded.contains(&line) {
+                recorded.push(line);
+            }
+        }
     }
 
     fn read_layout(&self, day: &Day, sources: &mut Sources) -> Result<Layout, Error> {
@@ -170,26 +177,35 @@ fn read_file(path: &Path, layout: &Layout, sink: &mut dyn FnMut(&meters::Value))
     }
 }
 
-/// The file's summary, what was skipped or guessed, and the warnings. Their advice names a layout's keys, and
-/// no flags.
+/// The file's summary, and what was skipped.
 fn describe(report: &Report) -> Vec<String> {
-    let mut reworded = Report::default();
-    reworded.skipped.clone_from(&report.skipped);
-    reworded.assumed.extend(report.guesses().cloned());
-    for assumption in &mut reworded.assumed {
-        assumption.option = assumption.option_in_layout();
-    }
+    let mut only_skipped = Report::default();
+    only_skipped.skipped.clone_from(&report.skipped);
 
     let mut notes = vec![report.to_string()];
-    notes.extend(reworded.notes());
-    notes.extend(report.incomplete().map(|gaps| format!("warning: {gaps}")));
+    notes.extend(only_skipped.notes());
+    notes
+}
+
+/// What was guessed or is missing. The advice names a layout's keys, and no flags.
+fn warnings(report: &Report) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for guess in report.guesses() {
+        warnings.push(format!(
+            "assumed that {} (otherwise use {})",
+            guess.with_stake(),
+            guess.option_in_layout()
+        ));
+    }
+
+    warnings.extend(report.incomplete());
     if report.began_anew > 0 {
-        notes.push(format!(
-            "warning: a counter restarted or jumped {} times; the energy of those intervals is unknown",
+        warnings.push(format!(
+            "a counter restarted or jumped {} times; the energy of those intervals is unknown",
             report.began_anew
         ));
     }
-    notes
+    warnings
 }
 
 impl Selection {

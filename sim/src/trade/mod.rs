@@ -62,6 +62,8 @@ pub(crate) struct Sources {
     pub(crate) files: Vec<PathBuf>,
     /// How they were read, with the reader's warnings.
     pub(crate) notes: Vec<String>,
+    /// Only the warnings, without their label.
+    pub(crate) warnings: Vec<String>,
     pub(crate) moments: Moments,
     pub(crate) faults_on_clock: Vec<FaultOnClock>,
 }

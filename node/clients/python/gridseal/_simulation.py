@@ -140,8 +140,7 @@ def simulate(
         tables = {} if costs is None else _read_tables(results, RUN_TABLES, costs["time_zone"])
 
     notes = details.get("summary") or details.get("notes", [])
-    warnings += [*details.get("warnings", []), *(details.get("caveats") or []), *_labelled_warnings(notes)]
-    warn(map(prepared.explain, warnings))
+    warn(map(prepared.explain, [*warnings, *(details.get("caveats") or [])]))
     return Simulation(
         ok=details["ok"],
         verdict=_verdict(details),
@@ -207,7 +206,7 @@ def sweep(
     failures = [failure | {"options": shlex.join(failure["options"])} for failure in found["failures"]]
 
     report = prepared.explain("\n".join(found["report"]))
-    warn(map(prepared.explain, [*warnings, *found["caveats"], *_labelled_warnings(found["report"])]))
+    warn(map(prepared.explain, [*warnings, *found["caveats"]]))
     return Sweep(found["ok"], report, pd.DataFrame(failures, columns=["options", "checker", "what"]), **tables)
 
 
@@ -251,12 +250,6 @@ def _verdict(details: dict[str, Any]) -> str:
         return str(details["verdict"])
     # A run that hangs reports only that violation.
     return f"FAILED: {details['violations'][0]['what']}"
-
-
-def _labelled_warnings(notes: Iterable[str]) -> list[str]:
-    """Returns the warnings among the notes on a trade's meter files, which read `FILE: warning: …`."""
-    label = f": {_simulator.WARNING_LABEL}"
-    return [note.replace(label, ": ", 1) for note in notes if label in note]
 
 
 def _read_tables(folder: Path, files: Mapping[str, str], zone: str | None) -> dict[str, pd.DataFrame]:

@@ -9,9 +9,7 @@ import signal
 import subprocess
 import sys
 import sysconfig
-from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -19,24 +17,15 @@ from ._errors import StudyError
 from ._scenario import Prepared
 
 PROGRAM = "gridseal-sim"
-# The program labels its errors and warnings on standard error. All other lines there are progress.
-ERROR_LABELS = (f"{PROGRAM}: ", "error: ")
-WARNING_LABEL = "warning: "
 # With these exit codes, a run has passed or failed, and its result is on standard output.
 VERDICTS = (0, 1)
-
-
-@dataclass
-class Messages:
-    """What the program wrote to standard error, apart from its progress."""
-
-    warnings: list[str] = field(default_factory=list)
-    error_lines: list[str] = field(default_factory=list)
+# The exit code for invalid input.
+REFUSED = 2
 
 
 def run(command: str, scenario: Prepared, options: list[str], temporary: Path) -> tuple[dict[str, Any], list[str]]:
     """Returns the JSON object and the warnings of a command. It keeps its own temporary files in `temporary`."""
-    arguments = [_find_program(), command, "--json", *options, "--", scenario.argument]
+    arguments = [_find_program(), command, "--json", "--json-errors", *options, "--", scenario.argument]
     # A notebook's environment is often not activated, and an agent's `python3` must have this package.
     path = os.pathsep.join([os.path.dirname(sys.executable), *os.get_exec_path()])
     environment = os.environ | {"PATH": path, "TMPDIR": str(temporary)}
@@ -55,9 +44,12 @@ def run(command: str, scenario: Prepared, options: list[str], temporary: Path) -
             errors="replace",
             start_new_session=True,
         )
+    progress = ""
     with process:
         try:
-            messages = _relay_progress(map(scenario.explain, process.stderr or ()))
+            for line in map(scenario.explain, process.stderr or ()):
+                print(line, end="", file=sys.stderr, flush=True)
+                progress += line
             process.wait()
         except BaseException:
             with suppress(ProcessLookupError):
@@ -65,27 +57,17 @@ def run(command: str, scenario: Prepared, options: list[str], temporary: Path) -
             process.wait()
             raise
 
-    lines = output.read_text(encoding="utf-8").rstrip().split("\n")
-    if process.returncode not in VERDICTS or not lines[-1]:
-        message = "".join(messages.error_lines).strip()
-        raise StudyError(message or f"{PROGRAM} ended with status {process.returncode} and no result")
-    return json.loads(lines[-1]), [*scenario.warnings, *messages.warnings]
+    last_line = output.read_text(encoding="utf-8").rstrip().rpartition("\n")[2]
+    if process.returncode in VERDICTS and last_line:
+        result = json.loads(last_line)
+        return result, [*scenario.warnings, *result.get("warnings", [])]
+    if process.returncode != REFUSED:
+        raise StudyError(f"{PROGRAM} ended with status {process.returncode} and no result")
 
-
-def _relay_progress(lines: Iterable[str]) -> Messages:
-    """Shows each line of progress as it comes, and returns the other lines."""
-    messages = Messages()
-    for line in lines:
-        if messages.error_lines:
-            # An error is the last message, and may have several lines.
-            messages.error_lines.append(line)
-        elif line.startswith(ERROR_LABELS):
-            messages.error_lines.append(line.partition(": ")[2])
-        elif line.startswith(WARNING_LABEL):
-            messages.warnings.append(line.removeprefix(WARNING_LABEL).rstrip())
-        else:
-            print(line, end="", file=sys.stderr, flush=True)
-    return messages
+    if last_line:
+        raise StudyError(scenario.explain(json.loads(last_line).get("error", progress)))
+    # An invalid option ends the program before it knows of `--json-errors`, and before any progress.
+    raise StudyError(progress.removeprefix("error: ").partition("\n\n")[0].strip())
 
 
 def _find_program() -> str:

@@ -91,6 +91,24 @@ def test_the_simulators_warnings_and_caveats_are_pythons() -> None:
         assert {warning.filename for warning in warned} == {__file__}
 
 
+@pytest.mark.parametrize("function", [gridseal.simulate, gridseal.sweep])
+def test_a_trades_warnings_are_pythons_and_its_notes_are_not(function: Any, tmp_path: Path) -> None:
+    # The name of the file is in every note about it.
+    name = "roof: warning: old.csv"
+    rows = [f"2026-06-10 {hour:02}:00,{500 + 100 * (hour % 3)}" for hour in range(24)]
+    (tmp_path / name).write_text("\n".join(["time,production (Wh)", *rows]))
+    roof = {"name": "roof", "node": 1, "wh": name}
+    shop = {"name": "shop", "node": 2, "wh": [300] * 96}
+    brief = {"at": "12:00", "for": "6s", "do": "partition", "nodes": [1]}
+    scenario = TRADE | {"day": "2026-06-10", "time_zone": "UTC", "meter": [roof, shop], "fault": [brief]}
+
+    with pytest.warns(gridseal.StudyWarning) as warned:
+        assert function(scenario, folder=tmp_path).ok
+    *of_file, of_fault = [str(warning.message) for warning in warned]
+    assert of_file and all(message.startswith(f"{tmp_path / name}: assumed that") for message in of_file)
+    assert of_fault.startswith("the `partition` at 12:00 lasts only")
+
+
 def test_a_violation_and_an_unmet_expectation_are_results(tmp_path: Path) -> None:
     (tmp_path / "fail.sh").write_text("exit 7")
     scenario = market(program=[{"command": ["sh", "fail.sh"]}])
@@ -112,6 +130,8 @@ def test_names_files_and_trades_run_too(tmp_path: Path, monkeypatch: pytest.Monk
     assert list(tmp_path.iterdir()) == []
 
     subprocess.run(["gridseal-sim", "--example", "ppa-partition"], check=True, capture_output=True)
+    with pytest.warns(gridseal.StudyWarning, match="to run your copy, name the file ppa-partition.toml"):
+        gridseal.simulate("ppa-partition")
     by_path = gridseal.simulate(tmp_path / "ppa-partition.toml", seed=2)
     assert by_path.details["report"]["trace"] == by_name.details["report"]["trace"]
 

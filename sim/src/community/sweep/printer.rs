@@ -5,7 +5,7 @@ use std::path::Path;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::json;
-use server::outln;
+use server::{errln, outln};
 
 use crate::support::child::{REFUSED, Violation};
 
@@ -20,6 +20,8 @@ struct Findings {
     report: Vec<String>,
     /// Those of them that say why a figure may mislead.
     caveats: Vec<String>,
+    /// About the input.
+    warnings: Vec<String>,
     failures: Vec<Failure>,
     /// The zone of the community's clock; `None` for UTC, and without a community.
     time_zone: Option<String>,
@@ -55,6 +57,23 @@ impl Printer {
     pub(super) fn print_caveat(&self, paragraph: String) {
         self.findings.lock().caveats.push(paragraph.clone());
         self.print(paragraph);
+    }
+
+    /// Prints a warning, unless an earlier combination of settings had it too.
+    pub(super) fn print_warning(&self, warning: &str) {
+        if self.record_warning(warning) && !self.is_json {
+            errln!("warning: {}", warning.replace(char::is_control, " "));
+        }
+    }
+
+    /// Keeps a warning for the JSON, and returns whether it is new. The text shows it in another way.
+    pub(super) fn record_warning(&self, warning: &str) -> bool {
+        let warnings = &mut self.findings.lock().warnings;
+        let is_new = !warnings.iter().any(|known| known == warning);
+        if is_new {
+            warnings.push(warning.to_owned());
+        }
+        is_new
     }
 
     pub(super) fn print_failure(&self, violation: &Violation, options: &[String], replay_command: &str) {

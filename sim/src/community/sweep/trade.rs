@@ -94,6 +94,9 @@ fn plan(runner: &Runner, grid: &Grid, inputs: &mut BTreeSet<PathBuf>) -> io::Res
             ));
         }
 
+        for warning in case.warnings() {
+            runner.printer.record_warning(&warning);
+        }
         inputs.extend(case.input_files());
         file_seed = case.seed;
         points.push(Point {
