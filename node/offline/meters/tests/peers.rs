@@ -360,9 +360,7 @@ fn one_inverters_total_does_not_contain_anothers_parts() {
 
         let listed = read_plant(&columns, &columns).expect("it is read");
         assert_eq!(listed.totals(), expected, "{}", plant.part);
-        match read_plant(&columns, &[]) {
-            Ok(read) => assert_eq!(read.totals(), expected, "{}", plant.part),
-            Err(error) => assert!(matches!(error, Error::Ask { .. }), "{error}"),
-        }
+        let unlisted = read_plant(&columns, &[]);
+        assert!(matches!(unlisted, Err(Error::Ask { .. })), "{}", plant.part);
     }
 }

@@ -156,7 +156,7 @@ impl Heading {
     }
 
     /// Whether it names a part of another device than `total` does: `Inverter 2 L1` beside `Inverter 1 total`.
-    fn is_part_of_peer_of(&self, total: &Self) -> bool {
+    pub(crate) fn is_part_of_peer_of(&self, total: &Self) -> bool {
         if self.obis.is_some() || total.obis.is_some() {
             return false;
         }

@@ -220,7 +220,11 @@ fn whole<'a>(table: &Candidate<'_>, all: &'a [Series], quantity: Quantity) -> Ve
 fn once(table: &Candidate<'_>, same: Vec<Series>, notes: &mut Notes) -> Result<Vec<Series>, Doubt> {
     let heading = |one: &Series| &table.headings[one.column];
     let totals: Vec<&Series> = same.iter().filter(|one| heading(one).is_total()).collect();
-    if let [total] = totals[..] {
+    if let [total] = totals[..]
+        && !same
+            .iter()
+            .any(|one| heading(one).is_part_of_peer_of(heading(total)))
+    {
         omit_parts(table, &same, total, notes);
         return Ok(vec![total.clone()]);
     }
