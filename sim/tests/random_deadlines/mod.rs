@@ -56,7 +56,11 @@ fn check(scenario: &Scenario) -> Vec<Deadline> {
         let context = format!("expected {expected:?}, but got {verdict}\n{text}");
         match expected {
             Expected::Nothing => assert!(wait.is_null() && verdict["status"] == "not checked", "{context}"),
-            Expected::Unfinished => assert!(wait["ongoing"] == true && verdict["met"] == false, "{context}"),
+            Expected::Unfinished => {
+                // A longer wait than the unfinished one may have ended.
+                let is_open = wait["ongoing"] == true || verdict["status"] == "not checked";
+                assert!(is_open && verdict["met"] == false, "{context}");
+            }
             Expected::BeforeFault(ms) => assert!(
                 wait["ms"] == ms && verdict["status"] == "not checked",
                 "{context}"

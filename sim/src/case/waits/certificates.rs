@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use checkers::wording::counted;
 
 use super::outage::steps_that_struck;
-use super::{Bounds, Measured, Measurement, describe_step, last_ms};
+use super::{Bounds, Measured, Measurement, describe_step, last_ms, unfinished};
 use crate::faults::timeline::{Event, EventKind};
 use crate::support::availability::Wait;
 use crate::trade::Trade;
@@ -41,7 +41,7 @@ pub(in crate::case) fn certificates(events: &[Event], trade: Option<&Trade>, fau
         wait,
         name: "the longest wait for a certificate".to_owned(),
         detail: counted(blocks, "block(s) with seals"),
-        inconclusive,
+        inconclusive: inconclusive.or(unfinished(&bounds)),
     })
 }
 

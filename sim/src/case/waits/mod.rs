@@ -88,14 +88,6 @@ impl Bounds {
         }
 
         let min_ms = waits.iter().map(|wait| wait.min_ms).max()?;
-        if waits.iter().any(|wait| wait.end == End::Unseen) {
-            let longest = waits.iter().find(|wait| wait.min_ms == min_ms)?;
-            return Some(Bounds {
-                end: End::Unseen,
-                ..*longest
-            });
-        }
-
         let longest = waits.iter().min_by_key(|wait| Reverse(wait.figure().ms))?;
         Some(Bounds { min_ms, ..*longest })
     }
@@ -109,7 +101,7 @@ pub(super) struct Measurement {
     pub(super) name: String,
     /// What was examined, or what ended the wait.
     pub(super) detail: String,
-    /// Why even a short wait shows nothing about the scenario's faults.
+    /// Why even a short wait doesn't show that a limit was kept.
     pub(super) inconclusive: Option<String>,
 }
 
@@ -125,6 +117,12 @@ impl Measurement {
         }
         self
     }
+}
+
+/// A wait without a known end may have outlasted the longest one, which makes that inconclusive.
+fn unfinished(waits: &[Bounds]) -> Option<String> {
+    let has_unfinished = waits.iter().any(|wait| wait.end == End::Unseen);
+    has_unfinished.then(|| "the end of a shorter wait was not seen".to_owned())
 }
 
 /// When the run ended.

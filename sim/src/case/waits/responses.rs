@@ -3,7 +3,7 @@
 use checkers::wording::counted;
 
 use super::sidelined;
-use super::{Bounds, End, Measured, Measurement, last_ms};
+use super::{Bounds, End, Measured, Measurement, last_ms, unfinished};
 use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
 use crate::support::availability::Wait;
 use crate::support::trace::Origin;
@@ -56,7 +56,7 @@ pub(in crate::case) fn responses(events: &[Event], node: u64, faults_end_ms: u64
         wait,
         name: "the longest wait for a response".to_owned(),
         detail,
-        inconclusive: None,
+        inconclusive: unfinished(&waits),
     })
 }
 

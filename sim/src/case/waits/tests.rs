@@ -149,6 +149,21 @@ fn only_the_blocks_from_before_the_end_count_and_one_must_follow_the_fault() {
 }
 
 #[test]
+fn a_shorter_wait_without_an_end_leaves_the_longest_finished_but_inconclusive() {
+    let events = [
+        fault(1_000, Fault::Ring),
+        block(2_000, 1, 3),
+        certified(5_000, 3),
+        block(8_990, 1, 4),
+        at(DURATION_MS, 9, EventKind::Quiet),
+    ];
+
+    let measurement = certificates(&events, None, DURATION_MS).unwrap();
+    assert_eq!(measurement.wait.figure(), Wait::between(2_000, 5_000, false));
+    assert!(measurement.inconclusive.is_some());
+}
+
+#[test]
 fn an_epochs_first_certificate_is_awaited_from_when_its_seal_is_due() {
     let text = "meter = [{ name = 'pv', node = 1, wh = [-5] }]";
     let trade = RunSpec::parse("s.toml", text).unwrap().trade;

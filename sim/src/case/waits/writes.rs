@@ -2,7 +2,7 @@
 
 use super::outage::{has_fault_before, has_test_writes, outages, steps_that_struck, tick_waits};
 use super::sidelined::{self, Sidelined};
-use super::{Bounds, End, Measured, Measurement, describe_step, last_ms};
+use super::{Bounds, End, Measured, Measurement, describe_step, last_ms, unfinished};
 use crate::faults::timeline::{AttemptResult, Event};
 
 /// The waits of one kind of writes.
@@ -37,7 +37,7 @@ pub(in crate::case) fn writes(events: &[Event], faults_end_ms: u64) -> Measured 
         wait,
         name: format!("the longest wait of {writers}"),
         detail,
-        inconclusive: (!follows_fault).then_some(no_write),
+        inconclusive: unfinished(&waits.bounds).or((!follows_fault).then_some(no_write)),
     })
 }
 
