@@ -158,6 +158,26 @@ fn a_first_scenario_gets_a_report_without_defaults_advice_or_terminal_codes() {
 }
 
 #[test]
+fn a_nodes_exit_and_alarm_are_quoted_without_commands_or_fragments() {
+    let report = |fault: &str| {
+        let scenario = format!(
+            "nodes = 3\nduration = '3s'
+            meter = [{{ name = 'pv', node = 1, wh = -900 }}, {{ name = 'ann', node = 2, wh = 500 }}]
+            ppa = [{{ seller = 'pv', buyer = 'ann', energy = '1kWh', price = '20ct' }}]
+            fault = [{{ at = '1200ms', do = '{fault}', node = 3 }}]"
+        );
+        let folder = Folder::with(&[("s.toml", &scenario)]);
+        folder.run("scenario s.toml --html s.html", 0) + &folder.read("s.html")
+    };
+
+    let lost_disk = report("empty-disk");
+    assert_contains(&lost_disk, &["so node 3 has lost its data"]);
+    assert!(!lost_disk.contains("`gridseal "));
+
+    assert_contains(&report("wrong"), &["in the nodes' logs: ALARM (1 ×)"]);
+}
+
+#[test]
 fn only_a_difference_between_honest_nodes_violates_their_agreement() {
     // In the first run, the deceived node lacks all values of the last epoch, and makes no block of it.
     for (what, status) in [("two-logs", "violated"), ("drops-writes", "met")] {
@@ -179,6 +199,9 @@ fn only_a_difference_between_honest_nodes_violates_their_agreement() {
             folder.read("log").contains("VIOLATION agreement"),
             status == "violated"
         );
-        assert_contains(&folder.read("s.html"), &["PPA energy sealed on each node"]);
+
+        let page = folder.read("s.html");
+        assert_contains(&page, &["PPA energy sealed on each node"]);
+        assert!(!page.contains("the final checks begin"));
     }
 }

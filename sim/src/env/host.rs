@@ -22,6 +22,7 @@ use crate::env::network::{NetHandle, SimNet};
 use crate::faults::timeline::{self, EventKind};
 use crate::support::rng::Rng;
 use crate::support::trace::{self, Origin};
+use crate::support::warnings::without_commands;
 use crate::support::watchdog;
 
 /// The resolution of virtual time.
@@ -289,7 +290,8 @@ impl Host {
             trace::record(format_args!("process exits: {result:?}"));
             timeline::note(match &result {
                 Ok(()) if stop_requested => EventKind::Down,
-                _ => EventKind::Stopped(result.as_ref().err().cloned().unwrap_or_default()),
+                Ok(()) => EventKind::Stopped(String::new()),
+                Err(reason) => EventKind::Stopped(without_commands(reason).to_owned()),
             });
             self.disk.unmount();
             self.net.crash(self.ip, false);

@@ -37,12 +37,18 @@ impl<S: Subscriber> tracing_subscriber::Layer<S> for Collector {
         let (at_ms, Origin::Node(_)) = trace::current() else {
             return;
         };
+
+        // An alarm has a second field of this name, with its details.
+        let mut message = None;
         event.record(&mut |field: &Field, value: &dyn fmt::Debug| {
-            if field.name() == "message" {
-                let message = format!("{value:?}");
-                self.0.lock().entry(message).or_default().push(at_ms);
+            if field.name() == "message" && message.is_none() {
+                message = Some(format!("{value:?}"));
             }
         });
+
+        if let Some(message) = message {
+            self.0.lock().entry(message).or_default().push(at_ms);
+        }
     }
 }
 
@@ -61,9 +67,31 @@ pub(crate) fn without_advice(message: &str) -> &str {
     }
 }
 
+/// Shortens the reason for a node's exit to its first sentence, if the rest advises a command.
+pub(crate) fn without_commands(reason: &str) -> &str {
+    let Some((before_command, _)) = reason.split_once("`gridseal ") else {
+        return reason;
+    };
+
+    let ends = [". ", "; "]
+        .into_iter()
+        .filter_map(|mark| before_command.find(mark));
+    &reason[..ends.min().unwrap_or(reason.len())]
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_exit_keeps_its_whole_reason_unless_that_advises_a_command() {
+        let fault = "disk fault: a sync failed; the log is intact";
+        assert_eq!(without_commands(fault), fault);
+        assert_eq!(
+            without_commands("n3: its data is lost. Put it back, or run `gridseal recover`"),
+            "n3: its data is lost"
+        );
+    }
 
     #[test]
     fn a_warning_is_reported_without_its_advice() {

@@ -24,6 +24,7 @@ use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, Plan};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Origin};
+use crate::support::warnings::without_commands;
 use crate::support::watchdog;
 
 /// How long a graceful shutdown may take before the process is killed, in milliseconds.
@@ -408,7 +409,7 @@ impl World {
             disk_fault: host.disk().fault_was_hit(),
             livelocked: host.livelocked,
         };
-        self.record(format!("n{node} exits: {}", stop.why));
+        self.record(format!("n{node} exits: {}", without_commands(&stop.why)));
         self.stops.push(stop);
         // Restart the process after a delay, as a service manager would.
         let pause = self.fault_rng.within(500..=3_000);
