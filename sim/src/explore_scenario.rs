@@ -63,6 +63,20 @@ struct Summary {
 struct Tally {
     what: String,
     met: u64,
+    #[serde(skip)]
+    limit_ms: Option<u64>,
+}
+
+impl Tally {
+    /// A day's limit follows on both clocks, because `within 1m` allows fifteen of its hours.
+    fn describe(&self, moments: &Moments) -> String {
+        match self.limit_ms {
+            Some(limit_ms) if moments.has_day() => {
+                format!("{}, a limit of {}", self.what, moments.length(limit_ms))
+            }
+            _ => self.what.clone(),
+        }
+    }
 }
 
 impl Summary {
@@ -70,6 +84,7 @@ impl Summary {
         let tally = |expect: &Expect| Tally {
             what: expect.to_string(),
             met: 0,
+            limit_ms: expect.limit_ms(),
         };
         let stated = case.expect.iter().filter(|expect| **expect != Expect::Promises);
         Summary {
@@ -116,9 +131,12 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let expectations = self.expectations.iter().map(|tally| (&*tally.what, tally.met));
-        for (what, met) in
-            std::iter::once(("no unexpected violation", self.without_violation)).chain(expectations)
+        let expectations = self
+            .expectations
+            .iter()
+            .map(|tally| (tally.describe(&self.moments), tally.met));
+        for (what, met) in std::iter::once(("no unexpected violation".to_owned(), self.without_violation))
+            .chain(expectations)
         {
             let mark = if met == self.seeds { '✓' } else { '✗' };
             writeln!(f, "  {mark} {what}: {met} of {} seeds", self.seeds)?;
@@ -234,6 +252,14 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
 mod tests {
     use super::*;
     use crate::support::watchdog;
+
+    #[test]
+    fn the_limits_of_a_day_are_given_on_both_clocks() {
+        let text = "day = 2025-05-06\ntime_zone = 'UTC'\nmeter = [{ name = 'pv', node = 1, wh = -5 }]
+            expect = ['writes resume within 1m']";
+        let summary = Summary::new(&RunSpec::parse("s.toml", text).unwrap()).to_string();
+        assert!(summary.contains("60s (15h on the day's clock)"), "{summary}");
+    }
 
     #[test]
     fn a_seed_passes_only_if_it_finishes_and_meets_every_expectation() {
