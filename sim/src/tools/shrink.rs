@@ -179,7 +179,7 @@ impl ShrinkArgs {
 
         eprintln!("{tried} candidates in {:.0} s", began.elapsed().as_secs_f64());
         if stopped_early {
-            eprintln!(
+            server::errln!(
                 "stopped by --budget-s or --tries; shrink {} to continue",
                 out.display()
             );

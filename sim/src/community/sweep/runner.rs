@@ -61,7 +61,7 @@ impl Runner<'_> {
         position: usize,
         total: usize,
     ) -> io::Result<Option<CaseOutcome>> {
-        eprintln!("run {} of {total}: {}", position + 1, shell_words(options));
+        server::errln!("run {} of {total}: {}", position + 1, shell_words(options));
 
         let mut arguments = vec![
             OsString::from("replay"),
