@@ -40,6 +40,20 @@ fn run(folder: &Folder, scenario: &Scenario, limits: &[(Deadline, u64)]) -> (Val
     (result, verdicts)
 }
 
+/// Whether a verdict's text gives this wait, or has it as the upper bound.
+fn states_wait(verdict: &Value, ms: u64) -> bool {
+    let length = if ms.is_multiple_of(1_000) {
+        format!("{}s", ms / 1_000)
+    } else {
+        format!("{ms}ms")
+    };
+
+    let text = verdict["evidence"].as_str().unwrap_or_default();
+    ["was", "and", "up to"]
+        .iter()
+        .any(|word| text.contains(&format!("{word} {length}")))
+}
+
 /// Checks one scenario, and returns the deadlines that had a finished wait above zero.
 fn check(scenario: &Scenario) -> Vec<Deadline> {
     let folder = Folder::with(&[]);
@@ -70,6 +84,7 @@ fn check(scenario: &Scenario) -> Vec<Deadline> {
                 assert!(wait["ongoing"] == false && allowed_ms.contains(&ms), "{context}");
                 if ms > 0 {
                     assert_eq!(verdict["status"], "met", "{context}");
+                    assert!(states_wait(verdict, ms), "{context}");
                     limits.extend([(deadline, ms - 1), (deadline, ms)]);
                 }
             }
@@ -83,14 +98,25 @@ fn check(scenario: &Scenario) -> Vec<Deadline> {
     }
 
     let (_, verdicts) = run(&folder, scenario, &limits);
-    for pair in verdicts[1..].chunks(2) {
+    let measured = Vec::from_iter(limits[1..].iter().step_by(2).map(|(deadline, _)| *deadline));
+    for (deadline, pair) in measured.iter().zip(verdicts[1..].chunks(2)) {
         let [below, at] = pair else { unreachable!() };
         assert!(
             below["met"] == false && at["met"] == true,
             "{below}\n{at}\n{text}"
         );
+
+        // Where a client gave up, only the bounds of its wait are known.
+        let is_exact = match deadline {
+            Deadline::Answers(_) => false,
+            Deadline::Writes => scenario.load != Load::Clients,
+            _ => true,
+        };
+        if is_exact {
+            assert_eq!(below["status"], "violated", "{below}\n{text}");
+        }
     }
-    Vec::from_iter(limits[1..].iter().step_by(2).map(|(deadline, _)| *deadline))
+    measured
 }
 
 /// Every kind of deadline must have had a wait in at least `min_count` cases.

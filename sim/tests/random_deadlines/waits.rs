@@ -109,7 +109,8 @@ fn certificates(scenario: &Scenario, records: &Records) -> Expected {
 }
 
 /// A node logs a leader only once in a term, even if it loses and finds it again. So the wait ends between
-/// when a majority knew the leader of the next commit, and when a majority had applied that commit.
+/// when a majority of the running processes first knew one leader, and when a majority had applied the next
+/// commit.
 fn leader(scenario: &Scenario, records: &Records) -> Expected {
     // The end of a pause is neither a heal nor a restart.
     let from_ms = if scenario.fault == Fault::Pause {
