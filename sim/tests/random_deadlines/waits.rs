@@ -182,7 +182,7 @@ fn catch_up(node: u64, scenario: &Scenario, records: &Records) -> Expected {
         .iter()
         .filter(|line| line.node != node && line.at_ms <= from_ms);
     let Some(needed) = of_others.map(|line| line.number).max() else {
-        return Expected::Nothing;
+        return Expected::Finished(0..=0);
     };
 
     // A new process applies its log again, and has no blocks to show until it has started.

@@ -29,7 +29,12 @@ pub(in crate::case) fn catch_up(case: &RunSpec, timeline: &Timeline, node: u64) 
     let blocks = blocks_of_others(case, timeline, node);
     let Some((&needed, _)) = blocks.iter().rfind(|(_, seen)| seen.first_ms <= from_ms) else {
         let from = Moments::of(&timeline.events).as_written(from_ms);
-        return Err(format!("no other honest node had a block at {from}"));
+        return Ok(Measurement {
+            wait: Wait::between(from_ms, from_ms, false).into(),
+            name: "the wait for the newest block".to_owned(),
+            detail: format!("no other honest node had a block at {from}"),
+            inconclusive: None,
+        });
     };
     let measurement = |until_ms: u64, ongoing: bool, detail: &str| Measurement {
         wait: Wait::between(from_ms, until_ms.max(from_ms), ongoing).into(),

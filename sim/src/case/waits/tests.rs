@@ -219,6 +219,12 @@ fn a_node_has_caught_up_when_it_has_the_block_that_an_honest_node_had() {
 
     let never_behind = [block(5_600, 2, 11), at(8_000, 2, EventKind::CutOff(false))];
     assert_eq!(measure(&never_behind), (8_000, 0, Within(0)));
+
+    let without_blocks = Timeline {
+        events: run(&[at(5_000, 2, EventKind::Up)]),
+        begun: Vec::new(),
+    };
+    assert_eq!(bounds(catch_up(&case, &without_blocks, 2)), (5_000, 0, Within(0)));
 }
 
 #[test]
