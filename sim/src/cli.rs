@@ -5,8 +5,8 @@ use std::process::ExitCode;
 
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use crate::case::SealChoice;
 use crate::examples::Source;
-use crate::support::followed_seal::SealChoice;
 use crate::support::{history_file, program};
 use crate::tools::findings::Detail;
 use crate::tools::{bench, shrink};

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use raft::tap::MessageKind;
 
 use super::{Delivery, Message};
-use crate::support::availability::seconds;
+use crate::faults::moments::seconds;
 use crate::support::trace;
 
 type Messages = BTreeMap<u64, Message>;

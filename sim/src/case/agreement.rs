@@ -4,13 +4,12 @@
 use std::collections::BTreeMap;
 
 use checkers::evidence::Evidence;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::deliveries::{Deliveries, Ppa};
 use super::uncertified::Uncertified;
 use crate::faults::spans::Span;
 use crate::faults::timeline::{Event, EventKind, Timeline};
-use crate::support::child::LastingDeliveries;
 use crate::support::trace::Origin;
 
 /// A node's newest block at one moment.
@@ -67,6 +66,14 @@ pub(crate) struct Agreement {
     pub(crate) lasting: Vec<LastingDeliveries>,
     pub(crate) faults: Vec<AroundFault>,
     pub(crate) at_end: Blocks,
+}
+
+/// What the PPAs delivered while the nodes and their links stayed as they were.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct LastingDeliveries {
+    /// The start of the [`Period`](checkers::consensus::lasting::Period).
+    pub(crate) from_ms: u64,
+    pub(crate) delivered_wh: i64,
 }
 
 impl Agreement {

@@ -8,6 +8,7 @@ pub(crate) mod assessment;
 mod availability;
 pub(crate) mod deliveries;
 pub mod expect;
+mod expectations;
 mod forger;
 mod frozen;
 pub(crate) mod guarantees;
@@ -39,15 +40,12 @@ pub(crate) use self::read::{Corrupt, UNTITLED, add_wrong_nodes, read_corrupt};
 pub use self::released::{Case, load, parse};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
-use crate::case::report::Report;
 use crate::case::settings::NodeSettings;
 use crate::case::timing::OwnTiming;
-use crate::case::verdict::Verdict;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, Plan};
 use crate::program::ProgramSpec;
-use crate::support::followed_seal::SealChoice;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::Origin;
 use crate::trade::Trade;
@@ -101,6 +99,22 @@ pub(crate) struct RunSpec {
     pub(crate) trade: Option<Trade>,
     /// Which seal of the trade the run reports step by step. That changes no event, so no file has it.
     pub(crate) follows: Option<SealChoice>,
+}
+
+/// Which seal to follow. It is always the first seal of its epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SealChoice {
+    /// That of the first epoch after epoch 1 in which a PPA delivers. Epoch 1 also waits for the nodes' first
+    /// connections.
+    FirstDelivery,
+    Epoch(u64),
+}
+
+impl SealChoice {
+    /// The meaning of an option whose epoch is optional.
+    pub(crate) fn of(epoch: Option<u64>) -> Self {
+        epoch.map_or(SealChoice::FirstDelivery, SealChoice::Epoch)
+    }
 }
 
 impl Default for RunSpec {
@@ -254,41 +268,6 @@ impl RunSpec {
         plan
     }
 
-    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees
-    /// hold is left out.
-    pub(crate) fn unmet(&self, report: &Report) -> Vec<String> {
-        let verdicts = self.judge(report).into_iter().skip(1);
-        let mut unmet =
-            Vec::from_iter(verdicts.filter_map(|(what, met)| Some(format!("{what}: {}", met.err()?))));
-
-        if self.fails_without_bills(report) {
-            unmet.push(trade_result::NO_BILLS.to_owned());
-        }
-        unmet
-    }
-
-    /// The part of [`RunSpec::unmet`] that had nothing to check in this run. A counter that never appeared is
-    /// not among it, because a bug can cause that.
-    pub(crate) fn inconclusive(&self, report: &Report) -> Vec<String> {
-        let ended_early = guarantees::Guarantees::of(report).evidence.ended_early();
-        self.expect
-            .iter()
-            .filter(|expect| ended_early || !matches!(expect, Expect::AtLeast(..) | Expect::AtMost(..)))
-            .map(|expect| (expect, expect.verdict(self, report)))
-            .filter(|(_, verdict)| matches!(verdict, Verdict::NotChecked(_)))
-            .map(|(expect, verdict)| format!("{expect}: {}", verdict.detail()))
-            .collect()
-    }
-
-    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first
-    /// is the implicit one, that no unexpected violation occurred.
-    pub(crate) fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
-        let verdicts = self.verdicts(report).into_iter();
-        verdicts
-            .map(|(what, verdict)| (what, verdict.to_result()))
-            .collect()
-    }
-
     /// A sentence for a scenario that leaves its cluster with the oldest rules by default.
     pub(crate) fn rules_note(&self) -> Option<String> {
         let newest = ledger::state::rules_version::NEWEST;
@@ -375,19 +354,6 @@ impl RunSpec {
 
     pub(crate) fn has_programs(&self) -> bool {
         !self.programs.is_empty()
-    }
-
-    /// Like [`RunSpec::judge`], with the evidence.
-    pub(crate) fn verdicts(&self, report: &Report) -> Vec<(String, Verdict)> {
-        let implicit = if self.expect.iter().any(|expect| expect.broken().is_some()) {
-            "every other promise holds"
-        } else {
-            "every promise holds"
-        };
-        let mut verdicts = vec![(implicit.to_owned(), Expect::Promises.verdict(self, report))];
-        let explicit = self.expect.iter();
-        verdicts.extend(explicit.map(|expect| (expect.to_string(), expect.verdict(self, report))));
-        verdicts
     }
 }
 

@@ -7,7 +7,6 @@ use std::path::Path;
 use server::byzantine::ByzantineConfig;
 
 use super::read::{self, PlainDefaults};
-use super::report::Report;
 use super::settings::NodeSettings;
 use super::{CaseError, Expect, RunSpec};
 use crate::faults::Fault;
@@ -144,18 +143,6 @@ impl Case {
         Case::of(RunSpec::of_parties(seed, nodes, duration_ms))
     }
 
-    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees
-    /// hold is left out.
-    pub fn unmet(&self, report: &Report) -> Vec<String> {
-        RunSpec::from(self).unmet(report)
-    }
-
-    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first
-    /// is the implicit one, that no unexpected violation occurred.
-    pub fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
-        RunSpec::from(self).judge(report)
-    }
-
     /// The user's programs that take part.
     pub fn programs(&self) -> impl Iterator<Item = &ProgramSpec> {
         self.expect.iter().filter_map(|expect| match expect {
@@ -187,16 +174,6 @@ pub fn load(path: &Path) -> Result<Case, CaseError> {
 pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
     let case = read::parse(file, text, None, &[], PlainDefaults::Released)?;
     Case::of_file(file, case)
-}
-
-impl Expect {
-    /// Evaluates the expectation against the report of a run.
-    ///
-    /// # Errors
-    /// The expectation is violated or was not checked; the error gives the reason.
-    pub fn judge(&self, case: &Case, report: &Report) -> Result<(), String> {
-        self.verdict(&case.into(), report).to_result()
-    }
 }
 
 #[cfg(test)]

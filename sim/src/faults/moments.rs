@@ -8,8 +8,6 @@ use formatting::short_decimal;
 
 use super::clock::Clock;
 use super::duration::duration;
-use crate::support::availability::MomentFormat;
-pub(crate) use crate::support::availability::seconds;
 
 /// Formats the moments of one run.
 #[doc(hidden)]
@@ -81,19 +79,19 @@ impl Moments {
         let shown_ms = hours_ms.filter(|at_ms| window.contains(at_ms));
         shown_ms.map(|at_ms| (at_ms, self.at(at_ms))).collect()
     }
-}
 
-impl MomentFormat for Moments {
-    fn moment(&self, at_ms: u64) -> String {
-        self.at(at_ms)
-    }
-
-    fn on_day_clock(&self, ms: u64) -> String {
+    /// What follows a length in virtual time: that on the day's clock in parentheses, or nothing.
+    pub(crate) fn on_day_clock(&self, ms: u64) -> String {
         match &self.0 {
             Some(clock) => format!(" ({} on the day's clock)", in_hours(clock.to_community(ms))),
             None => String::new(),
         }
     }
+}
+
+/// Formats a time as seconds with three decimals.
+pub(crate) fn seconds(ms: u64) -> String {
+    format!("{}.{:03} s", ms / 1_000, ms % 1_000)
 }
 
 /// A length such as `2h 5m 0.9s`, without the parts that are 0.

@@ -13,10 +13,11 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Layer};
 use tracing_subscriber::registry::LookupSpan;
 
+use crate::case::SealChoice;
 use crate::case::trade_result::first_blocks;
 use crate::env::host::Host;
 use crate::env::world::World;
-use crate::support::followed_seal::{Advance, FollowedSeal, SealChoice, Stage};
+use crate::support::followed_seal::{Advance, FollowedSeal, Stage};
 use crate::support::trace::{self, Origin};
 use crate::trade::Trade;
 use crate::trade::requests::Request;

@@ -6,24 +6,12 @@ use checkers::wording::{counted, nodes};
 use serde::{Deserialize, Serialize};
 
 use super::warnings::without_advice;
+use crate::faults::moments::{Moments, seconds};
 
 /// The names of the kinds of [`Wait`].
 const OUTAGE: &str = "longest wait for the cluster to confirm any write";
 const OWN_CLIENTS: &str = "longest wait of the run's own clients for the cluster to confirm any write";
 const CERTIFICATE: &str = "longest wait for a certificate";
-
-/// How a report gives the moments and waits of a run.
-pub(crate) trait MomentFormat {
-    fn moment(&self, at_ms: u64) -> String;
-
-    /// What follows a length in virtual time: that on the day's clock in parentheses, or nothing.
-    fn on_day_clock(&self, ms: u64) -> String;
-}
-
-/// Formats a time as seconds with three decimals.
-pub(crate) fn seconds(ms: u64) -> String {
-    format!("{}.{:03} s", ms / 1_000, ms % 1_000)
-}
 
 /// Replaces the wait of a trade's own clients, which is mostly the pause between their writes.
 const NOT_MEASURED: &str = "the outage was not measured; `test_writes = true` does that";
@@ -48,7 +36,7 @@ impl Wait {
         Wait { ms, from_ms, ongoing }
     }
 
-    fn describe(self, moments: &impl MomentFormat) -> String {
+    fn describe(self, moments: &Moments) -> String {
         format!(
             "{}{}, {}",
             seconds(self.ms),
@@ -57,9 +45,9 @@ impl Wait {
         )
     }
 
-    fn period(self, moments: &impl MomentFormat) -> String {
+    fn period(self, moments: &Moments) -> String {
         let until = if self.ongoing { " to the end" } else { "" };
-        format!("from {}{until}", moments.moment(self.from_ms))
+        format!("from {}{until}", moments.at(self.from_ms))
     }
 }
 
@@ -106,7 +94,7 @@ pub(crate) struct Availability {
 
 impl Availability {
     /// One line for each figure that was measured.
-    pub(crate) fn lines(&self, moments: &impl MomentFormat) -> Vec<String> {
+    pub(crate) fn lines(&self, moments: &Moments) -> Vec<String> {
         let mut lines = Vec::new();
         let outage = outage_name(self.test_writes);
         match self.longest_outage.map(|wait| wait.describe(moments)) {
@@ -188,7 +176,7 @@ impl Worst {
     }
 
     /// One line for each kind of wait that some run had.
-    pub(crate) fn lines(&self, moments: &impl MomentFormat) -> Vec<String> {
+    pub(crate) fn lines(&self, moments: &Moments) -> Vec<String> {
         let mut lines = Vec::new();
         if self.is_of_trade && !self.test_writes {
             lines.push(NOT_MEASURED.to_owned());

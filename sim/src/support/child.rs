@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use checkers::consensus::lasting::Period;
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
+use crate::case::agreement::LastingDeliveries;
 use crate::support::availability::Availability;
 use crate::support::followed_seal::FollowedSeal;
 use crate::support::latency::Latency;
@@ -114,14 +115,6 @@ pub(crate) struct Compared {
     pub(crate) seals_compared: u64,
     pub(crate) deliveries_compared: u64,
     pub(crate) lasting: Vec<LastingDeliveries>,
-}
-
-/// What the PPAs delivered while the nodes and their links stayed as they were.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct LastingDeliveries {
-    /// The start of the [`Period`].
-    pub(crate) from_ms: u64,
-    pub(crate) delivered_wh: i64,
 }
 
 impl CaseOutcome {

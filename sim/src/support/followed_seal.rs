@@ -4,22 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-/// Which seal to follow. It is always the first seal of its epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SealChoice {
-    /// That of the first epoch after epoch 1 in which a PPA delivers. Epoch 1 also waits for the nodes' first
-    /// connections.
-    FirstDelivery,
-    Epoch(u64),
-}
-
-impl SealChoice {
-    /// The meaning of an option whose epoch is optional.
-    pub(crate) fn of(epoch: Option<u64>) -> Self {
-        epoch.map_or(SealChoice::FirstDelivery, SealChoice::Epoch)
-    }
-}
-
 /// Something that each node does for a seal, in the usual order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

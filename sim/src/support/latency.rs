@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::availability::MomentFormat;
+use crate::faults::moments::Moments;
 
 /// The interval at which real processes are asked for their blocks and certificates.
 pub(crate) const POLL_INTERVAL_MS: u64 = 100;
@@ -56,7 +56,7 @@ impl Distribution {
         }
     }
 
-    fn line(&self, what: &str, moments: &impl MomentFormat) -> Option<String> {
+    fn line(&self, what: &str, moments: &Moments) -> Option<String> {
         let length = |ms: u64| format!("{ms} ms{}", moments.on_day_clock(ms));
         let median = length(self.median_ms?);
         let p95 = length(self.p95_ms?);
@@ -95,7 +95,7 @@ impl Latency {
     }
 
     /// One line for each kind that has samples.
-    pub(crate) fn lines(&self, moments: &impl MomentFormat) -> Vec<String> {
+    pub(crate) fn lines(&self, moments: &Moments) -> Vec<String> {
         let lines = [
             self.write.line("meter values", moments),
             self.certificate.line("certificates", moments),

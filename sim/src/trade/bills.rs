@@ -1,4 +1,4 @@
-//! The figures of the bills that the nodes return after a trade.
+//! The figures of the bills that the nodes return after a trade, and the quantities that expectations name.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::Ppa;
-use super::amounts::{money, read_signed};
+use super::amounts::{money, read_signed, rounded};
+use super::expect::{Quantity, TradeExpectation};
 
 /// Energy, and what its buyer pays for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -69,5 +70,21 @@ impl Ppa {
         let lines = bills[&self.buyer].lines.iter();
         let own = lines.filter(|(contract, _)| self.has_version(contract));
         own.map(|(_, delivered)| *delivered).sum()
+    }
+}
+
+impl TradeExpectation<'_> {
+    /// Returns the quantity's value, and the same in words.
+    pub(crate) fn measure(&self, bills: &Bills) -> (i64, String) {
+        match &self.quantity {
+            Quantity::Bill { meter, places } => {
+                let due = bills[*meter].due;
+                (rounded(due, *places), money(due))
+            }
+            Quantity::Delivery(ppas) => {
+                let wh = ppas.iter().map(|ppa| ppa.billed(bills).wh).sum();
+                (wh, format!("{wh} Wh"))
+            }
+        }
     }
 }

@@ -1,13 +1,12 @@
-//! Parses the expectations about a trade's deliveries and bills, and measures their quantities.
+//! Parses the expectations about a trade's deliveries and bills.
 
 use std::ops::RangeInclusive;
 
-use super::amounts::{money, read_energy, read_money, read_relation, rounded};
-use super::bills::Bills;
+use super::amounts::{read_energy, read_money, read_relation};
 use super::{Ppa, Trade, names};
 
 /// What an expectation is about.
-enum Quantity<'a> {
+pub(crate) enum Quantity<'a> {
     /// What a meter owes, rounded to `places` decimals.
     Bill { meter: &'a str, places: u32 },
     /// The watt-hours that these PPAs delivered.
@@ -15,24 +14,8 @@ enum Quantity<'a> {
 }
 
 pub(crate) struct TradeExpectation<'a> {
-    quantity: Quantity<'a>,
+    pub(crate) quantity: Quantity<'a>,
     pub(crate) allowed: RangeInclusive<i64>,
-}
-
-impl TradeExpectation<'_> {
-    /// Returns the quantity's value, and the same in words.
-    pub(crate) fn measure(&self, bills: &Bills) -> (i64, String) {
-        match &self.quantity {
-            Quantity::Bill { meter, places } => {
-                let due = bills[*meter].due;
-                (rounded(due, *places), money(due))
-            }
-            Quantity::Delivery(ppas) => {
-                let wh = ppas.iter().map(|ppa| ppa.billed(bills).wh).sum();
-                (wh, format!("{wh} Wh"))
-            }
-        }
-    }
 }
 
 impl Trade {

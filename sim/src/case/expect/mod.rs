@@ -1,28 +1,13 @@
-//! Scenario expectations: the sentences allowed in `expect`, their parser, and their evaluation.
+//! Scenario expectations: the sentences allowed in `expect`, and their parser.
+//! [`crate::case::expectations`] judges them.
 
 mod community;
-mod counters;
-mod deadline;
-mod evaluate;
 
 use std::fmt;
 
-use checkers::evidence::Unchecked;
-
 pub(crate) use self::community::Claim;
 pub use self::community::CommunityExpectation;
-use self::counters::{check_at_most, unknown_counter};
-use self::evaluate::{
-    check_acknowledges, check_acknowledges_none, check_all_certified, check_leads, check_minority_refuses,
-    first_event,
-};
-use super::RunSpec;
-use super::guarantees::Guarantees;
-use super::verdict::Verdict;
-use crate::case::report::{Report, only_simulated};
 use crate::faults::duration::{duration, read_duration};
-use crate::faults::moments::Moments;
-use crate::faults::timeline::EventKind;
 use crate::program::ProgramSpec;
 
 /// The checkers that `breaks CHECKER` suggests.
@@ -295,137 +280,23 @@ impl Expect {
         }
     }
 
+    /// The time after `within`, in virtual milliseconds.
+    pub(crate) fn limit_ms(&self) -> Option<u64> {
+        match self.in_virtual_time() {
+            Expect::Leader(ms)
+            | Expect::Answers(_, ms)
+            | Expect::CatchesUp(_, ms)
+            | Expect::WritesResume(ms)
+            | Expect::CertificatesWithin(ms) => Some(*ms),
+            _ => None,
+        }
+    }
+
     /// Returns the checker that is expected to report a violation, if any.
     pub fn broken(&self) -> Option<&str> {
         match self {
             Expect::Breaks(checker) => Some(checker),
             _ => None,
-        }
-    }
-
-    /// Like [`Expect::judge`], with the evidence.
-    pub(crate) fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
-        if let Expect::AtLeast(_, counter) | Expect::AtMost(_, counter) = self
-            && report.is_real()
-            && only_simulated::is_counter(counter)
-        {
-            return Verdict::OnlySimulated;
-        }
-
-        let guarantees = Guarantees::of(report);
-        let verdict = self.evaluate(case, report, &guarantees);
-        if guarantees.evidence.ended_early() && !self.is_decided(&verdict, case, report.end_ms()) {
-            Verdict::NotChecked(Unchecked::EndedEarly.to_string())
-        } else {
-            verdict
-        }
-    }
-
-    /// Whether the verdict on a run that ended early, at `end_ms`, would have been the same had the run
-    /// continued.
-    fn is_decided(&self, verdict: &Verdict, case: &RunSpec, end_ms: u64) -> bool {
-        let reached = |ms: u64| end_ms >= ms.min(case.duration_ms);
-        match self {
-            Expect::Promises
-            | Expect::Breaks(_)
-            | Expect::NothingLost
-            | Expect::Agreement
-            | Expect::NodesAgree => true,
-            Expect::Alarm(_) | Expect::Refuses(..) | Expect::Stops(_) | Expect::AtLeast(..) => {
-                verdict.is_met()
-            }
-            Expect::Acknowledges { yes: true, to_ms, .. } => verdict.is_met() || reached(*to_ms),
-            Expect::Acknowledges { to_ms, .. } => verdict.is_violated() || reached(*to_ms),
-            Expect::MinorityRefuses
-            | Expect::Answers(..)
-            | Expect::WritesResume(_)
-            | Expect::CertificatesWithin(_) => verdict.is_violated() || reached(u64::MAX),
-            Expect::Leads(_, at_ms) => reached(*at_ms),
-            // A later fault would have moved the start of the wait.
-            Expect::Leader(_) | Expect::CatchesUp(..) => reached(u64::MAX),
-            Expect::AtMost(..) => verdict.is_violated(),
-            // It has already taken an early end into account.
-            Expect::Community(_) => true,
-            // The others are about the final state.
-            _ => false,
-        }
-    }
-
-    /// Evaluates the expectation on what the run has recorded.
-    fn evaluate(&self, case: &RunSpec, report: &Report, guarantees: &Guarantees) -> Verdict {
-        let events = &report.timeline.events;
-        match self {
-            Expect::Promises => {
-                guarantees.all_except(&Vec::from_iter(case.expect.iter().filter_map(Expect::broken)))
-            }
-            Expect::Breaks(checker) => match guarantees.verdict(checker) {
-                Verdict::Violated(_, what) => Verdict::Met(what),
-                _ if !CHECKERS.contains(&checker.as_str()) => Verdict::wrong(format!(
-                    "that checker reported no violation; checker names include: {}",
-                    CHECKERS.join(", ")
-                )),
-                Verdict::Met(evidence) => {
-                    Verdict::wrong(format!("that checker reported no violation: {evidence}"))
-                }
-                unchecked => unchecked,
-            },
-            Expect::NothingLost => guarantees.verdict("durability"),
-            Expect::Program(_) => guarantees.verdict("program"),
-            Expect::Agreement | Expect::NodesAgree => guarantees.verdict("agreement"),
-            Expect::Certified => check_all_certified(case, events),
-            Expect::Leader(limit_ms)
-            | Expect::Answers(_, limit_ms)
-            | Expect::CatchesUp(_, limit_ms)
-            | Expect::WritesResume(limit_ms)
-            | Expect::CertificatesWithin(limit_ms) => {
-                deadline::judge(self.measure(case, report), *limit_ms, &Moments::of(events))
-            }
-            Expect::Leads(node, at_ms) => check_leads(events, *node, *at_ms),
-            Expect::MinorityRefuses => check_minority_refuses(events),
-            Expect::Acknowledges {
-                node,
-                yes,
-                from_ms,
-                to_ms,
-            } => {
-                if *yes {
-                    check_acknowledges(events, *node, *from_ms..*to_ms)
-                } else {
-                    check_acknowledges_none(events, &[(*node, *from_ms..*to_ms)])
-                }
-            }
-            Expect::Alarm(node) => {
-                let is_alarm = |what: &EventKind| matches!(what, EventKind::Alarm(_));
-                first_event(events, *node, is_alarm, "alarm(s)", "the node raised no alarm")
-            }
-            Expect::Refuses(..) if !report.counts.contains_key("a forgery refused") => {
-                Verdict::NotChecked("this kind of run doesn't record refusals".into())
-            }
-            Expect::Refuses(node, forger) => {
-                let names_it =
-                    |what: &EventKind| matches!(what, EventKind::Refuses { sender, .. } if sender == forger);
-                first_event(
-                    events,
-                    *node,
-                    names_it,
-                    "notice(s)",
-                    "no notice names that sender",
-                )
-            }
-            Expect::Stops(node) => {
-                let is_exit = |what: &EventKind| matches!(what, EventKind::Stopped(_));
-                first_event(events, *node, is_exit, "exit(s)", "the node never stopped")
-            }
-            Expect::AtMost(n, counter) => check_at_most(case, report, *n, counter),
-            Expect::Community(expectation) => expectation.verdict(case, report),
-            Expect::AtLeast(n, counter) => {
-                let mut counts = report.counts.iter().chain(&report.reached);
-                match counts.find(|(what, _)| **what == counter.as_str()) {
-                    Some((_, found)) if found >= n => Verdict::Met(format!("the count is {found}")),
-                    Some((_, found)) => Verdict::wrong(format!("the count is {found}")),
-                    None => unknown_counter(report, counter),
-                }
-            }
         }
     }
 }

@@ -17,9 +17,9 @@ use self::strike::{Strike, fault_ms};
 use self::table::{Cell, Failure, Row, Seal, Table};
 use super::Arguments;
 use super::scenario::Template;
-use crate::case::RunSpec;
+use crate::case::{RunSpec, SealChoice};
 use crate::support::child::CaseOutcome;
-use crate::support::followed_seal::{FollowedSeal, SealChoice};
+use crate::support::followed_seal::FollowedSeal;
 use crate::support::output::write_error;
 
 /// How long a run goes on after its fault has ended, at least.

@@ -9,7 +9,6 @@ use super::canvas::{Anchor, BLUE, Canvas, PURPLE, RED, RIGHT, label_width, round
 use super::gap::Gap;
 use super::series::{Sample, Standing, plotted};
 use crate::faults::moments::Moments;
-use crate::support::availability::MomentFormat as _;
 use crate::tools::html::svg::{to_f64, tooltip};
 
 const HEIGHT: f64 = 220.0;

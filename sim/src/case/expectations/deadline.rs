@@ -1,7 +1,7 @@
 //! Judges every expectation with `within`, by comparing one measured wait with its limit.
 
-use super::Expect;
 use crate::case::RunSpec;
+use crate::case::expect::Expect;
 use crate::case::report::Report;
 use crate::case::verdict::Verdict;
 use crate::case::waits::{self, Bounds, End, Measured};
@@ -9,18 +9,6 @@ use crate::faults::moments::Moments;
 use crate::support::availability::Wait;
 
 impl Expect {
-    /// The time after `within`, in virtual milliseconds.
-    pub(crate) fn limit_ms(&self) -> Option<u64> {
-        match self.in_virtual_time() {
-            Expect::Leader(ms)
-            | Expect::Answers(_, ms)
-            | Expect::CatchesUp(_, ms)
-            | Expect::WritesResume(ms)
-            | Expect::CertificatesWithin(ms) => Some(*ms),
-            _ => None,
-        }
-    }
-
     /// The wait that is compared with the limit, if there is one.
     pub(crate) fn wait(&self, case: &RunSpec, report: &Report) -> Option<Wait> {
         let measurement = self.measure(case, report).ok()?;
