@@ -1,18 +1,21 @@
 //! A deterministic simulator: runs the production node code under faults in virtual time and checks its
 //! guarantees.
 //!
-//! Each module uses only those listed after it:
-//! - [`commands`], [`examples`], `exhaust`, `explore_scenario`, `help`, [`chaos`], [`community`]: the command
-//!   line, real processes, and scenarios in which a study's community trades.
-//! - [`tools`]: seed exploration, shrinking and reports.
+//! Each folder uses only those listed after it:
+//! - [`cli`]: the command line.
+//! - [`search`]: many runs, to find a failure, shrink it, or compare settings. It also has the planted bugs.
+//! - [`chaos`]: runs on real processes.
+//! - [`community`]: scenarios in which a study's community trades.
+//! - [`report`]: the verdicts on a run, as text, JSON and pages.
 //! - [`harness`]: runs one case and feeds the [`checkers`], which are a separate crate.
-//! - [`case`], [`mutants`]: scenario files, the result of a run, and the planted bugs.
-//! - [`program`]: users' programs, which take part over HTTP.
-//! - [`workload`]: HTTP clients that record their requests and responses in a [`checkers::history`].
-//! - `trade`: a scenario's own meters, PPAs and changes.
+//! - [`clients`]: the built-in workload and users' programs, which record their requests and responses in a
+//!   [`checkers::history`].
+//! - [`outcome`]: the raw result of a run.
+//! - [`scenario`]: the input of a run. It reads and writes scenarios, with their trades and expectations.
 //! - [`mod@env`]: simulated hosts, disks, clocks and network.
 //! - `action_logs`: records the nodes' logs and messages, for the reports that show them.
-//! - [`faults`], [`support`]: the fault plan, seeded randomness and the trace.
+//! - [`faults`]: the kinds of fault, the fault plan, and the timeline of what happened.
+//! - [`support`]: seeded randomness, the trace, and other generic helpers.
 //!
 //! Two runs of a seed have byte-identical traces, in one process or in two. Only a node's disk, network,
 //! clock and randomness are replaced. A run uses one thread (plus the [`support::watchdog`]); seeds run in
@@ -26,22 +29,19 @@ compile_error!(
 );
 
 mod action_logs;
-pub mod case;
 pub mod chaos;
-#[doc(hidden)]
 pub mod cli;
-pub mod commands;
+pub mod clients;
 pub mod community;
+mod compat;
 pub mod env;
-pub mod examples;
-mod exhaust;
-mod explore_scenario;
 pub mod faults;
 pub mod harness;
-mod help;
-pub mod mutants;
-pub mod program;
+pub mod outcome;
+pub mod report;
+pub mod scenario;
+pub mod search;
 pub mod support;
-pub mod tools;
-mod trade;
-pub mod workload;
+
+#[doc(hidden)]
+pub use compat::*;

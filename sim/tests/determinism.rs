@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
-use sim::case::Case;
 use sim::harness::raft_only;
 use sim::harness::run::OutputArgs;
+use sim::scenario::Case;
 
 /// The simulator that was built with the tests.
 const SIM: &str = env!("CARGO_BIN_EXE_sim");

@@ -109,8 +109,11 @@ fn a_program_round_trips_through_toml() {
         "{ONE_NODE}{}",
         program("echo \"a\"\necho 'b'", "site = 1\ntimeout = \"300ms\"")
     );
-    let case = sim::case::parse("here/test.toml", &text).expect("a case");
-    assert_eq!(sim::case::parse("elsewhere/copy.toml", &case.to_toml()), Ok(case));
+    let case = sim::scenario::parse("here/test.toml", &text).expect("a case");
+    assert_eq!(
+        sim::scenario::parse("elsewhere/copy.toml", &case.to_toml()),
+        Ok(case)
+    );
 }
 
 #[test]

@@ -1,10 +1,10 @@
 //! A few seeds pass all checks, and disks that skip syncs are detected, which shows that the checks can fail.
 
-use sim::case::Case;
-use sim::case::report::Report;
 use sim::faults::Plan;
 use sim::harness::raft_only;
 use sim::harness::run::OutputArgs;
+use sim::outcome::Report;
+use sim::scenario::Case;
 
 fn run_raft_only(seed: u64, duration_ms: u64, lying_disks: bool) -> Report {
     let case = Case {
@@ -25,7 +25,7 @@ fn blackout(seed: u64, lying_disks: bool) -> Report {
         rough: true,
         lying_disks,
         steps: Plan::blackout(3, 5_000, 8_000).steps,
-        ..sim::case::parse("blackout.toml", "title = 'A blackout'\nthorough = true").expect("a scenario")
+        ..sim::scenario::parse("blackout.toml", "title = 'A blackout'\nthorough = true").expect("a scenario")
     };
     let _guard = crate::SIMULATING.lock();
     let run = OutputArgs::default().run(seed, || case.run());

@@ -61,7 +61,7 @@ fn a_failing_run_is_shrunk_replayed_and_rendered() {
     for part in ["Timeline", "\nNodes\n", "Violations", "loses power"] {
         assert!(printed.contains(part), "`{part}` in {printed}");
     }
-    let case = sim::case::load(Path::new(&minimized)).expect("the minimized case is valid");
+    let case = sim::scenario::load(Path::new(&minimized)).expect("the minimized case is valid");
     assert!(
         case.steps.iter().all(|(_, fault)| fault.name() != "cut"),
         "{:?}",
@@ -134,7 +134,7 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
     std::fs::write(&file, case).expect("a file");
     let out = sim(&["shrink", &file, "--out", &minimized, "--tries", "8"]);
     assert_eq!(out.status.code(), Some(1), "{}", text(&out.stderr));
-    let case = sim::case::load(Path::new(&minimized)).expect("the minimized case is valid");
+    let case = sim::scenario::load(Path::new(&minimized)).expect("the minimized case is valid");
     assert_eq!(
         Vec::from_iter(case.expect.iter().map(ToString::to_string)),
         [failing]

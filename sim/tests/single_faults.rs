@@ -75,7 +75,7 @@ fn scenarios(name: &str) -> Vec<String> {
     let mut all = Vec::new();
     for fields in fields(name) {
         let shortest = scenario(name, &format!("{fields}\nfor = '0ms'"), 2);
-        let takes_for = sim::case::parse("shortest.toml", &shortest).is_ok();
+        let takes_for = sim::scenario::parse("shortest.toml", &shortest).is_ok();
         all.extend(takes_for.then_some(shortest));
         all.push(match name {
             _ if WITH_DURATION.split(' ').any(|known| known == name) => {
@@ -110,7 +110,7 @@ fn run(scenario: &str) -> Result<Value, String> {
 #[test]
 fn every_fault_has_valid_scenarios() {
     for scenario in names().flat_map(scenarios) {
-        sim::case::parse("single.toml", &scenario).unwrap_or_else(|error| panic!("{error}\n{scenario}"));
+        sim::scenario::parse("single.toml", &scenario).unwrap_or_else(|error| panic!("{error}\n{scenario}"));
     }
 }
 

@@ -3,12 +3,12 @@
 use std::process::Command;
 
 use serde_json::{Value, json};
-use sim::case::report::Report;
 use sim::harness::run::OutputArgs;
+use sim::outcome::Report;
 
 /// Runs a scenario, whose guarantees and expectations must all be met.
 fn run(text: &str) -> Report {
-    let case = sim::case::parse("test.toml", text).expect("a valid scenario");
+    let case = sim::scenario::parse("test.toml", text).expect("a valid scenario");
     let _guard = crate::SIMULATING.lock();
     let report = OutputArgs::default()
         .run(case.seed, || case.run())

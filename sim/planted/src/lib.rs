@@ -7,7 +7,7 @@
 //!
 //! At most one bug is enabled per process, before anything runs, so each run needs its own process.
 //!
-//! `sim/src/mutants/list.rs` lists the bugs and the checkers that must detect each.
+//! `sim/src/search/mutants/list.rs` lists the bugs and the checkers that must detect each.
 
 pub mod patch;
 

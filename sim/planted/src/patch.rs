@@ -70,7 +70,7 @@ fn apply_to(
 
 const HELP: &str = "A planted bug's patch no longer matches the source. Copy the current lines into the .diff: prefix those that the bug \
 replaces with `-`, and context with a space. Prefix the buggy lines with `+`, guarded by `planted::is(\"NAME\")`. If the bug is no longer \
-possible, delete the file and its entries in sim/src/mutants.";
+possible, delete the file and its entries in sim/src/search/mutants.";
 
 /// A source file's lines, with the changes that patches make to them.
 struct Source {

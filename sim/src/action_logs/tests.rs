@@ -8,15 +8,15 @@ use raft::tap::MessageKind;
 use serde_json::Value;
 
 use super::{Delivery, EntryKind, Message, Recording, RemovalCause, StoredVote};
-use crate::case::RunSpec;
-use crate::case::report::Report;
 use crate::env::disk::SimDisk;
 use crate::faults::moments::Moments;
 use crate::faults::{Fault, timeline};
 use crate::harness::run::{ActionLogs, OutputArgs};
 use crate::harness::scenario;
-use crate::tools::html::logs;
-use crate::tools::log_timeline;
+use crate::outcome::Report;
+use crate::report::html::logs;
+use crate::report::log_timeline;
+use crate::scenario::RunSpec;
 
 const TRADE: &str = "
     meter = [{ name = 'pv', node = 2, wh = -900 }, { name = 'ann', node = 1, wh = 650 }]

@@ -8,8 +8,8 @@ use futures::future::BoxFuture;
 use local_cluster::NodeAddresses;
 use raft::{BoxStream, Listener, Network, TcpNetwork};
 
+use crate::clients::workload::http::API_PORT;
 use crate::env::host::ip;
-use crate::workload::http::API_PORT;
 
 /// Real TCP connections, dialled by the nodes' simulated addresses.
 #[derive(Debug)]

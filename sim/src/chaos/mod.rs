@@ -45,8 +45,9 @@ use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::signal::unix::{SignalKind, signal};
 
 pub use self::options::Options;
+use crate::clients::history_file;
+use crate::report::overwrite;
 use crate::support::output::can_write;
-use crate::support::{history_file, overwrite};
 
 /// Runs chaos and prints the report. Returns whether all checks passed.
 ///

@@ -12,8 +12,8 @@ use checkers::Violation;
 use serde_json::{Value, json};
 
 use super::nodes::Nodes;
-use crate::support::latency::POLL_INTERVAL_MS;
-use crate::workload::http::Http;
+use crate::clients::workload::http::Http;
+use crate::report::latency::POLL_INTERVAL_MS;
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(POLL_INTERVAL_MS);
 /// The timeout of a status request. After it, the node is polled again.

@@ -8,8 +8,8 @@ use server::base::config::Cluster;
 
 use super::binaries;
 use super::fault_class::FaultClass;
-use crate::case::parameters::read_parameter;
-use crate::tools::findings::Detail;
+use crate::report::text::findings::Detail;
+use crate::scenario::parameters::read_parameter;
 
 /// The options that a scenario replaces.
 const RANDOM_ONLY: [&str; 2] = ["minutes", "clients"];

@@ -19,7 +19,7 @@ use super::netns::Namespaces;
 use super::nodes::Nodes;
 use super::options::{Options, invalid};
 use super::{binaries, command, disks, fsync_faults, monitor};
-use crate::case::RunSpec;
+use crate::scenario::RunSpec;
 use crate::support::rng::Rng;
 
 /// How long the nodes may take to become ready at the start. It is generous because the machine may be busy.

@@ -19,11 +19,11 @@ use tokio::sync::watch;
 use super::clock::Clock;
 use super::cluster::Cluster;
 use super::{Scenario, market};
+use crate::clients::workload::http::{Http, outcome_of};
 use crate::env::clock::Time;
 use crate::env::host::Machine;
 use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
 use crate::support::rng::Rng;
-use crate::workload::http::{Http, outcome_of};
 
 /// A node's request timeout, in virtual milliseconds.
 pub(super) const REQUEST_MS: u64 = 1_000;

@@ -9,16 +9,16 @@ use checkers::history::History;
 use checkers::history::services::Services;
 use parking_lot::Mutex;
 
-use crate::case::RunSpec;
+use crate::clients::workload::Options;
+use crate::clients::workload::admin::Admin;
+use crate::clients::workload::genesis::key;
+use crate::clients::workload::http::Http;
+use crate::clients::workload::roster::{self, Roster};
 use crate::env::clock::Time;
 use crate::env::world::World;
 use crate::faults::timeline;
+use crate::scenario::RunSpec;
 use crate::support::rng::Rng;
-use crate::workload::Options;
-use crate::workload::admin::Admin;
-use crate::workload::genesis::key;
-use crate::workload::http::Http;
-use crate::workload::roster::{self, Roster};
 
 pub(super) struct Cluster {
     pub(super) roster: roster::Shared,

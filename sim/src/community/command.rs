@@ -10,12 +10,12 @@ use server::outln;
 use super::read::{Overrides, load_with};
 use super::settings::Settings;
 use super::{page, run, tables};
-use crate::case::assessment::Assessment;
 use crate::harness::run::OutputArgs;
+use crate::report::assessment::Assessment;
+use crate::report::overwrite;
+use crate::report::text;
+use crate::report::text::findings::{self, Detail};
 use crate::support::output::{can_write, write_error};
-use crate::support::overwrite;
-use crate::tools::findings::Detail;
-use crate::tools::{findings, text_report};
 
 /// The options of a scenario with a community.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub(crate) fn sibling_folder(file: &Path, suffix: &str) -> PathBuf {
 }
 
 /// Creates a folder, and checks that these files can be written in it and are none of the run's `inputs`.
-pub(super) fn prepare(folder: &Path, names: &[&str], inputs: &[PathBuf]) -> io::Result<()> {
+pub(crate) fn prepare(folder: &Path, names: &[&str], inputs: &[PathBuf]) -> io::Result<()> {
     let remedy = |e: io::Error| io::Error::new(e.kind(), format!("{e}; choose another folder with --out"));
     std::fs::create_dir_all(folder).map_err(|e| remedy(write_error(folder, &e)))?;
     overwrite::check(inputs, names.iter().map(|name| folder.join(name)).collect())?;
@@ -56,12 +56,12 @@ pub(super) fn prepare(folder: &Path, names: &[&str], inputs: &[PathBuf]) -> io::
         .try_for_each(|name| can_write(Some(&folder.join(name))).map_err(remedy))
 }
 
-pub(super) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
+pub(crate) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     std::fs::write(path, content).map_err(|e| write_error(path, &e))
 }
 
 /// Removes a file if it exists.
-pub(super) fn remove(path: &Path) -> io::Result<()> {
+pub(crate) fn remove(path: &Path) -> io::Result<()> {
     if path.exists() {
         std::fs::remove_file(path).map_err(|e| write_error(path, &e))
     } else {
@@ -129,7 +129,7 @@ pub(crate) fn execute_with(
         object["inconclusive"] = json!(case.inconclusive(report));
         object["costs"] = json!(costs);
         let mut warnings = scenario.warnings.clone();
-        warnings.extend(crate::examples::warning_of_copy(name));
+        warnings.extend(crate::scenario::examples::warning_of_copy(name));
         object["warnings"] = json!(warnings);
         object["summary"] = json!(costs.as_ref().map(tables::summary));
         object["caveats"] = json!(costs.as_ref().map(tables::caveats));
@@ -137,7 +137,7 @@ pub(crate) fn execute_with(
         return Ok(ok);
     }
     if output.is_replay || !ok {
-        outln!("\n{}", text_report::course(case, report).trim_end());
+        outln!("\n{}", text::course(case, report).trim_end());
     }
     outln!("\n{}", findings::sections(&assessment, detail).trim_end());
     if let Some(costs) = &costs {

@@ -10,7 +10,7 @@ use super::Scenario;
 use crate::faults::timeline::{EventKind, Timeline, Topology};
 
 /// What follows the statement that a result depends on `quarter_hour`.
-pub(super) const ADVICE: &str = "Compressed time favours the members' retries over the recovering nodes, which hides late values \
+pub(crate) const ADVICE: &str = "Compressed time favours the members' retries over the recovering nodes, which hides late values \
     and corrections. `quarter_hour = \"60s\"` is closest to real time.";
 
 /// Whether the cluster lost its majority, or fell behind with its seals for another reason, such as full

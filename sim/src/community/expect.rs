@@ -9,12 +9,12 @@ use super::clock::{Clock, read_time};
 use super::costs::{Costs, SealedEpoch};
 use super::tables::decimal;
 use super::{Scenario, format_names};
-use crate::case::Expect;
-use crate::case::expect::{Claim, CommunityExpectation};
 use crate::faults::clock::LimitOnClock;
 use crate::faults::duration::duration;
 use crate::faults::timeline::EventKind;
-use crate::trade::amounts::{read_energy, read_money, read_relation, rounded};
+use crate::scenario::Expect;
+use crate::scenario::expect::{Claim, CommunityExpectation};
+use crate::scenario::trade::amounts::{read_energy, read_money, read_relation, rounded};
 
 /// What an expectation is about.
 #[derive(Clone, Debug, PartialEq, Eq)]

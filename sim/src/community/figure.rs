@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::tools::html::escaped;
+use crate::report::html::escaped;
 
 const WIDTH: f64 = 400.0;
 const HEIGHT: f64 = 250.0;
@@ -24,29 +24,29 @@ const STYLES: [(&str, &str); 6] = [
 ];
 
 /// A line through points with ascending `x`.
-pub(super) struct Line {
-    pub(super) name: String,
+pub(crate) struct Line {
+    pub(crate) name: String,
     /// Each point is `x` with the lower end of its error bar, `y`, and the upper end.
-    pub(super) points: Vec<(f64, [f64; 3])>,
+    pub(crate) points: Vec<(f64, [f64; 3])>,
 }
 
-pub(super) struct Chart {
-    pub(super) title: String,
-    pub(super) x_title: String,
+pub(crate) struct Chart {
+    pub(crate) title: String,
+    pub(crate) x_title: String,
     /// The labels that span the x axis, in ascending order. Labels that would overlap are omitted.
-    pub(super) x_labels: Vec<(f64, String)>,
-    pub(super) lines: Vec<Line>,
+    pub(crate) x_labels: Vec<(f64, String)>,
+    pub(crate) lines: Vec<Line>,
     /// The ranges of `x` to shade, because a fault was in force.
-    pub(super) faults: Vec<Range<f64>>,
+    pub(crate) faults: Vec<Range<f64>>,
 }
 
 /// Draws the charts side by side, each `stretch` times as wide as usual.
-pub(super) fn draw(charts: &[Chart], stretch: f64) -> String {
+pub(crate) fn draw(charts: &[Chart], stretch: f64) -> String {
     draw_rows(charts, stretch, charts.len().max(1))
 }
 
 /// Like [`draw`], with a new row after every `columns` charts.
-pub(super) fn draw_rows(charts: &[Chart], stretch: f64, columns: usize) -> String {
+pub(crate) fn draw_rows(charts: &[Chart], stretch: f64, columns: usize) -> String {
     let width = WIDTH * stretch;
     let total = width * columns as f64;
     let entries = charts.iter().flat_map(|chart| chart.legend(width));

@@ -3,28 +3,27 @@
 //!
 //! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills
 //! and checks its seals. `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and
-//! `page` present the result, and `sweep` repeats a scenario with other `settings`. `market` is the auction
-//! that the cluster clears, and `programs` reads who bids in it. `sites` lets those agents read their meters
-//! and operate their batteries.
-//! `compression` finds the runs that compressed time distorts.
+//! `page` present the result, and a [sweep](crate::search::sweep) repeats a scenario with other `settings`.
+//! `market` is the auction that the cluster clears, and `programs` reads who bids in it. `sites` lets those
+//! agents read their meters and operate their batteries. `compression` finds the runs that compressed time
+//! distorts.
 
 mod clients;
 mod cluster;
-mod command;
-mod compression;
-mod costs;
+pub(crate) mod command;
+pub(crate) mod compression;
+pub(crate) mod costs;
 mod expect;
 mod fault_free_cache;
-mod figure;
-mod market;
+pub(crate) mod figure;
+pub(crate) mod market;
 mod page;
 mod programs;
-mod read;
+pub(crate) mod read;
 mod run;
-mod settings;
+pub(crate) mod settings;
 mod sites;
-pub mod sweep;
-mod tables;
+pub(crate) mod tables;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -36,30 +35,32 @@ pub(crate) use self::command::{execute_with, sibling_folder};
 pub(crate) use self::read::load_with;
 pub use self::read::{Overrides, is_scenario, load};
 pub(crate) use self::settings::Settings;
-use crate::case::RunSpec;
+#[doc(hidden)]
+pub use crate::compat::community_names::*;
 use crate::faults::clock;
+use crate::scenario::RunSpec;
 
 /// A scenario file with a `[community]` table.
 #[derive(Clone)]
 pub struct Scenario {
     /// The cluster, and the faults in virtual time.
-    case: RunSpec,
+    pub(crate) case: RunSpec,
     /// The text of the scenario file.
     text: String,
     /// The files that the scenario, its study and its programs read.
-    inputs: Vec<PathBuf>,
+    pub(crate) inputs: Vec<PathBuf>,
     variant: String,
     /// The simulated period, such as `9 June 2016 00:00 to 10 June 2016 00:00`.
     period: String,
-    replay: Replay,
+    pub(crate) replay: Replay,
     /// With the cluster's market: the day before the period, as far as the study has it. Agents forecast from
     /// its values.
     past: Option<Arc<Replay>>,
     /// The study's warnings about the meter values and this variant.
-    warnings: Vec<String>,
-    clock: clock::Clock,
-    grace_epochs: u64,
-    market: Option<market::Market>,
+    pub(crate) warnings: Vec<String>,
+    pub(crate) clock: clock::Clock,
+    pub(crate) grace_epochs: u64,
+    pub(crate) market: Option<market::Market>,
     /// By member: the node that it reports through.
     nodes: Vec<u64>,
     /// The expectations about bills and deliveries, each with the quantity to measure for it.

@@ -7,9 +7,9 @@ use super::costs::{Costs, MemberCosts};
 use super::figure::{self, Chart, Line};
 use super::market::comparison::{Auction, Both, Totals};
 use super::tables;
-use crate::case::report::Report;
-use crate::case::run_report::RunReport;
-use crate::tools::html::{self, Additions, escaped};
+use crate::outcome::Report;
+use crate::outcome::run_report::RunReport;
+use crate::report::html::{self, Additions, escaped};
 
 const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is over, with the values that have arrived. A late member \
     counts as having used and produced nothing: its consumption isn't billed yet, and its solar power isn't shared. When its values \

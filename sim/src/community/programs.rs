@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::clients::TIMEOUT_MS;
 use super::{Scenario, format_names, market};
-use crate::program::{CommunityRole, ProgramTable};
+use crate::scenario::program_spec::{CommunityRole, ProgramTable};
 
 /// Returns the members that match any of these names and patterns.
 fn choose(patterns: &[String], scenario: &Scenario) -> Result<BTreeSet<usize>, String> {

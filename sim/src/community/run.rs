@@ -21,9 +21,8 @@ use super::costs::{Costs, SealedEpoch};
 use super::fault_free_cache::FaultFreeCache;
 use super::market::clearings::Clearing;
 use super::sites::RunningSites;
-use crate::case::report::Report;
-use crate::case::run_report::RunReport;
-use crate::case::trade_result::NEVER_BILLED;
+use crate::clients::history_file;
+use crate::clients::program::{self, Programs, SiteApi};
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
 use crate::faults::Fault;
@@ -31,8 +30,9 @@ use crate::faults::timeline::{Event, EventKind};
 use crate::harness::cluster::{self, ClusterSetup, ClusterView};
 use crate::harness::observer::Observer;
 use crate::harness::run::OutputArgs;
-use crate::program::{self, Programs, SiteApi};
-use crate::support::history_file;
+use crate::outcome::Report;
+use crate::outcome::run_report::RunReport;
+use crate::outcome::trade::NEVER_BILLED;
 use crate::support::trace::{self, Origin};
 
 /// Everything must be certified within this much virtual time after the last grace period.

@@ -6,9 +6,9 @@ use clap::Args;
 use jiff::civil::Date;
 
 use super::market::read_gate;
-use crate::case::parameters::read_parameter;
 use crate::faults::clock::read_day;
 use crate::faults::duration::read_duration;
+use crate::scenario::parameters::read_parameter;
 
 /// More settings that replace those in the file. A new field in the public `Overrides` would break struct
 /// literals.
@@ -16,17 +16,17 @@ use crate::faults::duration::read_duration;
 pub(crate) struct Settings {
     /// With the cluster's market: replaces the file's gate, as in `5m`.
     #[arg(long, value_parser = read_gate)]
-    pub(super) gate: Option<u64>,
+    pub(crate) gate: Option<u64>,
     /// With a community: replaces the file's variant.
     #[arg(long, value_name = "NAME")]
-    pub(super) variant: Option<String>,
+    pub(crate) variant: Option<String>,
     /// With a community: replaces the file's day, as in `2016-06-09`.
     #[arg(long, value_name = "DATE", value_parser = read_day)]
-    pub(super) day: Option<Date>,
+    pub(crate) day: Option<Date>,
     /// With a community: replaces the length of every fault that has one, as in `90m`. `0m` removes those
     /// faults.
     #[arg(long, value_name = "LENGTH", value_parser = read_fault_length)]
-    pub(super) fault_length: Option<u64>,
+    pub(crate) fault_length: Option<u64>,
     /// Replaces a value in the file's table `parameters`. May be repeated.
     #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter)]
     pub(crate) parameters: Vec<(String, String)>,
@@ -35,7 +35,7 @@ pub(crate) struct Settings {
     pub(super) bid_seed: Option<u64>,
     /// The file through which the runs of a sweep share their fault-free run.
     #[arg(long, hide = true)]
-    pub(super) fault_free_cache: Option<PathBuf>,
+    pub(crate) fault_free_cache: Option<PathBuf>,
 }
 
 impl Settings {
@@ -48,7 +48,7 @@ impl Settings {
 }
 
 /// Reads a fault's length as a number of minutes.
-pub(super) fn read_fault_length(text: &str) -> Result<u64, String> {
+pub(crate) fn read_fault_length(text: &str) -> Result<u64, String> {
     match read_duration(text) {
         Ok(ms) if ms.is_multiple_of(60_000) => Ok(ms / 60_000),
         _ => Err("expected whole minutes on the community's clock, such as `0m`, `45m` or `2h`".to_owned()),

@@ -11,7 +11,7 @@ use study::{BatteryStep, Decisions, Sites};
 use super::Scenario;
 use super::clients::Shared;
 use super::costs::SealedEpoch;
-use crate::program::SiteApi;
+use crate::clients::program::SiteApi;
 
 /// The body of `POST /sim/site`.
 #[derive(Deserialize)]

@@ -10,20 +10,20 @@ use super::market::comparison::{Both, Participation, Totals};
 use super::{Scenario, clock, compression};
 
 /// What follows the statement that the agents aren't repeatable.
-pub(super) const UNREPEATABLE_ADVICE: &str = "The effect of the faults is therefore unknown. \
+pub(crate) const UNREPEATABLE_ADVICE: &str = "The effect of the faults is therefore unknown. \
     Draw random numbers from `view.random`, and keep no state between runs.";
 
 /// What follows the statement that the meter values end too early.
-pub(super) const CUT_SHORT_ADVICE: &str = "`stored_value` counts the rest at the feed-in price, which is usually less than it would save. \
+pub(crate) const CUT_SHORT_ADVICE: &str = "`stored_value` counts the rest at the feed-in price, which is usually less than it would save. \
     Choose an earlier day, or add meter values.";
 
 /// A row of a CSV file, as pairs of heading and value.
-pub(super) type Row = Vec<(String, String)>;
+pub(crate) type Row = Vec<(String, String)>;
 
 type Writer = fn(&Costs) -> io::Result<Vec<u8>>;
 
 /// A run's CSV files. One without rows is not written.
-pub(super) const FILES: [(&str, Writer); 6] = [
+pub(crate) const FILES: [(&str, Writer); 6] = [
     ("members.csv", |costs| csv(costs.members.iter().map(member_row))),
     ("quarters.csv", |costs| {
         csv(costs.quarters.iter().map(quarter_row))
@@ -39,7 +39,7 @@ pub(super) const FILES: [(&str, Writer); 6] = [
 ];
 
 /// Formats `amount / unit`, rounded half away from zero.
-pub(super) fn decimal(amount: i64, unit: u64, places: u32) -> String {
+pub(crate) fn decimal(amount: i64, unit: u64, places: u32) -> String {
     let scale = 10_u128.pow(places);
     let digits = (u128::from(amount.unsigned_abs()) * scale + u128::from(unit / 2)) / u128::from(unit);
     let sign = if amount < 0 && digits > 0 { "-" } else { "" };
@@ -49,7 +49,7 @@ pub(super) fn decimal(amount: i64, unit: u64, places: u32) -> String {
     }
 }
 
-pub(super) fn money(millionths: i64, currency: &str) -> String {
+pub(crate) fn money(millionths: i64, currency: &str) -> String {
     decimal(millionths, 1_000_000, billing::currency::decimals(currency))
 }
 
@@ -57,7 +57,7 @@ pub(super) fn kwh(wh: i64) -> String {
     decimal(wh, 1_000, 2)
 }
 
-pub(super) fn minutes(seconds: u64) -> String {
+pub(crate) fn minutes(seconds: u64) -> String {
     decimal(seconds.cast_signed(), 60, 0)
 }
 
@@ -71,7 +71,7 @@ pub(super) fn signed(number: String) -> String {
 }
 
 /// Describes what was simulated.
-pub(super) fn setting(scenario: &Scenario) -> String {
+pub(crate) fn setting(scenario: &Scenario) -> String {
     let market = scenario.market.as_ref().map_or_else(String::new, |market| {
         format!("; the cluster's market, gate {}m", market.gate_minutes)
     });
@@ -334,10 +334,10 @@ pub(super) fn market_columns(totals: &Totals, currency: &str) -> Vec<Column> {
 }
 
 /// A table column: the heading of its group, its own heading, and its cells.
-pub(super) type Column = (String, &'static str, Vec<String>);
+pub(crate) type Column = (String, &'static str, Vec<String>);
 
 /// Returns the members' table.
-pub(super) fn columns(costs: &Costs) -> Vec<Column> {
+pub(crate) fn columns(costs: &Costs) -> Vec<Column> {
     let column = |group: &str, name, cell: &dyn Fn(&MemberCosts) -> String| {
         (group.to_owned(), name, costs.members.iter().map(cell).collect())
     };
@@ -384,7 +384,7 @@ pub(super) fn columns(costs: &Costs) -> Vec<Column> {
 }
 
 /// Lays out columns for the terminal. The first is aligned left.
-pub(super) fn text(columns: &[Column]) -> String {
+pub(crate) fn text(columns: &[Column]) -> String {
     let mut lines = vec![String::new(); 2 + columns.first().map_or(0, |(.., cells)| cells.len())];
     let length = |text: &str| text.chars().count();
     for (n, group) in columns.chunk_by(|a, b| a.0 == b.0).enumerate() {
@@ -414,7 +414,7 @@ pub(super) fn text(columns: &[Column]) -> String {
 }
 
 /// Writes rows of named cells as CSV.
-pub(super) fn csv(rows: impl Iterator<Item = Row>) -> io::Result<Vec<u8>> {
+pub(crate) fn csv(rows: impl Iterator<Item = Row>) -> io::Result<Vec<u8>> {
     let mut file = csv::Writer::from_writer(Vec::new());
     for (n, row) in rows.enumerate() {
         if n == 0 {
@@ -425,17 +425,17 @@ pub(super) fn csv(rows: impl Iterator<Item = Row>) -> io::Result<Vec<u8>> {
     file.into_inner().map_err(|e| e.into_error())
 }
 
-pub(super) fn cell(name: &str, value: impl ToString) -> (String, String) {
+pub(crate) fn cell(name: &str, value: impl ToString) -> (String, String) {
     (name.to_owned(), value.to_string())
 }
 
 /// Formats millionths without rounding.
-pub(super) fn exact(millionths: i64) -> String {
+pub(crate) fn exact(millionths: i64) -> String {
     decimal(millionths, 1_000_000, 6)
 }
 
 /// Returns the cells `fault_free_NAME` and `NAME`.
-pub(super) fn cells(name: &str, both: Both<impl ToString>) -> [(String, String); 2] {
+pub(crate) fn cells(name: &str, both: Both<impl ToString>) -> [(String, String); 2] {
     [
         cell(&format!("fault_free_{name}"), both.fault_free),
         cell(name, both.with_faults),
@@ -445,14 +445,14 @@ pub(super) fn cells(name: &str, both: Both<impl ToString>) -> [(String, String);
 const STAGES: [&str; 3] = ["fault_free", "first_seal", "final"];
 
 /// Returns the cells of the energy that members traded, by stage.
-pub(super) fn traded_cells(traded_wh: [i64; 3]) -> Row {
+pub(crate) fn traded_cells(traded_wh: [i64; 3]) -> Row {
     let stages = STAGES.iter().zip(traded_wh);
     stages
         .map(|(stage, wh)| cell(&format!("{stage}_traded_wh"), wh))
         .collect()
 }
 
-pub(super) fn member_row(member: &MemberCosts) -> Row {
+pub(crate) fn member_row(member: &MemberCosts) -> Row {
     let mut row = vec![
         cell("member", study::spreadsheet_text(&member.name)),
         cell("node", member.node),
@@ -490,7 +490,7 @@ pub(super) fn member_row(member: &MemberCosts) -> Row {
     row
 }
 
-pub(super) fn quarter_row(quarter: &QuarterCosts) -> Row {
+pub(crate) fn quarter_row(quarter: &QuarterCosts) -> Row {
     let seconds =
         |name: &str, delay_s: Option<u64>| cell(name, delay_s.map(|s| s.to_string()).unwrap_or_default());
     let mut row = vec![

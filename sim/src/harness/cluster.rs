@@ -25,16 +25,16 @@ use server::gateway::{Backend as _, Gateway};
 use server::start::{NodeConfig, NodeOptions, start_node};
 use tokio::time::{sleep, timeout};
 
-use crate::case::settings::NodeSettings;
-use crate::case::{Case, RunSpec};
+use crate::clients::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};
+pub use crate::clients::workload::genesis::{key, node_key, peer, public};
+use crate::clients::workload::http::API_PORT;
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::{Machine, Program, ip};
 use crate::faults::timeline::{self, EventKind, Role};
+use crate::scenario::settings::NodeSettings;
+use crate::scenario::{Case, RunSpec};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
-use crate::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};
-pub use crate::workload::genesis::{key, node_key, peer, public};
-use crate::workload::http::API_PORT;
 
 /// How long a node may take to detect that its own ledger is corrupt. Only time in which it receives entries
 /// counts: it detects an error in a packed batch when the batch is sealed, or from the other nodes'
@@ -110,7 +110,7 @@ struct Divergence {
 pub type Shared = Arc<Mutex<ClusterView>>;
 
 /// Gives programs the gateways of the nodes whose ledgers compute correctly.
-pub(crate) fn sound_gateways(case: &RunSpec, view: &Shared) -> crate::program::Gateways {
+pub(crate) fn sound_gateways(case: &RunSpec, view: &Shared) -> crate::clients::program::Gateways {
     let corrupt = case.corrupt_ledgers();
     let view = Arc::clone(view);
     Rc::new(move |node| {

@@ -12,11 +12,11 @@ use checkers::{wal, wording};
 use ledger::Ledger;
 use server::gateway::{Backend as _, Gateway};
 
-use crate::case::RunSpec;
-use crate::case::report::Report;
 use crate::env::world::World;
 use crate::faults::timeline::{self, EventKind};
 use crate::harness::cluster::ClusterView;
+use crate::outcome::Report;
+use crate::scenario::RunSpec;
 use crate::support::warnings::without_advice;
 
 /// The counter of refusals, by receiver and sender.

@@ -12,12 +12,12 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use crate::clients::workload::roster;
 use crate::env::disk::Loss;
 use crate::env::world::World;
 use crate::faults::Fault;
 use crate::harness::cluster::ClusterView;
 use crate::support::rng::{PerMillion, Rng};
-use crate::workload::roster;
 
 /// The delay between followers applying a block and its leader losing power. Their signatures are then in
 /// flight, queued at the leader, or being written.

@@ -21,13 +21,13 @@ use raft::{
     StateMachine, Status,
 };
 
-use crate::case::report::Report;
-use crate::case::{Case, RunSpec};
 use crate::env::host::{Machine, Program, ip};
 use crate::env::network::PEER_PORT;
 use crate::env::world::{Setup, World};
 use crate::faults::Plan;
 use crate::faults::timeline;
+use crate::outcome::Report;
+use crate::scenario::{Case, RunSpec};
 use crate::support::rng::Rng;
 use crate::support::trace;
 

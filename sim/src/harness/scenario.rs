@@ -16,11 +16,11 @@ use checkers::history::services::Services;
 use parking_lot::Mutex;
 use server::base::config::Timing;
 
-use crate::case::report::{PEER_BYTES, Report};
-use crate::case::run_report::RunReport;
-use crate::case::timing::{BEYOND_TIMING, WIDE_AREA_GRACE_MS};
-use crate::case::trade_result::TradeResult;
-use crate::case::{Case, RunSpec};
+use crate::clients::program::{self, Programs};
+use crate::clients::workload::genesis::PEER_PORT;
+use crate::clients::workload::rest::Rest;
+use crate::clients::workload::roster::{self, Roster};
+use crate::clients::workload::{self, parties};
 use crate::env::clock::EPOCH_MS;
 use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan, timeline};
@@ -30,14 +30,13 @@ use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
 use crate::harness::observer::{CorrectableEpochs, Observer};
 use crate::harness::seal_follower::SealFollower;
-use crate::program::{self, Programs};
+use crate::outcome::run_report::RunReport;
+use crate::outcome::trade::TradeResult;
+use crate::outcome::{PEER_BYTES, Report};
+use crate::scenario::timing::{BEYOND_TIMING, WIDE_AREA_GRACE_MS};
+use crate::scenario::{Case, RunSpec};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Origin};
-use crate::workload;
-use crate::workload::genesis::PEER_PORT;
-use crate::workload::parties;
-use crate::workload::rest::Rest;
-use crate::workload::roster::{self, Roster};
 
 /// Virtual time after the last fault within which the cluster must pass all final checks.
 const FINAL_CHECKS_MS: u64 = 60_000;

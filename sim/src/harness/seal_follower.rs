@@ -13,14 +13,14 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Layer};
 use tracing_subscriber::registry::LookupSpan;
 
-use crate::case::SealChoice;
-use crate::case::trade_result::first_blocks;
 use crate::env::host::Host;
 use crate::env::world::World;
-use crate::support::followed_seal::{Advance, FollowedSeal, Stage};
+use crate::outcome::followed_seal::{Advance, FollowedSeal, Stage};
+use crate::outcome::trade::first_blocks;
+use crate::scenario::SealChoice;
+use crate::scenario::trade::Trade;
+use crate::scenario::trade::requests::Request;
 use crate::support::trace::{self, Origin};
-use crate::trade::Trade;
-use crate::trade::requests::Request;
 
 // The modules that log a block's stages.
 const STATE_MACHINE: &str = "gridseal_server::state_machine";

@@ -1,18 +1,15 @@
-//! Seeded randomness, traces and child processes.
+//! Generic helpers, which know nothing of scenarios or reports: seeded randomness, the trace and the logged
+//! warnings, the watchdog, and output to files and terminals.
 
-pub(crate) mod availability;
 pub(crate) mod cargo;
-pub mod child;
-pub(crate) mod followed_seal;
-pub(crate) mod history_file;
-pub(crate) mod latency;
 pub(crate) mod output;
-pub(crate) mod overwrite;
 pub mod program;
-pub(crate) mod program_report;
 pub(crate) mod progress;
 pub mod rng;
 pub(crate) mod terminal;
 pub mod trace;
 pub(crate) mod warnings;
 pub mod watchdog;
+
+#[doc(hidden)]
+pub use crate::compat::support_names::*;

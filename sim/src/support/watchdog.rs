@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn the_report_parses_as_a_child_outcome() {
-        let outcome: crate::support::child::Outcome =
+        let outcome: crate::search::child::Outcome =
             serde_json::from_str(&report(7, 1_500, 3, true)).unwrap();
         assert_eq!(
             (outcome.violations[0].checker.as_str(), outcome.virtual_s),

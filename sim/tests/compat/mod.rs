@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use sim::{case, community};
+use sim::{community, scenario};
 
 /// The file of this name in each release that has one. A release's folder has only what was new in it.
 fn fixtures(file: &str) -> Vec<PathBuf> {
@@ -83,13 +83,13 @@ fn released_scenario_words_are_understood() {
         assert_round_trip(&path);
     }
     for path in fixtures("short-forms.toml") {
-        case::load(&path).expect("the scenario");
+        scenario::load(&path).expect("the scenario");
     }
 }
 
 /// Checks that each fault of a scenario is serialized as it was written, and that no expectation is lost.
 fn assert_round_trip(path: &Path) {
-    let case = case::load(path).expect("the scenario");
+    let case = scenario::load(path).expect("the scenario");
     let text = std::fs::read_to_string(path).expect("the scenario");
     let file: toml::Table = text.parse().expect("TOML");
     let faults = file["fault"].as_array().expect("faults");

@@ -1,8 +1,8 @@
 //! The counters of a random run's faults, under their released names.
 
-use crate::case::report::Report;
 use crate::faults::timeline::EventKind;
 use crate::faults::{Fault, LineProperty};
+use crate::outcome::Report;
 
 /// Counts the faults that struck or found no target, and adds the states that were reached.
 pub(super) fn add_to(report: &mut Report) {

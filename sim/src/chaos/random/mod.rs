@@ -17,15 +17,16 @@ use super::fault_class::FaultClass;
 use super::options::{Options, invalid};
 use super::scenario::{self, Outcome};
 use super::testbed::Testbed;
-use crate::case::RunSpec;
-use crate::case::assessment::Assessment;
-use crate::case::settings::NodeSettings;
-use crate::case::timing::OwnTiming;
 use crate::faults::duration::duration;
 use crate::faults::syntax::{self, TimedFault};
-use crate::support::{output, overwrite, program};
-use crate::tools::findings::Detail;
-use crate::tools::scenario_report;
+use crate::report::assessment::Assessment;
+use crate::report::overwrite;
+use crate::report::text::findings::Detail;
+use crate::report::text::scenario_report;
+use crate::scenario::RunSpec;
+use crate::scenario::settings::NodeSettings;
+use crate::scenario::timing::OwnTiming;
+use crate::support::{output, program};
 
 /// Runs random faults, prints the report, and returns whether all checks passed.
 pub(super) async fn main(options: &Options) -> io::Result<bool> {

@@ -22,18 +22,18 @@ use server::keys::identity;
 use self::run::Run;
 use super::options::{Options, invalid};
 use super::testbed::Testbed;
-use crate::case::RunSpec;
-use crate::case::assessment::Assessment;
-use crate::case::run_report::RunReport;
-use crate::case::settings::NodeSettings;
-use crate::case::timing::ClusterFile;
+use crate::clients::workload::OwnTrade;
 use crate::community;
-use crate::examples::Source;
 use crate::harness::cluster::ClusterSetup;
-use crate::support::overwrite;
-use crate::tools::findings::Detail;
-use crate::tools::{html, scenario_report};
-use crate::workload::OwnTrade;
+use crate::outcome::run_report::RunReport;
+use crate::report::assessment::Assessment;
+use crate::report::text::findings::Detail;
+use crate::report::text::scenario_report;
+use crate::report::{html, overwrite};
+use crate::scenario::RunSpec;
+use crate::scenario::examples::Source;
+use crate::scenario::settings::NodeSettings;
+use crate::scenario::timing::ClusterFile;
 
 pub(super) struct Outcome {
     pub(super) result: RunReport,

@@ -13,14 +13,14 @@ use rustix::process::Signal;
 use super::disk_faults::DiskFaults;
 use super::effect::Effect;
 use super::supported::is_of_disk;
-use crate::case::RunSpec;
-use crate::case::report::Report;
 use crate::chaos::disks;
 use crate::chaos::event_log::EventLog;
 use crate::chaos::layout::Layout;
 use crate::chaos::nodes::Nodes;
 use crate::faults::Fault;
 use crate::faults::timeline::{self, EventKind};
+use crate::outcome::Report;
+use crate::scenario::RunSpec;
 use crate::support::rng::Rng;
 use crate::support::trace::Origin;
 

@@ -20,21 +20,21 @@ use super::links::Links;
 use super::processes::Processes;
 use super::steps::Steps;
 use super::watch::{Seen, Watch};
-use crate::case::RunSpec;
-use crate::case::report::{REAL_PROCESSES, Report, only_simulated};
-use crate::case::run_report::RunReport;
-use crate::case::trade_result::TradeResult;
 use crate::chaos::event_log::EventLog;
 use crate::chaos::log_collector::LogCollector;
 use crate::chaos::nodes::Nodes;
 use crate::chaos::testbed::Testbed;
+use crate::clients::workload::http::Http;
+use crate::clients::workload::roster::Roster;
+use crate::clients::workload::{self, ClusterSettings, OwnTrade};
 use crate::env::clock::Time;
 use crate::faults::timeline;
 use crate::harness::scenario::count_history;
+use crate::outcome::run_report::RunReport;
+use crate::outcome::trade::TradeResult;
+use crate::outcome::{REAL_PROCESSES, Report, only_simulated};
+use crate::scenario::RunSpec;
 use crate::support::trace;
-use crate::workload::http::Http;
-use crate::workload::roster::Roster;
-use crate::workload::{self, ClusterSettings, OwnTrade};
 
 /// The interval at which due steps are performed.
 const TICK: Duration = Duration::from_millis(5);

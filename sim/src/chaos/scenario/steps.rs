@@ -6,11 +6,11 @@ use std::io;
 use super::effect::Effect;
 use super::links::Links;
 use super::processes::Processes;
-use crate::case::RunSpec;
 use crate::chaos::event_log::EventLog;
 use crate::faults::Fault;
 use crate::faults::in_force::InForce;
 use crate::faults::timeline::{self, EventKind, Topology};
+use crate::scenario::RunSpec;
 use crate::support::trace::Origin;
 
 /// A step that begins later than this after its tick, as after a remount, bears its own time.

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use checkers::wording::list;
 use ledger::state::rules_version::NEWEST;
 
-use crate::case::{Expect, RunSpec};
 use crate::faults::duration::duration;
 use crate::faults::{Fault, LineProperty, LinkKind, Loss};
+use crate::scenario::{Expect, RunSpec};
 use crate::support::program;
 
 /// The faults that real processes support, as an error lists them.

@@ -11,11 +11,11 @@ use checkers::wording::short;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::case::deliveries::Deliveries;
 use crate::chaos::monitor::{Observations, POLL_INTERVAL, TIMEOUT};
+use crate::clients::workload::http::Http;
 use crate::faults::timeline::{self, EventKind, Role};
+use crate::outcome::deliveries::Deliveries;
 use crate::support::trace::{self, Origin};
-use crate::workload::http::Http;
 
 /// The most blocks or contracts that one request asks for.
 const PAGE_SIZE: usize = 1_000;

@@ -7,7 +7,7 @@ use ledger::query::certificate::{Proof, Verdict};
 use ledger::query::consistency::{Conflict, History};
 use ledger::{Digest, Epoch};
 
-use crate::case::report::Report;
+use crate::outcome::Report;
 
 /// The name of this checker.
 const CHECKER: &str = "one history";

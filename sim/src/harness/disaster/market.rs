@@ -13,8 +13,8 @@ use ledger::model::contract::{Delivery, Direction};
 use ledger::{Epoch, Ledger};
 use parking_lot::Mutex;
 
-use crate::case::report::Report;
 use crate::harness::product::{Product, imbalances, to_oracle_clearing, to_oracle_statement};
+use crate::outcome::Report;
 
 /// A recovery advances the log index by this much.
 const GENERATION: u64 = 1_000_000_000;

@@ -22,17 +22,17 @@ use serde_json::json;
 
 use self::operator::Operator;
 use self::site::{SharedSite, Site};
-use crate::case::RunSpec;
-use crate::case::report::Report;
+use crate::clients::workload::http::Http;
+use crate::clients::workload::roster::Roster;
+use crate::clients::workload::{Options, Trader, record_attempt};
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan};
 use crate::harness::cluster::ClusterSetup;
+use crate::outcome::Report;
+use crate::scenario::{Mix, RunSpec};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
-use crate::workload::http::Http;
-use crate::workload::roster::Roster;
-use crate::workload::{Mix, Options, Trader, record_attempt};
 
 /// The coverage states that 200 seeds must reach between them.
 pub const STATES: &[&str] = &[

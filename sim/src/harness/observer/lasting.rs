@@ -9,13 +9,13 @@ use server::gateway::{Backend as _, Gateway};
 
 use super::Observer;
 use super::connectivity::{gets_through, linked};
-use crate::case::timing::limits_percent;
 use crate::env::host::Host;
 use crate::env::world::World;
 use crate::faults::timeline::{self, Attempt, AttemptResult, Event, EventKind};
 use crate::harness::cluster::ClusterView;
+use crate::scenario::timing::limits_percent;
+use crate::scenario::trade::CHANGE_CLIENT;
 use crate::support::rng::PerMillion;
-use crate::trade::CHANGE_CLIENT;
 
 /// The interval between samples while no fault is injected.
 const INTERVAL_MS: u64 = 100;

@@ -43,16 +43,16 @@ use server::archive::ArchiveStatus;
 use server::backend::NodeStatus;
 use server::gateway::{Backend as _, Gateway};
 
-use crate::case::deliveries::Deliveries;
-use crate::case::timing::OwnTiming;
+use crate::clients::workload::roster;
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::Host;
 use crate::env::world::World;
 use crate::harness::cluster::{ClusterView, Shared};
 use crate::harness::product::Product;
+use crate::outcome::deliveries::Deliveries;
+use crate::scenario::timing::OwnTiming;
 use crate::support::rng::PerMillion;
 use crate::support::trace;
-use crate::workload::roster;
 
 use self::blocks::Blocks;
 use self::changes::Changes;

@@ -10,9 +10,9 @@ use server::base::config::{self, Cluster};
 use server::gateway::{Backend as _, Gateway};
 
 use super::{CorrectableEpochs, Observer, membership_converged, view};
+use crate::clients::workload::rest::Goal;
 use crate::env::host::Host;
 use crate::env::world::World;
-use crate::workload::rest::Goal;
 
 /// How long nothing must have changed. A node's background tasks look for work at least twice a second.
 const QUIET_MS: u64 = 600;

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use server::byzantine::Misbehaviour;
 
 use super::Observer;
-use crate::case::RunSpec;
+use crate::clients::workload::roster;
 use crate::env::world::World;
 use crate::faults::Fault;
 use crate::faults::shortage::SoundVoters;
 use crate::faults::timeline::{self, EventKind};
 use crate::harness::cluster::Shared;
+use crate::scenario::RunSpec;
 use crate::support::trace::Origin;
-use crate::workload::roster;
 
 #[derive(Default)]
 pub(super) struct Soundness {

@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use checkers::consensus::star::{Sample, Star, Stars};
 
 use super::Observer;
-use crate::case::timing::limits_percent;
 use crate::env::host::{self, Host};
 use crate::env::world::World;
 use crate::harness::cluster::ClusterView;
+use crate::scenario::timing::limits_percent;
 
 /// How long a leader may take to notice that it can't dial a node, with the default timing.
 const NOTICE_MS: u64 = 1_000;

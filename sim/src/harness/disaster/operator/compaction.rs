@@ -11,8 +11,8 @@ use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 use tokio::time::{Instant, sleep};
 
 use super::{Operator, RECOVERY_TIMEOUT};
+use crate::clients::workload::genesis::{key, public};
 use crate::support::trace;
-use crate::workload::genesis::{key, public};
 
 impl Operator {
     /// Does nothing unless the seed has a forger.

@@ -22,12 +22,12 @@ use server::gateway::{Backend as _, Gateway, sign_envelope};
 use tokio::time::{Instant, sleep};
 
 use super::site::{self, SharedSite};
+use crate::clients::workload::genesis::{key, node_key, peer, public};
+use crate::clients::workload::http::Http;
 use crate::env::disk::SimDisk;
 use crate::faults::Fault;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
-use crate::workload::genesis::{key, node_key, peer, public};
-use crate::workload::http::Http;
 
 /// How long the cluster may take to certify again. Partitions may last for part of it.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);

@@ -1,0 +1,329 @@
+//! The actions that the parties and the admins submit.
+
+use std::collections::BTreeMap;
+
+use ledger::model::balancing_rule::Rule;
+use ledger::model::contract::ppa::Replacement;
+use ledger::model::contract::{Change, Delivery, Direction, LAST_PRIORITY, Terms};
+use ledger::{Action, AssetId, Epoch, GramsCo2, Grant, MicroCurrency, Role, SealPolicy, Settlement, Wh};
+
+use super::client::{Client, Signer};
+use super::directory::{ASSETS, Holder, PARTIES, asset, id};
+use crate::clients::workload::Trader;
+use crate::clients::workload::genesis::public;
+
+/// The correction window, in epochs.
+const CORRECTION_EPOCHS: u64 = 3;
+
+fn epoch(number: u64) -> Epoch {
+    Epoch::new(number).unwrap_or_default()
+}
+
+fn wh(energy: u64) -> Wh {
+    Wh::new(energy.cast_signed()).unwrap_or_default()
+}
+
+pub(super) fn policy(auto: bool, grace_epochs: u64) -> Action {
+    Action::SetSealPolicy {
+        policy: SealPolicy {
+            auto,
+            grace_epochs,
+            correction_epochs: CORRECTION_EPOCHS,
+        },
+    }
+}
+
+impl Client {
+    fn grant(&self, holder: Holder, role: Role, scope: &str) -> Grant {
+        Grant {
+            key: public(&self.signer(holder).1),
+            role,
+            scope: id(scope),
+        }
+    }
+
+    /// The admins appoint a party's operator and metering, and the operator creates its assets.
+    pub(super) async fn set_up_party(mut self, party: usize) -> Result<(), String> {
+        let operator = Holder::Operator(party);
+        let scope = format!("{}/", PARTIES[party]);
+        for (holder, role) in [
+            (operator, Role::Operator),
+            (Holder::Metering(party), Role::Metering),
+        ] {
+            let grant = self.grant(holder, role, &scope);
+            self.submit_as_admins(&Action::Grant { grant }).await?;
+        }
+        let group = Some(asset(party, ASSETS[0]));
+        for (name, from, to) in [("roof", None, group.clone()), ("home", group, None)] {
+            let upsert = Action::UpsertAsset {
+                asset: asset(party, name),
+                kind: None,
+                rule: Some(Rule { from, to }),
+                metadata: BTreeMap::new(),
+            };
+            self.submit_until_accepted(operator, &upsert).await?;
+        }
+        Ok(())
+    }
+
+    /// The admins set the policy, and give [`Holder::Grid`] its roles.
+    pub(super) async fn set_up_grid(mut self) -> Result<(), String> {
+        for (role, scope) in [(Role::Metering, "grid/"), (Role::Auditor, "*")] {
+            let grant = self.grant(Holder::Grid, role, scope);
+            self.submit_as_admins(&Action::Grant { grant }).await?;
+        }
+        let grace_epochs = self.rng.below(3);
+        self.submit_as_admins(&policy(true, grace_epochs)).await
+    }
+
+    /// The admins give [`Holder::Trader`] its roles.
+    pub(super) async fn appoint_trader(mut self) -> Result<(), String> {
+        for role in [Role::Operator, Role::Metering] {
+            let grant = self.grant(Holder::Trader, role, Trader::SCOPE);
+            self.submit_as_admins(&Action::Grant { grant }).await?;
+        }
+        Ok(())
+    }
+
+    /// Reports values that must all be accepted.
+    pub(super) async fn meter_steadily(mut self) -> Result<(), String> {
+        while self.time.now_ms() < self.load.until_ms {
+            let value = self.value(id("grid/meter"), 0);
+            self.submit_until_accepted(Holder::Grid, &value).await?;
+            self.pause(300..=900).await;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn work(mut self) {
+        while self.time.now_ms() < self.load.busy_until_ms() {
+            let party = self.party();
+            match self.rng.below(100) {
+                0..20 => self.meter(party).await,
+                20..52 => self.read(party).await,
+                52..58 => self.propose(party).await,
+                58..65 => self.change_contract().await,
+                65..85 => self.cosign().await,
+                85..88 => self.seal(party).await,
+                88..94 => self.invite(party).await,
+                _ => self.govern(party).await,
+            }
+            self.pause(50..=450).await;
+        }
+    }
+
+    /// A settlement for the epoch `ago` epochs back, labelled with the name of the next operation.
+    pub(super) fn value(&mut self, meter: AssetId, ago: u64) -> Action {
+        Action::Settle {
+            settlements: vec![Settlement {
+                meter,
+                epoch: epoch(self.directory.borrow().epoch() - ago),
+                consumption: wh(self.rng.within(1..=900)),
+                label: id(&self.next_name()),
+                co2eq: GramsCo2::default(),
+                autoseal: None,
+            }],
+        }
+    }
+
+    /// Submits an action. If it is pending, queues it with the holders whose signatures can complete it.
+    async fn submit_and_track(&mut self, signer: &Signer, action: Action) {
+        let Some(body) = self.submit(signer, &action).await else {
+            return;
+        };
+        let missing = &body["missing"];
+        let operator = |asset: &serde_json::Value| {
+            let party = PARTIES
+                .iter()
+                .position(|party| asset.as_str().is_some_and(|id| id.starts_with(party)));
+            party.map(Holder::Operator)
+        };
+        let mut holders: Vec<Holder> = missing["parties"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(operator)
+            .collect();
+        if missing["admins"].as_u64() > Some(0)
+            && (holders.is_empty() || signer.0 <= Holder::Admin(2) || self.chance(30))
+        {
+            holders = (0..3)
+                .map(Holder::Admin)
+                .filter(|admin| *admin != signer.0)
+                .collect();
+        }
+        if !holders.is_empty() {
+            self.directory.borrow_mut().waiting.push((action, holders));
+        }
+    }
+
+    async fn cosign(&mut self) {
+        let waiting = self.directory.borrow().waiting.len();
+        if waiting == 0 {
+            return;
+        }
+        let (action, holders) = self
+            .directory
+            .borrow_mut()
+            .waiting
+            .remove(self.rng.index(waiting));
+        let holder = *self.rng.pick(&holders);
+        let signer = self.usual_signer(holder);
+        if signer.0 != holder {
+            self.directory
+                .borrow_mut()
+                .waiting
+                .push((action.clone(), holders));
+        }
+        self.submit_and_track(&signer, action).await;
+    }
+
+    async fn meter(&mut self, party: usize) {
+        let meter = *self.rng.pick(&ASSETS[1..]);
+        let ago = *self
+            .rng
+            .pick(&[0, 0, 0, 0, 1, 2, CORRECTION_EPOCHS, CORRECTION_EPOCHS + 1]);
+        let signer = self.usual_signer(Holder::Metering(party));
+        let value = self.value(asset(party, meter), ago);
+        self.submit_and_track(&signer, value).await;
+    }
+
+    /// The party offers its roof's energy to another party, which may confirm later.
+    async fn propose(&mut self, party: usize) {
+        let other = (party + 1 + self.rng.index(PARTIES.len() - 1)) % PARTIES.len();
+        let current = self.directory.borrow().epoch();
+        let notice = self.rng.below(3);
+        let mut terms = Terms {
+            id: id(&self.next_name()),
+            asset: asset(party, "roof"),
+            partner: asset(other, "home"),
+            direction: Direction::To,
+            delivery: *self
+                .rng
+                .pick(&[Delivery::Matched, Delivery::AsAvailable, Delivery::Firm]),
+            energy: wh(self.rng.within(50..=400)),
+            load_min: wh(0),
+            load_max: None,
+            energy_total: None,
+            valid_from: self.chance(40).then(|| epoch(current - 1)),
+            valid_until: self.chance(30).then(|| epoch(current + 8)),
+            price: MicroCurrency::new(120_000).unwrap_or_default(),
+        };
+        // After a clock jump, a firm contract without an end would be sealed in thousands of epochs.
+        if terms.delivery == Delivery::Firm {
+            terms.valid_until.get_or_insert(epoch(current + 60));
+        }
+        let proposal = Action::ProposeContract {
+            terms: terms.clone(),
+            priority: *self.rng.pick(&[1, LAST_PRIORITY]),
+            notice,
+        };
+        let signer = self.usual_signer(Holder::Operator(party));
+        let Some(stored) = self.submit(&signer, &proposal).await else {
+            return;
+        };
+        terms.valid_from = stored["valid_from"].as_u64().map(epoch);
+        let confirmation = Action::ConfirmContract {
+            contract: terms.id.clone(),
+            terms: terms.digest(notice),
+        };
+        let mut directory = self.directory.borrow_mut();
+        directory.contracts.push((terms.id, [party, other]));
+        directory
+            .waiting
+            .push((confirmation, vec![Holder::Operator(other)]));
+    }
+
+    async fn change_contract(&mut self) {
+        let contracts = self.directory.borrow().contracts.clone();
+        if contracts.is_empty() {
+            return;
+        }
+        let (contract, parties) = self.rng.pick(&contracts).clone();
+        let suspend = Change::Suspend;
+        let activate = Change::Activate;
+        let change = *self.rng.pick(&[
+            suspend,
+            suspend,
+            activate,
+            activate,
+            Change::Cancel,
+            Change::Confirm,
+        ]);
+        let action = match self.chance(35) {
+            true => Action::ChangeContractFrom {
+                contract,
+                change,
+                valid_from: epoch(self.directory.borrow().epoch() - self.rng.below(3)),
+            },
+            false if self.chance(40) => Action::ReplaceContract {
+                replacement: Replacement {
+                    new_id: id(&format!("{contract}@2")),
+                    contract,
+                    price: MicroCurrency::new(135_000).unwrap_or_default(),
+                    energy: wh(self.rng.within(50..=400)),
+                    valid_from: self
+                        .chance(50)
+                        .then(|| epoch(self.directory.borrow().epoch() - 1)),
+                    drop_later: false,
+                },
+            },
+            false => Action::ChangeContract { contract, change },
+        };
+        let party = *self.rng.pick(&parties);
+        let signer = self.usual_signer(Holder::Operator(party));
+        self.submit_and_track(&signer, action).await;
+    }
+
+    async fn seal(&mut self, party: usize) {
+        let seal = Action::SealEpoch {
+            epoch: epoch(self.directory.borrow().epoch() - self.rng.below(3)),
+            under: Some(asset(party, ASSETS[0])),
+        };
+        let signer = self.usual_signer(Holder::Operator(party));
+        self.submit_and_track(&signer, seal).await;
+    }
+
+    /// The operator grants or revokes its guest's read access.
+    async fn invite(&mut self, party: usize) {
+        let scope = format!("{}/{}", PARTIES[party], self.rng.pick(&["", "", "roof"]));
+        let grant = self.grant(Holder::Guest(party), Role::Reader, &scope);
+        let action = if self.chance(55) {
+            Action::Grant { grant }
+        } else {
+            Action::Revoke { grant }
+        };
+        let signer = self.usual_signer(Holder::Operator(party));
+        self.submit_and_track(&signer, action).await;
+    }
+
+    /// An admin proposes to replace a key, or to revoke or restore a party's metering role.
+    async fn govern(&mut self, party: usize) {
+        let grant = self.grant(
+            Holder::Metering(party),
+            Role::Metering,
+            &format!("{}/", PARTIES[party]),
+        );
+        let holders = [
+            Holder::Admin(2),
+            Holder::Operator(party),
+            Holder::Metering(party),
+            Holder::Guest(party),
+        ];
+        let holder = *self.rng.pick(&holders);
+        let action = match self.rng.below(10) {
+            0..2 => Action::Revoke { grant },
+            2..5 => Action::Grant { grant },
+            _ => {
+                let directory = self.directory.borrow();
+                Action::ReplaceKey {
+                    old: public(&directory.key(holder)),
+                    new: Some(public(&directory.next_key(holder))),
+                }
+            }
+        };
+        let admin = Holder::Admin(self.rng.below(3));
+        let signer = self.usual_signer(admin);
+        self.submit_and_track(&signer, action).await;
+    }
+}

@@ -1,0 +1,75 @@
+//! Requests bills, and verifies their proofs as `gridseal verify` does.
+
+use std::ops::RangeInclusive;
+
+use checkers::history::services::IssuedBill;
+use ledger::Digest;
+use serde_json::{Value, json};
+use server::bill::{Bill, Proof};
+
+use crate::clients::workload::client::Client;
+use crate::clients::workload::{FIRST_EPOCH, LATE_EPOCHS};
+
+/// The most epochs in one bill.
+const MAX_EPOCHS: u64 = 8;
+/// How many bills the final checks request.
+const FINAL_BILLS: usize = 3;
+
+impl Client {
+    /// Keeps requesting bills of recent epochs, which other clients are still sealing and correcting.
+    pub(super) async fn request_bills(mut self) {
+        loop {
+            self.pause(500..=2_500).await;
+            let last = self.epoch() - self.rng.below(LATE_EPOCHS);
+            let first = last - self.rng.below(MAX_EPOCHS);
+            self.request_bill(first..=last).await;
+        }
+    }
+
+    /// Requests bills of the first epochs. They are fully sealed by now, and may be archived.
+    pub(super) async fn request_final_bills(&mut self) -> Result<(), String> {
+        let first = FIRST_EPOCH - LATE_EPOCHS;
+        let mut issued = false;
+        for _ in 0..FINAL_BILLS {
+            issued |= self.request_bill(first..=first + MAX_EPOCHS - 1).await;
+        }
+        if issued || !self.is_cluster_intact() {
+            Ok(())
+        } else {
+            Err(format!("{FINAL_BILLS} requests to healthy nodes gave no bill"))
+        }
+    }
+
+    /// Requests the bill of a random asset, and returns whether it was issued.
+    async fn request_bill(&mut self, epochs: RangeInclusive<u64>) -> bool {
+        let node = self.service_node();
+        let asset = self.rng.pick(&self.community.assets).clone();
+        let params = json!({"assetId": asset, "from": epochs.start(), "to": epochs.end()});
+        let known_index = {
+            let history = self.history.lock();
+            let mut operations = history.operations.iter().rev();
+            operations.find_map(|operation| operation.told.as_ref()?.index)
+        };
+        let Some(mut answer) = self.ask(node, "balancing.bill", &params).await else {
+            return false;
+        };
+        let verified = verify(&answer.body["proof"], self.load.cluster);
+        let bill = answer.body.get_mut("bill").map(Value::take).unwrap_or_default();
+        let mut issued = IssuedBill::new((self.time.now_ms(), node), (&asset, epochs), bill, verified);
+        issued.known_index = known_index.unwrap_or(0);
+        let mut history = self.history.lock();
+        history.count("bills");
+        self.services.lock().bills.push(issued);
+        true
+    }
+}
+
+/// Computes the bill of a proof, trusting only the cluster's id.
+pub(super) fn verify(proof: &Value, cluster: Digest) -> Result<Value, String> {
+    let proof = Proof::parse(&proof.to_string()).map_err(|error| error.to_string())?;
+    if proof.genesis.cluster() != cluster {
+        return Err("its genesis is that of another cluster".to_owned());
+    }
+    let bill = Bill::verify(&proof, &proof.genesis).map_err(|error| error.to_string())?;
+    Ok(json!(bill))
+}

@@ -1,0 +1,45 @@
+//! Sends linearizable reads to the nodes that are cut off, which must refuse them.
+//!
+//! Ordinary clients rarely see such a refusal: they send one request at a time, and most give up before the
+//! node does.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
+
+use crate::clients::workload::operations::journal_within;
+use crate::clients::workload::{FIRST_EPOCH, IN_FLIGHT_MS, Workload};
+use crate::faults::timeline;
+
+/// The time between two reads from the same node.
+const INTERVAL: Duration = Duration::from_millis(250);
+
+impl Workload {
+    /// Keeps starting reads, without waiting for the earlier ones.
+    pub(super) async fn read_from_cut_off_nodes(&self) {
+        let mut cursor = 0;
+        let mut cut_off = BTreeSet::new();
+        let mut reads = FuturesUnordered::new();
+        loop {
+            timeline::update_cut_off(&mut cursor, &mut cut_off);
+            for node in cut_off.difference(&self.load.distrusted_now()) {
+                reads.push(self.read_patiently(*node));
+            }
+            let next = tokio::time::Instant::now() + INTERVAL;
+            while let Ok(Some(())) = tokio::time::timeout_at(next, reads.next()).await {}
+            tokio::time::sleep_until(next).await;
+        }
+    }
+
+    async fn read_patiently(&self, node: u64) {
+        let mut http = self.http("isolation");
+        let now = || self.time.now_ms();
+        let journal_id = (self.community.meters[0].id.as_str(), FIRST_EPOCH);
+        // A node may refuse a read over half a second after its own timeout.
+        let timeout = Duration::from_millis(self.load.request_ms + IN_FLIGHT_MS);
+        let read = journal_within(&self.history, now, &mut http, node, journal_id, false, timeout).await;
+        self.history.lock().reads.extend(read);
+    }
+}

@@ -1,0 +1,161 @@
+//! Settlements over the binary stream, and resends of HTTP requests on it: an idempotency key applies to
+//! both.
+
+use std::time::Duration;
+
+use checkers::history::{Repeat, Reported};
+use ledger::crypto::digest::digest;
+use ledger::{Epoch, GramsCo2, Nonce, Settlement, Timestamp, Wh};
+use serde_json::{Value, json};
+use server::base::stream_protocol::StreamResponse;
+use server::client::stream::StreamClient;
+
+use super::client::Client;
+use crate::clients::history_file;
+use crate::clients::workload::http::{Http, NoResponse, Response, end_history_line};
+use crate::support::trace;
+
+/// The timeout for opening a stream, and separately for its response.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+impl Client {
+    /// Resends a successful settlement on a stream. It must have no effect and return the same statement.
+    pub(super) async fn repeat_on_stream(
+        &mut self,
+        key: &str,
+        settled: (&Reported, &Value),
+        first: &Response,
+    ) {
+        let node = self.any_node();
+        let Ok(stream) = self.http.stream(node, TIMEOUT).await else {
+            return;
+        };
+        let reply = settle(&self.name, (&stream, node), settled, Some(key), TIMEOUT).await;
+        trace::record(format_args!("{key}, resent on a stream, receives {reply:?}"));
+        let again = match reply {
+            Ok(StreamResponse::Done { index, first, .. }) => (200, json!(format!("{index}.{first}"))),
+            // Overload or a missing leader says nothing about the first request.
+            Err(_) | Ok(StreamResponse::Failed { status: 429.., .. }) => return,
+            Ok(StreamResponse::Failed { status, code, .. }) => (status, json!(code)),
+        };
+        let repeat = Repeat {
+            key: key.to_owned(),
+            at_ms: self.time.now_ms(),
+            node,
+            first: (first.status, first.body["statement"]["id"].clone()),
+            again,
+        };
+        let mut history = self.history.lock();
+        history.count("repeated on a stream");
+        history.repeats.push(repeat);
+    }
+}
+
+/// The stream nonce that corresponds to an idempotency key.
+fn nonce(key: &str) -> Nonce {
+    let mut nonce = Nonce::default();
+    nonce.copy_from_slice(&digest("idempotency-key", key.as_bytes()).0[..16]);
+    nonce
+}
+
+/// Sends the settlement that these `balancing.addSettlement` parameters describe on a stream.
+async fn settle(
+    client: &str,
+    (stream, node): (&StreamClient, u64),
+    (settled, body): (&Reported, &Value),
+    key: Option<&str>,
+    timeout: Duration,
+) -> Result<StreamResponse, NoResponse> {
+    let not_sent = |error: &dyn std::fmt::Display| NoResponse::NotSent(error.to_string());
+    let settlement = Settlement {
+        meter: settled
+            .meter
+            .as_str()
+            .try_into()
+            .map_err(|error| not_sent(&error))?,
+        epoch: Epoch::new(settled.epoch).map_err(|error| not_sent(&error))?,
+        consumption: Wh::new(settled.consumption).map_err(|error| not_sent(&error))?,
+        label: settled
+            .label
+            .as_str()
+            .try_into()
+            .map_err(|error| not_sent(&error))?,
+        co2eq: GramsCo2::new(body["co2eq"].as_i64().unwrap_or(0)).map_err(|error| not_sent(&error))?,
+        autoseal: body["autoseal"].as_u64(),
+    };
+    let line = history_file::Request::begin(client, node, "stream", key, body);
+    let reply = tokio::time::timeout(timeout, stream.settle(vec![settlement], key.map(nonce))).await;
+    let reply = reply.map_err(|_| NoResponse::Deadline)?;
+    let reply = reply.map_err(|error| NoResponse::Broken(error.to_string()))?;
+    if let Some(line) = line {
+        end_history_line(line, &Ok(to_http(&reply)));
+    }
+    Ok(reply)
+}
+
+fn answer(status: u16, body: Value, now: Timestamp) -> Response {
+    Response {
+        status,
+        bytes: body.to_string().into(),
+        body,
+        now: Some(now.get()),
+        lacks: None,
+    }
+}
+
+/// The HTTP response that corresponds to a stream's, without the statement.
+fn to_http(reply: &StreamResponse) -> Response {
+    match reply {
+        StreamResponse::Failed {
+            status,
+            now,
+            code,
+            message,
+        } => answer(
+            *status,
+            json!({"error": {"code": code, "message": message}}),
+            *now,
+        ),
+        StreamResponse::Done { index, now, .. } => answer(200, json!({"index": index}), *now),
+    }
+}
+
+/// Settles on a stream and converts the result to an HTTP response. A stream returns only the statement's id,
+/// so the statement is looked up in the meter's journal.
+pub(super) async fn settle_on(
+    stream: &StreamClient,
+    settled: (&Reported, &Value),
+    http: &mut Http,
+    node: u64,
+    timeout: Duration,
+) -> Result<Response, NoResponse> {
+    let reply = settle(&http.client, (stream, node), settled, None, timeout).await?;
+    match reply {
+        failed @ StreamResponse::Failed { .. } => Ok(to_http(&failed)),
+        StreamResponse::Done {
+            index, first, now, ..
+        } => {
+            let params = json!({"assetId": settled.0.meter, "epoch": settled.0.epoch});
+            let journal = http
+                .call(
+                    node,
+                    "balancing.journal?consistency=local",
+                    None,
+                    &params,
+                    timeout,
+                )
+                .await;
+            let statements = journal
+                .ok()
+                .and_then(|journal| journal.body["statements"].as_array().cloned());
+            let id = format!("{index}.{first}");
+            let booked = statements.map(|all| {
+                let mut matching = all.into_iter().filter(|statement| statement["id"] == *id);
+                matching
+                    .next()
+                    .unwrap_or_else(|| json!({"id": id, "label": null}))
+            });
+            Ok(answer(200, json!({"index": index, "statement": booked}), now))
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! The result of a scenario's own trade, from the bills and journals that the nodes returned.
+
+pub(crate) mod bills;
+pub(crate) mod corrections;
+mod idle;
+pub(crate) mod journal;
+
+use std::collections::BTreeMap;
+
+use checkers::Violation;
+use checkers::history::History;
+use checkers::wording::{counted, difference};
+use serde::Serialize;
+use serde_json::json;
+
+use super::Report;
+use crate::faults::timeline::{self, EventKind};
+use crate::outcome::trade::bills::{Bills, Delivered};
+use crate::outcome::trade::corrections::Correction;
+use crate::outcome::trade::journal::Journal;
+use crate::scenario::RunSpec;
+use crate::scenario::trade::Trade;
+
+/// The counter of the bills that the nodes returned at the end.
+const BILLS_READ: &str = "final bills read";
+
+/// The counter of a community's run that ended without bills and without a violation, for want of sound
+/// voters.
+pub(crate) const NEVER_BILLED: &str = "never billed";
+
+pub(crate) const NO_BILLS: &str = "the trade never got its bills";
+
+impl RunSpec {
+    pub(crate) fn lacks_bills(&self, report: &Report) -> bool {
+        (self.trade.is_some() && !report.counts.contains_key(BILLS_READ))
+            || report.counts.contains_key(NEVER_BILLED)
+    }
+
+    /// An expected violation ends a run before the bills. A node that may forge the log does so too, even if
+    /// it never acts.
+    pub(crate) fn fails_without_bills(&self, report: &Report) -> bool {
+        let expects_violation = self.expect.iter().any(|expect| expect.broken().is_some());
+        let has_acted = self
+            .corrupt
+            .keys()
+            .any(|node| report.timeline.has_misbehaved(*node));
+        let is_excused = expects_violation || (self.has_log_forger() && !has_acted);
+
+        self.lacks_bills(report) && !is_excused
+    }
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct PpaResult {
+    pub(crate) id: String,
+    pub(crate) seller: String,
+    pub(crate) buyer: String,
+    #[serde(flatten)]
+    pub(crate) delivered: Delivered,
+    /// If it delivered nothing: a clause that follows "because".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) why_nothing: Option<String>,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct TradeResult {
+    /// In the order of the file.
+    pub(crate) ppas: Vec<PpaResult>,
+    /// What each meter owes, in millionths of the currency.
+    pub(crate) bills: BTreeMap<String, i64>,
+    /// `None` if the run ended before the journals were read.
+    pub(crate) corrections: Option<Vec<Correction>>,
+    /// Only a trade with upstreams has one, because its energy takes ways that the PPAs don't show.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) journal: Option<Journal>,
+}
+
+impl TradeResult {
+    /// Compares the nodes' bills, and adds the quantities of the case's expectations to the report. Returns
+    /// `None` unless there are bills on which the nodes agree. The run's timeline must still be active.
+    pub(crate) fn measure(
+        case: &RunSpec,
+        by_node: &BTreeMap<u64, Bills>,
+        history: &History,
+        report: &mut Report,
+    ) -> Option<Self> {
+        let trade = case.trade.as_ref()?;
+        let (node, bills) = by_node.first_key_value()?;
+        report.count(BILLS_READ, (by_node.len() * bills.len()) as u64);
+
+        if let Some((other, differing)) = by_node.iter().find(|(_, others)| *others != bills) {
+            let difference = difference(&json!(bills), &json!(differing));
+            report.violations.push(Violation {
+                at_ms: report.end_ms(),
+                checker: "agreement",
+                what: format!("n{node} and n{other} return different bills: {difference}"),
+            });
+            return None;
+        }
+
+        let nodes = counted(by_node.len() as u64, "node(s)");
+        for sentence in case.expect.iter().map(ToString::to_string) {
+            if let Some(Ok(expectation)) = trade.read_expectation(&sentence) {
+                let (value, shown) = expectation.measure(bills);
+                let evidence = format!("{nodes} billed {shown}");
+                report.add_event(EventKind::Measured {
+                    sentence,
+                    value,
+                    evidence,
+                });
+            }
+        }
+
+        let ppas = trade.ppas.iter().enumerate().map(|(position, ppa)| {
+            let delivered = ppa.billed(bills);
+            PpaResult {
+                id: ppa.id.clone(),
+                seller: ppa.seller.clone(),
+                buyer: ppa.buyer.clone(),
+                delivered,
+                why_nothing: (delivered.wh == 0).then(|| trade.why_nothing(position)),
+            }
+        });
+        let shown = history.shown.values().next();
+        Some(TradeResult {
+            ppas: ppas.collect(),
+            bills: bills
+                .iter()
+                .map(|(meter, bill)| (meter.clone(), bill.due))
+                .collect(),
+            corrections: corrections(trade, history),
+            journal: shown.and_then(|shown| trade.sample_journal(&shown.journals)),
+        })
+    }
+}
+
+fn corrections(trade: &Trade, history: &History) -> Option<Vec<Correction>> {
+    let journals = &history.shown.values().next()?.journals;
+
+    let first_blocks = first_blocks();
+    let correction = |epoch| trade.correction(epoch, first_blocks.get(&epoch).copied(), journals);
+    Some((1..=trade.epochs).filter_map(correction).collect())
+}
+
+/// By epoch: the earliest block in which a client saw it sealed. The run's timeline must still be active.
+pub(crate) fn first_blocks() -> BTreeMap<u64, u64> {
+    let mut first_blocks = BTreeMap::new();
+    timeline::read_new(&mut 0, |event| {
+        if let EventKind::Sealed {
+            epoch,
+            block: Some(block),
+            ..
+        } = event.what
+        {
+            let first = first_blocks.entry(epoch).or_insert(block);
+            *first = block.min(*first);
+        }
+    });
+    first_blocks
+}

@@ -1,0 +1,319 @@
+//! Everything that a run has shown, which the text, the page and the JSON all present.
+
+use std::collections::BTreeSet;
+
+use checkers::wording::{counted, list};
+use serde::Serialize;
+use serde_json::{Value, json};
+use server::byzantine::Misbehaviour;
+
+use super::agreement::Agreement;
+use super::guarantees::Guarantees;
+use super::related;
+use super::verdict::Verdict;
+use crate::faults::moments::Moments;
+use crate::faults::timeline::EventKind;
+use crate::faults::timeline::program_report::ProgramReport;
+use crate::faults::{Fault, LEADER};
+use crate::outcome::Report;
+use crate::outcome::run_report::RunReport;
+use crate::outcome::trade::{NO_BILLS, TradeResult};
+use crate::report::availability::{Availability, Wait};
+use crate::report::latency::Latency;
+use crate::scenario::RunSpec;
+use crate::scenario::settings::DrawnSetting;
+
+/// A planned fault that had no effect.
+#[derive(Debug, Serialize)]
+pub(crate) struct Missed {
+    pub(crate) at_ms: u64,
+    /// Its name in scenario files.
+    pub(crate) fault: &'static str,
+    pub(crate) nodes: Vec<u64>,
+    pub(crate) why: &'static str,
+}
+
+/// The limit of an expectation with `within`, and the wait that was compared with it.
+#[derive(Clone, Copy)]
+struct Deadline {
+    limit_ms: u64,
+    wait: Option<Wait>,
+}
+
+/// The verdicts on a run, with their evidence.
+pub(crate) struct Assessment<'a> {
+    pub(crate) report: &'a Report,
+    pub(crate) programs: &'a [ProgramReport],
+    pub(crate) guarantees: Guarantees<'a>,
+    pub(crate) moments: Moments,
+    /// The nodes whose ledgers are made to report other seals than their actors compute.
+    pub(crate) wrong_sealers: BTreeSet<u64>,
+    /// The first is the implicit one, that no unexpected violation occurred.
+    pub(crate) expectations: Vec<(String, Verdict)>,
+    /// For each expectation after the implicit one.
+    deadlines: Vec<Option<Deadline>>,
+    pub(crate) agreement: Option<Agreement>,
+    pub(crate) availability: Availability,
+    /// `None` without a trade.
+    pub(crate) latency: Option<Latency>,
+    pub(crate) missed: Vec<Missed>,
+    pub(crate) trade: Option<&'a TradeResult>,
+    lacks_bills: bool,
+    /// The keys and expectations that a run on real processes left out.
+    only_simulated: Vec<String>,
+    pub(crate) drawn_settings: &'a [DrawnSetting],
+    /// Whether the run passed.
+    pub(crate) ok: bool,
+}
+
+/// `deaf` and `mute` on the leader plan a link with every node, because any may lead. If all others struck,
+/// the skipped one was no link.
+fn is_leaders_own_link(report: &Report, nodes: u64, due_ms: u64, skipped: &Fault) -> bool {
+    let is_alike = |fault: &Fault| {
+        matches!(
+            (skipped.effect(), fault.effect()),
+            (Fault::OneWay(LEADER, _), Fault::OneWay(LEADER, _))
+                | (Fault::OneWay(_, LEADER), Fault::OneWay(_, LEADER))
+        )
+    };
+
+    let events = report
+        .timeline
+        .events
+        .iter()
+        .filter(|event| event.at_ms == due_ms);
+    let struck =
+        events.filter(|event| matches!(&event.what, EventKind::Resolved(fault, _) if is_alike(fault)));
+    let links = struck.count() as u64;
+    links > 0 && links + 1 >= nodes
+}
+
+impl<'a> Assessment<'a> {
+    /// Assesses a scenario, which passes if its expectations are met. These may include a violation.
+    pub(crate) fn new(case: &RunSpec, run: &'a RunReport) -> Self {
+        let report = &run.report;
+        let guarantees = Guarantees::of(report);
+        let expectations = case.verdicts(report);
+        let unreached = case.steps.iter();
+        let unreached = unreached.filter(|(at_ms, fault)| *at_ms > report.end_ms() && !fault.is_ending());
+        let unreached = unreached.map(|(at_ms, fault)| (*at_ms, fault, "the run ended before it"));
+        let missed = report.timeline.missed();
+        let missed =
+            missed.filter(|(due_ms, fault, _)| !is_leaders_own_link(report, case.nodes, *due_ms, fault));
+        let missed = missed.chain(unreached);
+        let mut missed = Vec::from_iter(missed.map(|(at_ms, fault, why)| Missed {
+            at_ms,
+            fault: fault.name(),
+            nodes: fault.nodes(),
+            why,
+        }));
+        let idle = case
+            .corrupt
+            .keys()
+            .filter(|node| !report.timeline.has_misbehaved(**node));
+        let wrong = case.wrong_from_ms();
+        missed.extend(idle.map(|node| Missed {
+            at_ms: wrong.get(node).copied().unwrap_or(0),
+            fault: if wrong.contains_key(node) {
+                "wrong"
+            } else {
+                "corrupt"
+            },
+            nodes: vec![*node],
+            why: "the dishonest node never had anything to falsify or withhold",
+        }));
+        missed.sort_by_key(|missed| missed.at_ms);
+
+        let mut ok = !case.fails_without_bills(report);
+        let mut only_simulated =
+            Vec::from_iter((report.is_real() && case.mix.thorough).then(|| "thorough".to_owned()));
+        for (what, verdict) in &expectations {
+            match verdict {
+                Verdict::OnlySimulated => only_simulated.push(what.clone()),
+                _ => ok &= verdict.is_met(),
+            }
+        }
+
+        let wrong_sealers = case
+            .corrupt
+            .iter()
+            .filter(|(_, how)| how.what == Misbehaviour::Seals);
+        let deadlines = case.expect.iter().map(|expect| {
+            Some(Deadline {
+                limit_ms: expect.limit_ms()?,
+                wait: expect.wait(case, report),
+            })
+        });
+        Assessment {
+            report,
+            deadlines: deadlines.collect(),
+            moments: Moments::of(&report.timeline.events),
+            wrong_sealers: wrong_sealers.map(|(node, _)| *node).collect(),
+            programs: &run.programs,
+            trade: run.trade.as_ref(),
+            lacks_bills: case.lacks_bills(report),
+            drawn_settings: &run.drawn_settings,
+            availability: run.availability(case.trade.as_ref()),
+            latency: case.trade.is_some().then(|| run.latency(case.duration_ms)),
+            agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
+            ok,
+            only_simulated,
+            guarantees,
+            expectations,
+            missed,
+        }
+    }
+
+    /// Like [`Assessment::new`], except that even an expected violation fails the run.
+    pub(crate) fn strict(case: &RunSpec, run: &'a RunReport) -> Self {
+        let mut assessment = Assessment::new(case, run);
+        assessment.ok &= run.report.violations.is_empty();
+        assessment
+    }
+
+    /// The verdict on each guarantee, in alphabetical order.
+    pub(crate) fn guarantee_verdicts(&self) -> Vec<(&'static str, Verdict)> {
+        let names = self.guarantees.names().into_iter();
+        names.map(|name| (name, self.guarantees.verdict(name))).collect()
+    }
+
+    /// Whether the nodes computed the same seals. `None` if none was compared, or if the run ended before
+    /// that was certain.
+    pub(crate) fn nodes_agree(&self) -> Option<bool> {
+        match self.guarantees.verdict("agreement") {
+            Verdict::Violated(..) => Some(false),
+            Verdict::Met(_) if self.report.has_ledger() => Some(true),
+            _ => None,
+        }
+    }
+
+    /// What a node's alarm means, as a clause.
+    pub(crate) fn meaning_of_alarm(&self, node: u64) -> &'static str {
+        if self.wrong_sealers.contains(&node) {
+            "its actors disagree with its ledger, and it has stopped signing"
+        } else {
+            "it has stopped signing"
+        }
+    }
+
+    /// The overall verdict, in one line.
+    pub(crate) fn summary(&self) -> String {
+        let guarantees = self.guarantee_verdicts();
+        let violated = guarantees.iter().filter(|(_, verdict)| verdict.is_violated());
+        let violated: Vec<&str> = violated.map(|(name, _)| *name).collect();
+        let mut parts = Vec::new();
+        let all_hold = violated.is_empty();
+        if !all_hold {
+            let as_expected = if self.expectations[0].1.is_met() {
+                ", as expected"
+            } else {
+                ""
+            };
+            parts.push(format!("{} violated{as_expected}", list(violated)));
+        }
+        if self.lacks_bills {
+            parts.push(NO_BILLS.to_owned());
+        }
+        parts.extend(self.guarantees.shortage.map(|shortage| shortage.describe()));
+
+        parts.extend(tally(self.expectations.iter().map(|(_, verdict)| verdict)));
+        if all_hold {
+            parts.push("no guarantee violated".to_owned());
+        }
+        if all_hold && self.report.has_ledger() && self.nodes_agree().is_none() {
+            parts.push("agreement not checked".to_owned());
+        }
+        if !self.missed.is_empty() {
+            parts.push(counted(self.missed.len() as u64, "fault(s) never struck"));
+        }
+        if !self.only_simulated.is_empty() {
+            let quoted = self.only_simulated.iter().map(|what| format!("`{what}`"));
+            parts.push(format!("only simulated: {}", list(quoted)));
+        }
+
+        format!(
+            "{}: {}",
+            if self.ok { "PASSED" } else { "FAILED" },
+            parts.join("; ")
+        )
+    }
+
+    /// Returns a JSON object with the assessment added to it.
+    pub(crate) fn added_to(&self, mut object: Value) -> Value {
+        let evidence = &self.guarantees.evidence;
+        let guarantee = |(name, verdict): (&str, Verdict)| {
+            let counts = evidence
+                .counts(name)
+                .map(|(count, what)| json!({"count": count, "what": what}));
+            let violations = self
+                .report
+                .violations
+                .iter()
+                .filter(|violation| violation.checker == name);
+            let violations = violations.map(|violation| {
+                let events = related::events(&self.report.timeline, violation);
+                json!({"at_ms": violation.at_ms, "what": violation.what, "events": events})
+            });
+            let mut entry = verdict_json(name, &verdict);
+            entry["counts"] = counts.filter(|_| verdict.is_met()).collect();
+            entry["left_out"] = json!(evidence.left_out_of(name));
+            entry["violations"] = violations.collect();
+            entry
+        };
+        let expectations = self.expectations.iter();
+        let left_out = evidence.left_out();
+        object["ok"] = json!(self.ok);
+        object["verdict"] = json!(self.summary());
+        object["expectations"] = expectations
+            .map(|(what, verdict)| verdict_json(what, verdict))
+            .collect();
+        for (position, deadline) in self.deadlines.iter().enumerate() {
+            if let Some(Deadline { limit_ms, wait }) = deadline {
+                let entry = &mut object["expectations"][1 + position];
+                entry["limit_ms"] = json!(limit_ms);
+                entry["wait"] = json!(wait);
+            }
+        }
+        object["guarantees"] = self.guarantee_verdicts().into_iter().map(guarantee).collect();
+        object["left_out"] = left_out
+            .map(|(node, why)| json!({"node": node, "why": why}))
+            .collect();
+        object["never_struck"] = json!(self.missed);
+        object["only_simulated"] = json!(self.only_simulated);
+        object["availability"] = json!(self.availability);
+        object["latency"] = json!(self.latency);
+        object["nodes_agree"] = json!(self.nodes_agree());
+        object["agreement"] = json!(self.agreement);
+        object["trade"] = json!(self.trade);
+        object["drawn_settings"] = json!(self.drawn_settings);
+        object
+    }
+}
+
+/// Counts verdicts, as in `3 of 4 expectations met, 1 not checked`. Returns `None` if there is only the
+/// implicit one, which the verdict on the guarantees repeats.
+fn tally<'v>(verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
+    let mut all = 0;
+    let mut met = 0;
+    let mut unchecked = 0;
+    for verdict in verdicts.filter(|verdict| **verdict != Verdict::OnlySimulated) {
+        all += 1;
+        met += u64::from(verdict.is_met());
+        unchecked += u64::from(matches!(verdict, Verdict::NotChecked(_)));
+    }
+    let text = format!("{met} of {} met", counted(all, "expectation(s)"));
+    match (all, unchecked) {
+        (..=1, _) => None,
+        (_, 0) => Some(text),
+        _ => Some(format!("{text}, {unchecked} not checked")),
+    }
+}
+
+fn verdict_json(what: &str, verdict: &Verdict) -> Value {
+    let met = verdict.is_met();
+    let detail = verdict.detail();
+    json!({
+        "what": what, "status": verdict.status(), "met": met, "cause": verdict.cause(),
+        "evidence": met.then_some(&detail), "why": (!met).then_some(&detail),
+    })
+}

@@ -1,0 +1,254 @@
+//! Judges a scenario's expectations by the result of its run.
+
+mod counters;
+mod deadline;
+mod evaluate;
+
+use checkers::evidence::Unchecked;
+
+use self::counters::{check_at_most, unknown_counter};
+use self::evaluate::{
+    check_acknowledges, check_acknowledges_none, check_all_certified, check_leads, check_minority_refuses,
+    first_event,
+};
+use super::guarantees::Guarantees;
+use super::verdict::Verdict;
+use crate::faults::moments::Moments;
+use crate::faults::timeline::EventKind;
+use crate::outcome::trade::NO_BILLS;
+use crate::outcome::{Report, only_simulated};
+use crate::scenario::expect::{CHECKERS, Claim, CommunityExpectation};
+use crate::scenario::{Case, Expect, RunSpec};
+
+impl RunSpec {
+    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees
+    /// hold is left out.
+    pub(crate) fn unmet(&self, report: &Report) -> Vec<String> {
+        let verdicts = self.judge(report).into_iter().skip(1);
+        let mut unmet =
+            Vec::from_iter(verdicts.filter_map(|(what, met)| Some(format!("{what}: {}", met.err()?))));
+
+        if self.fails_without_bills(report) {
+            unmet.push(NO_BILLS.to_owned());
+        }
+        unmet
+    }
+
+    /// The part of [`RunSpec::unmet`] that had nothing to check in this run. A counter that never appeared is
+    /// not among it, because a bug can cause that.
+    pub(crate) fn inconclusive(&self, report: &Report) -> Vec<String> {
+        let ended_early = Guarantees::of(report).evidence.ended_early();
+        self.expect
+            .iter()
+            .filter(|expect| ended_early || !matches!(expect, Expect::AtLeast(..) | Expect::AtMost(..)))
+            .map(|expect| (expect, expect.verdict(self, report)))
+            .filter(|(_, verdict)| matches!(verdict, Verdict::NotChecked(_)))
+            .map(|(expect, verdict)| format!("{expect}: {}", verdict.detail()))
+            .collect()
+    }
+
+    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first
+    /// is the implicit one, that no unexpected violation occurred.
+    pub(crate) fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
+        let verdicts = self.verdicts(report).into_iter();
+        verdicts
+            .map(|(what, verdict)| (what, verdict.to_result()))
+            .collect()
+    }
+
+    /// Like [`RunSpec::judge`], with the evidence.
+    pub(crate) fn verdicts(&self, report: &Report) -> Vec<(String, Verdict)> {
+        let implicit = if self.expect.iter().any(|expect| expect.broken().is_some()) {
+            "every other promise holds"
+        } else {
+            "every promise holds"
+        };
+        let mut verdicts = vec![(implicit.to_owned(), Expect::Promises.verdict(self, report))];
+        let explicit = self.expect.iter();
+        verdicts.extend(explicit.map(|expect| (expect.to_string(), expect.verdict(self, report))));
+        verdicts
+    }
+}
+
+impl Case {
+    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees
+    /// hold is left out.
+    pub fn unmet(&self, report: &Report) -> Vec<String> {
+        RunSpec::from(self).unmet(report)
+    }
+
+    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first
+    /// is the implicit one, that no unexpected violation occurred.
+    pub fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
+        RunSpec::from(self).judge(report)
+    }
+}
+
+impl Expect {
+    /// Evaluates the expectation against the report of a run.
+    ///
+    /// # Errors
+    /// The expectation is violated or was not checked; the error gives the reason.
+    pub fn judge(&self, case: &Case, report: &Report) -> Result<(), String> {
+        self.verdict(&case.into(), report).to_result()
+    }
+
+    /// Like [`Expect::judge`], with the evidence.
+    pub(crate) fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
+        if let Expect::AtLeast(_, counter) | Expect::AtMost(_, counter) = self
+            && report.is_real()
+            && only_simulated::is_counter(counter)
+        {
+            return Verdict::OnlySimulated;
+        }
+
+        let guarantees = Guarantees::of(report);
+        let verdict = self.evaluate(case, report, &guarantees);
+        if guarantees.evidence.ended_early() && !self.is_decided(&verdict, case, report.end_ms()) {
+            Verdict::NotChecked(Unchecked::EndedEarly.to_string())
+        } else {
+            verdict
+        }
+    }
+
+    /// Whether the verdict on a run that ended early, at `end_ms`, would have been the same had the run
+    /// continued.
+    fn is_decided(&self, verdict: &Verdict, case: &RunSpec, end_ms: u64) -> bool {
+        let reached = |ms: u64| end_ms >= ms.min(case.duration_ms);
+        match self {
+            Expect::Promises
+            | Expect::Breaks(_)
+            | Expect::NothingLost
+            | Expect::Agreement
+            | Expect::NodesAgree => true,
+            Expect::Alarm(_) | Expect::Refuses(..) | Expect::Stops(_) | Expect::AtLeast(..) => {
+                verdict.is_met()
+            }
+            Expect::Acknowledges { yes: true, to_ms, .. } => verdict.is_met() || reached(*to_ms),
+            Expect::Acknowledges { to_ms, .. } => verdict.is_violated() || reached(*to_ms),
+            Expect::MinorityRefuses
+            | Expect::Answers(..)
+            | Expect::WritesResume(_)
+            | Expect::CertificatesWithin(_) => verdict.is_violated() || reached(u64::MAX),
+            Expect::Leads(_, at_ms) => reached(*at_ms),
+            // A later fault would have moved the start of the wait.
+            Expect::Leader(_) | Expect::CatchesUp(..) => reached(u64::MAX),
+            Expect::AtMost(..) => verdict.is_violated(),
+            // It has already taken an early end into account.
+            Expect::Community(_) => true,
+            // The others are about the final state.
+            _ => false,
+        }
+    }
+
+    /// Evaluates the expectation on what the run has recorded.
+    fn evaluate(&self, case: &RunSpec, report: &Report, guarantees: &Guarantees) -> Verdict {
+        let events = &report.timeline.events;
+        match self {
+            Expect::Promises => {
+                guarantees.all_except(&Vec::from_iter(case.expect.iter().filter_map(Expect::broken)))
+            }
+            Expect::Breaks(checker) => match guarantees.verdict(checker) {
+                Verdict::Violated(_, what) => Verdict::Met(what),
+                _ if !CHECKERS.contains(&checker.as_str()) => Verdict::wrong(format!(
+                    "that checker reported no violation; checker names include: {}",
+                    CHECKERS.join(", ")
+                )),
+                Verdict::Met(evidence) => {
+                    Verdict::wrong(format!("that checker reported no violation: {evidence}"))
+                }
+                unchecked => unchecked,
+            },
+            Expect::NothingLost => guarantees.verdict("durability"),
+            Expect::Program(_) => guarantees.verdict("program"),
+            Expect::Agreement | Expect::NodesAgree => guarantees.verdict("agreement"),
+            Expect::Certified => check_all_certified(case, events),
+            Expect::Leader(limit_ms)
+            | Expect::Answers(_, limit_ms)
+            | Expect::CatchesUp(_, limit_ms)
+            | Expect::WritesResume(limit_ms)
+            | Expect::CertificatesWithin(limit_ms) => {
+                deadline::judge(self.measure(case, report), *limit_ms, &Moments::of(events))
+            }
+            Expect::Leads(node, at_ms) => check_leads(events, *node, *at_ms),
+            Expect::MinorityRefuses => check_minority_refuses(events),
+            Expect::Acknowledges {
+                node,
+                yes,
+                from_ms,
+                to_ms,
+            } => {
+                if *yes {
+                    check_acknowledges(events, *node, *from_ms..*to_ms)
+                } else {
+                    check_acknowledges_none(events, &[(*node, *from_ms..*to_ms)])
+                }
+            }
+            Expect::Alarm(node) => {
+                let is_alarm = |what: &EventKind| matches!(what, EventKind::Alarm(_));
+                first_event(events, *node, is_alarm, "alarm(s)", "the node raised no alarm")
+            }
+            Expect::Refuses(..) if !report.counts.contains_key("a forgery refused") => {
+                Verdict::NotChecked("this kind of run doesn't record refusals".into())
+            }
+            Expect::Refuses(node, forger) => {
+                let names_it =
+                    |what: &EventKind| matches!(what, EventKind::Refuses { sender, .. } if sender == forger);
+                first_event(
+                    events,
+                    *node,
+                    names_it,
+                    "notice(s)",
+                    "no notice names that sender",
+                )
+            }
+            Expect::Stops(node) => {
+                let is_exit = |what: &EventKind| matches!(what, EventKind::Stopped(_));
+                first_event(events, *node, is_exit, "exit(s)", "the node never stopped")
+            }
+            Expect::AtMost(n, counter) => check_at_most(case, report, *n, counter),
+            Expect::Community(expectation) => expectation.verdict(case, report),
+            Expect::AtLeast(n, counter) => {
+                let mut counts = report.counts.iter().chain(&report.reached);
+                match counts.find(|(what, _)| **what == counter.as_str()) {
+                    Some((_, found)) if found >= n => Verdict::Met(format!("the count is {found}")),
+                    Some((_, found)) => Verdict::wrong(format!("the count is {found}")),
+                    None => unknown_counter(report, counter),
+                }
+            }
+        }
+    }
+}
+
+impl CommunityExpectation {
+    fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
+        match &self.claim {
+            Claim::Within(range) => {
+                let measured = report.timeline.events.iter().find_map(|event| match &event.what {
+                    EventKind::Measured {
+                        sentence,
+                        value,
+                        evidence,
+                    } if *sentence == self.sentence => Some((value, evidence.clone())),
+                    _ => None,
+                });
+                match measured {
+                    Some((value, evidence)) if range.contains(value) => Verdict::Met(evidence),
+                    Some((_, evidence)) => Verdict::wrong(evidence),
+                    None => Verdict::NotChecked("the run produced no bills".into()),
+                }
+            }
+            // A day's verdicts give both clocks anyway.
+            Claim::Translated(expect) if case.moments().has_day() => expect.verdict(case, report),
+            Claim::Translated(expect) => {
+                let mut verdict = expect.verdict(case, report);
+                if let Verdict::Met(text) | Verdict::Violated(_, text) | Verdict::NotChecked(text) =
+                    &mut verdict
+                {
+                    *text += &format!(" (in virtual time: {expect})");
+                }
+                verdict
+            }
+        }
+    }
+}

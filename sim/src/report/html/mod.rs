@@ -1,0 +1,233 @@
+//! Renders a run as a self-contained HTML file: verdict, a picture of the agreement, violations, the nodes'
+//! logs, a timeline and the evidence.
+//!
+//! The timeline ([`svg`]) has one lane per node and a tooltip on each mark. The file uses no external
+//! resources, and only the view of the [`logs`] has a script.
+
+mod findings;
+pub(crate) mod logs;
+mod overview;
+mod svg;
+
+use std::io;
+use std::path::Path;
+
+use checkers::wording;
+
+use crate::outcome::Report;
+use crate::outcome::run_report::RunReport;
+use crate::report::assessment::Assessment;
+use crate::report::text;
+use crate::report::text::findings::{self as text_findings, Detail};
+use crate::scenario::{Case, RunSpec};
+use crate::support::output::write_error;
+
+/// The style sheet. Its colours are distinguishable with colour blindness.
+const STYLE: &str = include_str!("style.css");
+
+/// What a scenario with a community adds to the page.
+pub(crate) struct Additions {
+    /// HTML above the timeline.
+    pub(crate) lead: String,
+    /// The labels of the time axis, with their virtual milliseconds.
+    pub(crate) axis: Vec<(u64, String)>,
+    /// HTML below the timeline.
+    pub(crate) section: String,
+}
+
+/// Returns the HTML report of a run.
+pub fn page(case: &Case, report: &Report) -> String {
+    page_with(&case.into(), &report.clone().into(), &case.to_toml(), None)
+}
+
+/// Writes the HTML report of a run to a file.
+pub(crate) fn write(path: &Path, case: &RunSpec, run: &RunReport) -> io::Result<()> {
+    let page = page_with(case, run, &case.to_toml_for(path), None);
+    std::fs::write(path, page).map_err(|error| write_error(path, &error))
+}
+
+/// Like [`page`], with the text of a scenario file that repeats the run, and the additions of a scenario with
+/// a community.
+pub(crate) fn page_with(
+    case: &RunSpec,
+    run: &RunReport,
+    source: &str,
+    additions: Option<&Additions>,
+) -> String {
+    let mut out = String::new();
+    let report = &run.report;
+    let assessment = Assessment::new(case, run);
+    let mut add = |text: &str| push_line(&mut out, text);
+    add("<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">");
+    add("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">");
+    add(&format!(
+        "<title>{} · seed {}</title>\n<style>\n{STYLE}</style>\n</head>\n<body>",
+        escaped(&case.title),
+        case.seed
+    ));
+    add(&format!("<h1>{}</h1>", escaped(&case.title)));
+    if !case.about.is_empty() {
+        add(&format!("<p class=\"about\">{}</p>", escaped(&case.about)));
+    }
+    add(&headline(&assessment));
+    let axis = additions.map(|additions| &additions.axis[..]);
+    add(&overview::draw(case, run, &assessment, axis));
+    add(&format!("<p class=\"about\">{}</p>", describe_run(case, report)));
+
+    // A community has other clients and timeouts than those that the notes describe.
+    if let Some(additions) = additions {
+        add(&additions.lead);
+    } else {
+        for note in case.notes(report) {
+            add(&format!("<p>{}</p>", escaped(&note)));
+        }
+    }
+
+    add(&findings::problems(&assessment));
+
+    // The view of the logs comes here. It is drawn last, because it takes the room that the rest leaves.
+    let logs_at = out.len();
+    let mut add = |text: &str| push_line(&mut out, text);
+    let faults = assessment
+        .agreement
+        .as_ref()
+        .map_or(&[][..], |agreement| &agreement.faults);
+    let timeline = svg::draw(case, run, faults, axis) + LEGEND;
+    add(&folded("Timeline", !assessment.ok, &timeline));
+    additions.iter().for_each(|additions| add(&additions.section));
+    add(&findings::agreement(&assessment));
+    add(&findings::availability(&assessment));
+    add(&findings::verdicts(&assessment));
+    for program in &run.programs {
+        add(&format!("<pre>{}</pre>", escaped(&program.to_string())));
+    }
+    add("<h2>Injected faults</h2>\n<table>");
+    let quiet_ms = report.timeline.quiet_ms().unwrap_or(u64::MAX);
+    let first_final = report.story.partition_point(|(at_ms, _)| *at_ms < quiet_ms);
+    for (position, (at_ms, what)) in report.story.iter().enumerate() {
+        if position == first_final {
+            add("</table>\n<h2>Steps of the final checks</h2>\n<table>");
+        }
+        add(&format!(
+            "<tr><td>{}</td><td>{}</td></tr>",
+            assessment.moments.at(*at_ms),
+            escaped(what)
+        ));
+    }
+    add("</table>\n<h2>Details</h2>");
+    add(&format!(
+        "<details><summary>as text</summary><pre>{}</pre></details>",
+        escaped(&format!(
+            "{}\n{}",
+            text::course_with(case, report, run.action_logs.as_ref()),
+            text_findings::render(&assessment, Detail::Full)
+        ))
+    ));
+    add("<details><summary>as a scenario file, to run it again</summary>");
+    add(&format!(
+        "<pre>{}</pre></details>\n</body>\n</html>",
+        escaped(source)
+    ));
+
+    if let Some(recording) = &run.action_logs {
+        out.insert_str(logs_at, &logs::draw(case, report, recording, out.len()));
+    }
+    out
+}
+
+fn push_line(page: &mut String, text: &str) {
+    page.push_str(text);
+    page.push('\n');
+}
+
+/// The verdict, and whether the nodes agree.
+fn headline(assessment: &Assessment) -> String {
+    let evidence = &assessment.guarantees.evidence;
+    let seals = wording::counted(evidence.seals_compared, "seal(s)");
+    let agreement = match (assessment.nodes_agree(), &evidence.left_out_of("agreement")[..]) {
+        (Some(true), []) => format!("The nodes agree on {seals}."),
+        (Some(true), left_out) => format!(
+            "Apart from {}, the nodes agree on {seals}.",
+            wording::nodes(left_out)
+        ),
+        (Some(false), _) => "The nodes disagree.".to_owned(),
+        (None, _) => String::new(),
+    };
+
+    let class = if assessment.ok { "good" } else { "bad" };
+    format!(
+        "<p><b class=\"{class}\">{}.</b> {agreement}</p>",
+        escaped(&assessment.summary())
+    )
+}
+
+fn describe_run(case: &RunSpec, report: &Report) -> String {
+    let setup = format!(
+        "seed {} · {} nodes · {} clients",
+        case.seed,
+        case.nodes,
+        case.all_clients()
+    );
+    if report.is_real() {
+        return format!("{setup} · {:.1} seconds on real processes", report.wall_s);
+    }
+    let trace = report.trace.get(..16).unwrap_or(&report.trace);
+    format!(
+        "{setup} · {:.1} virtual seconds · {} events · trace <code>{trace}</code>",
+        report.virtual_s, report.events
+    )
+}
+
+/// A section that the reader can open and close.
+fn folded(title: &str, is_open: bool, html: &str) -> String {
+    let open = if is_open { " open" } else { "" };
+    format!("<details{open}><summary><h2>{title}</h2></summary>\n{html}\n</details>\n")
+}
+
+/// The meaning of the colours.
+const LEGEND: &str = "<p class=\"legend\">\
+<span><i style=\"background:#0072b2\"></i>leader</span>\
+<span><i style=\"background:#bcd9ee\"></i>follower</span>\
+<span><i style=\"background:#f6d58a\"></i>no known leader</span>\
+<span><i class=\"down\"></i>down</span>\
+<span><i class=\"paused\"></i>paused</span>\
+<span><i style=\"background:#d9c2ec\"></i>partition</span>\
+<span><i class=\"cut-off\"></i>cut off from the majority</span>\
+<span><i style=\"background:#aab1bb;height:1px;vertical-align:4px\"></i>a client waits</span>\
+<span><i style=\"background:#009e73\"></i>write acknowledged</span>\
+<span><i style=\"background:#1b1f24\"></i>read answered</span>\
+<span><i style=\"background:#8a8f98\"></i>refused</span>\
+<span><i style=\"background:#d55e00\"></i>outcome unknown</span>\
+<span><i style=\"background:#7a4a12\"></i>slow sync</span>\
+<span><i style=\"background:#c1121f\"></i>failed sync, exit, alarm, violation</span>\
+<span><i style=\"background:#56b4e9\"></i>seal</span>\
+<span><i style=\"background:#e69f00;height:4px\"></i>a seal waits for its certificate</span></p>";
+
+/// Escapes text for HTML, and replaces control characters other than newlines.
+pub(crate) fn escaped(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '<' => out.push_str("&lt;"),
+            '>' => out.push_str("&gt;"),
+            '&' => out.push_str("&amp;"),
+            '"' => out.push_str("&quot;"),
+            c if c.is_control() && c != '\n' => out.push('\u{fffd}'),
+            c => out.push(c),
+        }
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn markup_and_control_characters_are_escaped() {
+        assert_eq!(
+            escaped("a<b & \"c\">\u{7}"),
+            "a&lt;b &amp; &quot;c&quot;&gt;\u{fffd}"
+        );
+    }
+}

@@ -1,0 +1,58 @@
+//! Prints the result of a scenario, whether it was simulated or ran on real processes.
+
+use std::path::Path;
+
+use serde_json::json;
+use server::outln;
+
+use super::findings::{self, Detail};
+use crate::outcome::run_report::RunReport;
+use crate::report::assessment::Assessment;
+use crate::report::text;
+use crate::scenario::{RunSpec, examples};
+
+/// Prints text or one JSON object, and returns whether the scenario passed. `notes` are about the run's
+/// options.
+pub(crate) fn print(
+    file: &Path,
+    case: &RunSpec,
+    run: &RunReport,
+    mut notes: Vec<String>,
+    as_json: bool,
+    detail: Detail,
+) -> bool {
+    let assessment = Assessment::new(case, run);
+    let mut warnings = case.warnings();
+    warnings.extend(examples::warning_of_copy(file));
+    let file = file.display().to_string();
+    let title = &case.title;
+    notes.extend(case.notes(&run.report));
+    notes.extend(case.advice());
+    if as_json {
+        let object =
+            json!({"file": file, "title": title, "notes": notes, "warnings": warnings, "report": run});
+        outln!("{}", assessment.added_to(object));
+        return assessment.ok;
+    }
+
+    let report = &run.report;
+    if report.is_real() {
+        outln!("\n{file}: {title} ({:.1} s on real processes)", report.wall_s);
+    } else {
+        outln!(
+            "{file}: {title} ({:.1} virtual seconds in {:.1} s)",
+            report.virtual_s,
+            report.wall_s
+        );
+    }
+    if !assessment.ok {
+        outln!("\n{}", text::course(case, report).trim_end());
+    } else if !case.about.is_empty() {
+        outln!("{}", case.about.trim_end());
+    }
+    if !notes.is_empty() {
+        outln!("\n{}", notes.join("\n"));
+    }
+    outln!("\n{}", findings::render(&assessment, detail));
+    assessment.ok
+}

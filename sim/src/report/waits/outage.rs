@@ -1,0 +1,250 @@
+//! Finds the periods in which writes waited for the cluster. A tick waits until a test write of that or a
+//! later tick is confirmed, and a run's own clients wait until any of their writes is.
+
+use std::collections::BTreeSet;
+
+use super::sidelined::Write;
+use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
+use crate::report::availability::Wait;
+
+/// After a failed write, clients count as still trying if one of them sends another within this time.
+const RETRY_MS: u64 = 5_000;
+
+pub(in crate::report) fn has_test_writes(events: &[Event]) -> bool {
+    events
+        .iter()
+        .any(|event| matches!(event.what, EventKind::TickSent(_)))
+}
+
+/// The wait of each tick, in their order, as far as it was known at `end_ms`.
+pub(in crate::report) fn tick_waits(events: &[Event], end_ms: u64) -> Vec<Wait> {
+    let mut waits = Vec::new();
+    let mut waiting = BTreeSet::new();
+    let mut is_starting = true;
+    for event in events.iter().take_while(|event| event.at_ms <= end_ms) {
+        match event.what {
+            EventKind::TickSent(tick_ms) => {
+                waiting.insert(tick_ms);
+            }
+            EventKind::TickConfirmed(tick_ms) => {
+                let ended = waiting.extract_if(..=tick_ms, |_| true);
+                waits.extend(ended.map(|from_ms| Wait::between(from_ms, event.at_ms, false)));
+
+                // An undisturbed first election is no outage.
+                if is_starting && !has_fault_before(events, event.at_ms) {
+                    waits.clear();
+                    waiting.clear();
+                }
+                is_starting = false;
+            }
+            _ => {}
+        }
+    }
+
+    waits.extend(
+        waiting
+            .into_iter()
+            .map(|from_ms| Wait::between(from_ms, end_ms, true)),
+    );
+    waits
+}
+
+/// What happens to a write. Of simultaneous steps, the earlier variant comes first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::report) enum Step {
+    Sent,
+    Failed,
+    Acknowledged,
+}
+
+/// The clients' writes, each with the time and the kind of its end.
+pub(in crate::report) fn endings(writes: &[Write]) -> impl Iterator<Item = (&Attempt, u64, Step)> {
+    writes.iter().filter_map(|(ended_ms, attempt)| {
+        let ending = match attempt.heard {
+            AttemptResult::Done => Step::Acknowledged,
+            AttemptResult::Refused(429 | 500.., _) | AttemptResult::Unsure(_) | AttemptResult::NoResponse => {
+                Step::Failed
+            }
+            // The request itself was wrong.
+            AttemptResult::Refused(..) => return None,
+        };
+        Some((attempt, *ended_ms, ending))
+    })
+}
+
+/// The periods before `end_ms` in which clients tried to write and no write was acknowledged.
+pub(in crate::report) fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
+    let steps = endings(writes)
+        .flat_map(|(attempt, ended_ms, ending)| [(attempt.asked_ms, Step::Sent), (ended_ms, ending)]);
+    let mut steps = Vec::from_iter(steps);
+    steps.retain(|(at_ms, _)| *at_ms < end_ms);
+    steps.sort_unstable();
+    let mut outages = Vec::new();
+    let mut since_ms = None;
+    let mut open = 0_u64;
+    let mut previous_ms = 0;
+    for (at_ms, step) in steps {
+        if open == 0 && at_ms > previous_ms + RETRY_MS {
+            outages.extend(
+                since_ms
+                    .take()
+                    .map(|since_ms| Wait::between(since_ms, previous_ms, false)),
+            );
+        }
+        let began_ms = *since_ms.get_or_insert(at_ms);
+        open = if step == Step::Sent {
+            open + 1
+        } else {
+            open.saturating_sub(1)
+        };
+        if step == Step::Acknowledged {
+            outages.push(Wait::between(began_ms, at_ms, false));
+            since_ms = (open > 0).then_some(at_ms);
+        }
+        previous_ms = at_ms;
+    }
+    let ongoing = open > 0 || end_ms <= previous_ms + RETRY_MS;
+    let until_ms = if ongoing { end_ms } else { previous_ms };
+    outages.extend(since_ms.map(|since_ms| Wait::between(since_ms, until_ms, ongoing)));
+    outages
+}
+
+pub(in crate::report) fn has_fault_before(events: &[Event], until_ms: u64) -> bool {
+    steps_that_struck(events, until_ms)
+        .iter()
+        .any(|(.., is_fault)| *is_fault)
+}
+
+/// The fault steps and process exits before `until_ms` that had an effect: each one's time, description, and
+/// whether it begins a fault.
+pub(in crate::report) fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)> {
+    let missed = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
+        EventKind::Missed { due_ms, fault, .. } => Some((*due_ms, fault)),
+        _ => None,
+    }));
+    let early = events.iter().take_while(|event| event.at_ms < until_ms);
+    let steps = early.filter_map(|event| match &event.what {
+        EventKind::Fault(fault) if !missed.contains(&(event.at_ms, fault)) => {
+            Some((event.at_ms, fault.to_string(), !fault.is_ending()))
+        }
+        EventKind::Stopped(_) => Some((event.at_ms, format!("{} exits", event.who), true)),
+        _ => None,
+    });
+    steps.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AttemptResult::{Done, NoResponse, Refused};
+    use super::EventKind::{TickConfirmed, TickSent};
+    use super::*;
+    use crate::faults::Fault;
+    use crate::support::trace::Origin;
+
+    /// The longest outage of writes with these starts, ends and results, as far as it was known at 60 s.
+    fn outage(writes: &[(u64, u64, AttemptResult)]) -> Option<Wait> {
+        let write = |(asked_ms, at_ms, heard): &(u64, u64, AttemptResult)| {
+            let attempt = Attempt {
+                key: String::new(),
+                node: 1,
+                action: "balancing.addSettlement".into(),
+                asked_ms: *asked_ms,
+                heard: heard.clone(),
+            };
+            (*at_ms, attempt)
+        };
+        let outages = outages(&Vec::from_iter(writes.iter().map(write)), 60_000);
+        outages.into_iter().max_by_key(|wait| wait.ms)
+    }
+
+    #[test]
+    fn an_outage_lasts_while_clients_try_and_ends_with_any_acknowledgement() {
+        for (writes, expected) in [
+            (vec![], None),
+            (vec![(10, 900, Refused(409, String::new()))], None),
+            // Idle clients are no outage, even after a failure.
+            (
+                vec![(0, 5, Done), (30_000, 30_008, Done)],
+                Some(Wait::between(30_000, 30_008, false)),
+            ),
+            (
+                vec![(100, 300, NoResponse), (30_000, 30_008, Done)],
+                Some(Wait::between(100, 300, false)),
+            ),
+            (vec![(100, 300, NoResponse)], Some(Wait::between(100, 300, false))),
+            // The pauses between retries count.
+            (
+                vec![
+                    (100, 101, NoResponse),
+                    (3_000, 3_001, NoResponse),
+                    (6_000, 6_010, Done),
+                ],
+                Some(Wait::between(100, 6_010, false)),
+            ),
+            (
+                vec![(1_000, 1_005, Done), (0, 4_000, NoResponse), (3_990, 4_000, Done)],
+                Some(Wait::between(1_005, 4_000, false)),
+            ),
+            (
+                vec![(7_000, 61_000, Done), (61_000, 200_000, Done)],
+                Some(Wait::between(7_000, 60_000, true)),
+            ),
+        ] {
+            assert_eq!(outage(&writes), expected, "{writes:?}");
+        }
+    }
+
+    #[test]
+    fn a_fault_that_never_struck_is_no_step() {
+        let (due_ms, fault, who) = (1_000, Fault::CrashAtChange, Origin::World);
+        let injected = EventKind::Fault(fault.clone());
+        let events = [
+            (due_ms, injected),
+            (
+                9_000,
+                EventKind::Missed {
+                    due_ms,
+                    fault,
+                    why: "",
+                },
+            ),
+        ];
+        let events = events.map(|(at_ms, what)| Event { at_ms, who, what });
+        assert_eq!(steps_that_struck(&events[..1], 9_000).len(), 1);
+        assert_eq!(steps_that_struck(&events, 9_000), []);
+    }
+
+    fn waits(fault_ms: u64) -> Vec<(u64, u64, bool)> {
+        let mut events = [
+            (fault_ms, EventKind::Fault(Fault::Shatter)),
+            (10, TickSent(10)),
+            (90, TickConfirmed(10)),
+            (100, TickSent(100)),
+            (200, TickSent(200)),
+            (300, TickSent(300)),
+            (320, TickConfirmed(200)),
+            (900, TickConfirmed(800)),
+        ];
+        events.sort_by_key(|(at_ms, _)| *at_ms);
+
+        let who = Origin::World;
+        let waits = tick_waits(&events.map(|(at_ms, what)| Event { at_ms, who, what }), 400);
+        waits
+            .iter()
+            .map(|wait| (wait.from_ms, wait.ms, wait.ongoing))
+            .collect()
+    }
+
+    #[test]
+    fn a_confirmation_ends_the_waits_of_its_own_and_earlier_ticks() {
+        assert_eq!(
+            waits(95),
+            [(100, 220, false), (200, 120, false), (300, 100, true)]
+        );
+    }
+
+    #[test]
+    fn the_start_counts_if_a_fault_struck_during_it() {
+        assert_eq!(waits(89)[0], (10, 80, false));
+    }
+}

@@ -1,0 +1,270 @@
+//! The built-in example scenarios, which `--example NAME` writes into the working directory and
+//! `scenario NAME` runs.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use server::{errln, outln};
+use tempfile::TempDir;
+
+use crate::support::output::write_error;
+use crate::support::program;
+
+/// The files of `sim/scenarios`, by name.
+const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
+/// The files of `sim/communities`, which use the example community of studies.
+const COMMUNITIES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/communities.rs"));
+
+/// The examples that the list begins with.
+const FOR_NEWCOMERS: [&str; 12] = [
+    "ppa-partition",
+    "lesson",
+    "long-lines",
+    "isolated-leader",
+    "minority-partition",
+    "power-loss-of-all",
+    "rolling-restart",
+    "wrong-ledger-falls-out",
+    "three-distant-sites",
+    "outage",
+    "agents",
+    "retry",
+];
+
+/// The example with a user's program: its name, and its files with the scenario first.
+const PROGRAM: (&str, [(&str, &str); 2]) = (
+    "retry",
+    [
+        (
+            "scenario.toml",
+            include_str!("../../programs/retry/scenario.toml"),
+        ),
+        ("client.sh", include_str!("../../programs/retry/client.sh")),
+    ],
+);
+
+/// The example with trading agents: its name among the communities, and its programs.
+const AGENTS: (&str, [(&str, &str); 3]) = (
+    "agents",
+    [
+        ("truthful.py", include_str!("../../programs/agents/truthful.py")),
+        (
+            "zero_intelligence.py",
+            include_str!("../../programs/agents/zero_intelligence.py"),
+        ),
+        ("learning.py", include_str!("../../programs/agents/learning.py")),
+    ],
+);
+
+/// Appended to the example community for the agents.
+const MARKET: &str = r#"
+[[variant]]
+name = "market"
+market = { kind = "uniform", price_rule = "last-pair", bids = { random = 1 } }
+sharing = false
+ppa = false
+"#;
+/// Appended to the example community otherwise.
+const AUCTION: &str = "\n[[variant]]\nname = \"auction\"\nmarket = { kind = \"uniform\" }\n";
+
+fn find(examples: &[(&str, &'static str)], name: &str) -> Option<&'static str> {
+    examples
+        .iter()
+        .find(|(known, _)| *known == name)
+        .map(|(_, text)| *text)
+}
+
+/// Returns an example's paths and contents, the scenario first.
+fn files(name: &str) -> Option<Vec<(String, String)>> {
+    if let Some(text) = find(SCENARIOS, name) {
+        return Some(vec![(format!("{name}.toml"), text.to_owned())]);
+    }
+    if name == PROGRAM.0 {
+        let file = |(file, text): (&str, &str)| (format!("{name}/{file}"), text.to_owned());
+        return Some(PROGRAM.1.map(file).into());
+    }
+    let mut files = vec![(
+        format!("{name}/scenario.toml"),
+        find(COMMUNITIES, name)?.to_owned(),
+    )];
+    let (variant, programs) = match name == AGENTS.0 {
+        true => (MARKET, &AGENTS.1[..]),
+        false => (AUCTION, &[][..]),
+    };
+    for &(file, text) in study::EXAMPLE.iter().chain(programs) {
+        let variant = if file == "community.toml" { variant } else { "" };
+        files.push((format!("{name}/{file}"), format!("{text}{variant}")));
+    }
+    Some(files)
+}
+
+fn format_line(&(name, text): &(&str, &str)) -> String {
+    let table: toml::Table = text.parse().unwrap_or_default();
+    let title = table.get("title").and_then(toml::Value::as_str);
+    format!("  {name:<38} {}\n", title.unwrap_or_default())
+}
+
+fn has_trade(scenario: &str) -> bool {
+    let table: toml::Table = scenario.parse().unwrap_or_default();
+    table.contains_key("meter")
+}
+
+/// Lists every example once, with its title.
+fn list() -> String {
+    let program = [(PROGRAM.0, PROGRAM.1[0].1)];
+    let all = || SCENARIOS.iter().chain(COMMUNITIES).chain(&program);
+    let first = FOR_NEWCOMERS
+        .iter()
+        .filter_map(|first| all().find(|(name, _)| name == first));
+    let first = String::from_iter(first.map(format_line));
+    let others = |examples: &[(&str, &str)]| {
+        let others = examples.iter().filter(|(name, _)| !FOR_NEWCOMERS.contains(name));
+        String::from_iter(others.map(format_line))
+    };
+
+    let (trades, with_clients): (Vec<_>, Vec<_>) = SCENARIOS.iter().partition(|(_, text)| has_trade(text));
+    format!(
+        "Start with these:\n{first}\nMore with a trade:\n{}\nMore with a community of twenty houses:\n{}\n\
+         More with the built-in clients:\n{}\n\
+         `{name} scenario NAME` runs an example, and `{name} --example NAME` writes it here for you to edit.",
+        others(&trades),
+        others(COMMUNITIES),
+        others(&with_clients),
+        name = program::name()
+    )
+}
+
+fn write_files(folder: &Path, files: &[(String, String)]) -> io::Result<()> {
+    for (path, text) in files {
+        let path = folder.join(path);
+        let folder = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+        folder
+            .and_then(|()| std::fs::write(&path, text))
+            .map_err(|e| write_error(&path, &e))?;
+    }
+    Ok(())
+}
+
+/// A scenario that the command line names: a file, or else a built-in example.
+pub(crate) struct Source {
+    pub(crate) file: PathBuf,
+    /// Holds the files of a built-in example while it runs.
+    folder: Option<TempDir>,
+}
+
+impl Source {
+    pub(crate) fn find(name: &Path) -> io::Result<Source> {
+        let (mut file, mut folder) = (name.to_owned(), None);
+        if let Some(files) = example_named(name) {
+            let temporary = tempfile::Builder::new().prefix("gridseal-example-").tempdir()?;
+            write_files(temporary.path(), &files)?;
+            file = temporary.path().join(&files[0].0);
+            folder = Some(temporary);
+        } else if !name.exists() && name.extension().is_none() {
+            let (name, program) = (name.display(), program::name());
+            let what = format!("{name}: no such file or example; `{program} --example` lists the examples");
+            return Err(io::Error::new(io::ErrorKind::NotFound, what));
+        }
+        Ok(Source { file, folder })
+    }
+
+    /// Like [`Source::find`], for a scenario that is about to run.
+    pub(crate) fn open(name: &Path) -> io::Result<Source> {
+        let source = Source::find(name)?;
+        if let Some(warning) = warning_of_copy(name) {
+            errln!("warning: {warning}");
+        }
+        Ok(source)
+    }
+
+    pub(crate) fn is_built_in(&self) -> bool {
+        self.folder.is_some()
+    }
+}
+
+/// Returns the files of the example that `name` stands for, unless there is a file of that name.
+fn example_named(name: &Path) -> Option<Vec<(String, String)>> {
+    if name.exists() && !name.is_dir() {
+        return None;
+    }
+    files(name.to_str()?)
+}
+
+/// Returns a warning if `name` is an example of which the working directory has a copy, because the user may
+/// have edited that.
+pub(crate) fn warning_of_copy(name: &Path) -> Option<String> {
+    let files = example_named(name)?;
+    let (copy, _) = files.first()?;
+    Path::new(copy)
+        .exists()
+        .then(|| format!("this runs the built-in example; to run your copy, name the file {copy}"))
+}
+
+/// Writes an example's files, or lists the examples if the name is empty. Fails instead of overwriting a file
+/// with different content.
+pub fn write(name: &str) -> io::Result<bool> {
+    if name.is_empty() {
+        outln!("{}", list());
+        return Ok(true);
+    }
+    let Some(files) = files(name) else {
+        return Err(io::Error::other(format!("unknown example {name:?}.\n{}", list())));
+    };
+    for (path, text) in &files {
+        if Path::new(path).exists() && std::fs::read(path).ok().as_deref() != Some(text.as_bytes()) {
+            let what = format!("{path} exists and differs from the example; move it, or use another folder");
+            return Err(io::Error::new(io::ErrorKind::AlreadyExists, what));
+        }
+    }
+    write_files(Path::new(""), &files)?;
+    let paths: Vec<&str> = files.iter().map(|(path, _)| path.as_str()).collect();
+    outln!(
+        "Wrote {}.\nRun it with: {} scenario {}",
+        paths.join(", "),
+        program::name(),
+        paths[0]
+    );
+    Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::community::{Overrides, load};
+
+    #[test]
+    fn the_list_has_each_example_once_and_the_most_useful_first() {
+        let list = list();
+        let names = list
+            .lines()
+            .filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+        let names = Vec::from_iter(names);
+        assert_eq!(names[..FOR_NEWCOMERS.len()], FOR_NEWCOMERS);
+        assert_eq!(names.len(), SCENARIOS.len() + COMMUNITIES.len() + 1);
+        assert!(names.iter().all(|name| files(name).is_some()));
+
+        let (before, with_clients) = list.split_once("built-in clients:").unwrap();
+        assert!(before.contains("ppa-bad-day") && !with_clients.contains("ppa-"));
+    }
+
+    #[test]
+    fn every_example_is_valid() {
+        assert!(SCENARIOS.len() > 30 && find(COMMUNITIES, "outage").is_some());
+        for (name, text) in SCENARIOS {
+            assert!(
+                find(COMMUNITIES, name).is_none(),
+                "{name} is both a scenario and a community"
+            );
+            crate::scenario::RunSpec::parse(name, text).unwrap();
+        }
+        let folder = tempfile::tempdir().unwrap();
+        for (name, _) in COMMUNITIES {
+            std::fs::create_dir(folder.path().join(name)).unwrap();
+            let files = files(name).unwrap();
+            for (path, text) in &files {
+                std::fs::write(folder.path().join(path), text).unwrap();
+            }
+            load(&folder.path().join(&files[0].0), Overrides::default()).unwrap();
+        }
+    }
+}
