@@ -38,7 +38,7 @@ const LARGE_BATCH: usize = 16 << 10;
 
 /// Entries since the last snapshot after which the next stops waiting for the state machine to settle. The
 /// limit in bytes is twice the snapshot threshold.
-const PATIENCE_ENTRIES: u64 = 100_000;
+const MAX_UNSETTLED_ENTRIES: u64 = 100_000;
 
 /// The snapshot data type used with openraft.
 pub(crate) enum SnapshotData {
@@ -370,7 +370,7 @@ impl Applier {
     fn is_ready_for_snapshot(&self, applied: &Applied) -> bool {
         let covered = next(self.covered());
         applied.machine.is_settled()
-            || next(applied.last).saturating_sub(covered) >= PATIENCE_ENTRIES
+            || next(applied.last).saturating_sub(covered) >= MAX_UNSETTLED_ENTRIES
             || applied.bytes >= self.due().saturating_mul(2)
     }
 

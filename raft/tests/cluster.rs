@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use common::{CLUSTER, Echo, Group, Journal, PATIENCE, PAUSE, elect_quickly, wait};
+use common::{CLUSTER, Echo, Group, Journal, PAUSE, TIMEOUT, elect_quickly, wait};
 use futures::future::join_all;
 use raft::{
     CallError, Config, FileDisk, NoService, PeerAddr, ProposeError, ReadError, Replica, Role, StartError,
@@ -65,7 +65,7 @@ async fn followers_refuse_proposals_and_read_barriers_and_name_the_leader() {
         "a read at {barrier} would miss the write at {written}"
     );
     replica
-        .wait_applied(barrier, PATIENCE)
+        .wait_applied(barrier, TIMEOUT)
         .await
         .expect("the follower catches up");
     assert!(
@@ -143,12 +143,12 @@ async fn a_node_that_missed_purged_entries_gets_a_snapshot() {
     }
     for node in group.nodes.values() {
         node.replica
-            .wait_applied(last, PATIENCE)
+            .wait_applied(last, TIMEOUT)
             .await
             .expect("a majority is there");
         let covered = node
             .replica
-            .trigger_snapshot(PATIENCE)
+            .trigger_snapshot(TIMEOUT)
             .await
             .expect("the disk is well");
         assert!(covered >= Some(last));
@@ -177,11 +177,11 @@ async fn a_leader_that_withholds_its_snapshots_sends_none_and_the_next_one_does(
     let last = group.propose("while it is away").await;
     for node in group.nodes.values() {
         node.replica
-            .wait_applied(last, PATIENCE)
+            .wait_applied(last, TIMEOUT)
             .await
             .expect("a majority is there");
         node.replica
-            .trigger_snapshot(PATIENCE)
+            .trigger_snapshot(TIMEOUT)
             .await
             .expect("the disk is well");
         wait(&node.replica, |status| status.purged >= Some(last)).await;
@@ -315,8 +315,8 @@ async fn a_transfer_without_a_target_picks_the_most_up_to_date_voter() {
     // Election timeouts are longer than the test, so only the transfer can change the leader. A failed
     // election among three founders would never be repeated.
     let mut group = Group::grow_to_three(|config| {
-        config.timing.election_min = 10 * PATIENCE;
-        config.timing.election_max = 20 * PATIENCE;
+        config.timing.election_min = 10 * TIMEOUT;
+        config.timing.election_max = 20 * TIMEOUT;
     })
     .await;
     let leader = group.leader().await;
@@ -325,7 +325,7 @@ async fn a_transfer_without_a_target_picks_the_most_up_to_date_voter() {
     let last = group.propose("x").await;
     let replica = group.replica(leader);
     wait(replica, |status| status.matched[&next] >= Some(last)).await;
-    let handed = tokio::time::timeout(PATIENCE, replica.transfer_leader(None)).await;
+    let handed = tokio::time::timeout(TIMEOUT, replica.transfer_leader(None)).await;
     assert_eq!(handed, Ok(Ok(next)));
 }
 
@@ -336,11 +336,7 @@ async fn concurrent_calls_to_peers_each_get_their_own_response() {
     let asker = group.replica(1).clone();
     let answers = join_all((0..200).map(|n| {
         let asker = asker.clone();
-        async move {
-            asker
-                .call(2 + n % 2, Bytes::from(format!("q{n}")), PATIENCE)
-                .await
-        }
+        async move { asker.call(2 + n % 2, Bytes::from(format!("q{n}")), TIMEOUT).await }
     }))
     .await;
     for (n, answer) in (0u64..).zip(answers) {
@@ -348,19 +344,19 @@ async fn concurrent_calls_to_peers_each_get_their_own_response() {
         assert_eq!(answer.expect("all nodes are up"), Bytes::from(expected));
     }
     assert_eq!(
-        asker.call(9, Bytes::new(), PATIENCE).await,
+        asker.call(9, Bytes::new(), TIMEOUT).await,
         Err(CallError::UnknownPeer(9))
     );
 
     let addr = group.stop(3).await;
-    let unreachable = asker.call(3, Bytes::new(), PATIENCE).await;
+    let unreachable = asker.call(3, Bytes::new(), TIMEOUT).await;
     assert!(
         matches!(unreachable, Err(CallError::Unreachable { peer: 3, .. })),
         "{unreachable:?}"
     );
     group.spawn(3, &addr).await;
     assert_eq!(
-        asker.call(3, Bytes::from_static(b"back"), PATIENCE).await,
+        asker.call(3, Bytes::from_static(b"back"), TIMEOUT).await,
         Ok(Bytes::from_static(b"1>3:back"))
     );
 }
@@ -428,7 +424,7 @@ async fn nodes_of_another_cluster_are_refused() {
         .expect("the members agree");
     let last = group.propose("secret").await;
     group.settle(last).await;
-    let refused = group.replica(leader).call(4, Bytes::new(), PATIENCE).await;
+    let refused = group.replica(leader).call(4, Bytes::new(), TIMEOUT).await;
     assert!(
         matches!(&refused, Err(CallError::Unreachable { message, .. }) if message.contains("cluster")),
         "{refused:?}"
@@ -442,7 +438,7 @@ async fn nodes_of_another_cluster_are_refused() {
 async fn wait_for_disk_refusal(asking: &Replica, asked: u64) {
     let told = async {
         loop {
-            match asking.call(asked, Bytes::new(), PATIENCE).await {
+            match asking.call(asked, Bytes::new(), TIMEOUT).await {
                 Err(CallError::Unreachable { message, .. }) if message.contains("lost its disk") => return,
                 Err(CallError::Unreachable { .. } | CallError::UnknownPeer(_)) => {
                     tokio::time::sleep(PAUSE).await;
@@ -451,7 +447,7 @@ async fn wait_for_disk_refusal(asking: &Replica, asked: u64) {
             }
         }
     };
-    tokio::time::timeout(PATIENCE, told).await.expect("it is told");
+    tokio::time::timeout(TIMEOUT, told).await.expect("it is told");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -467,7 +463,7 @@ async fn a_follower_that_lost_its_disk_is_refused_by_another_follower() {
             tokio::time::sleep(PAUSE).await;
         }
     };
-    tokio::time::timeout(PATIENCE, met).await.expect("followers meet");
+    tokio::time::timeout(TIMEOUT, met).await.expect("followers meet");
     let addr = group.stop(lost).await;
     std::fs::remove_dir_all(group.path(lost)).expect("its directory");
     group.stop(leader).await;

@@ -173,7 +173,7 @@ fn a_stopped_process_is_overtaken_and_never_shows_old_news_when_it_wakes() {
 }
 
 #[test]
-fn a_leader_that_falls_silent_does_not_use_up_the_patience_of_readers() {
+fn a_leader_that_falls_silent_does_not_use_up_the_timeout_of_readers() {
     let cluster = Plan::nodes(3).start();
     let silent = cluster.leader(&[1, 2, 3]);
     let reader = others(&cluster, silent)[0];

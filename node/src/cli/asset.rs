@@ -14,7 +14,7 @@ use super::printed_commands::quoted;
 use super::support::client::{Connection, random_key};
 use super::{Failure, refusals, text};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Create assets: the meters, buildings and groups that trade.
 #[derive(Debug, Args)]
@@ -69,7 +69,7 @@ impl Add {
     async fn run(self) -> Result<(), Failure> {
         refusals::needs(Role::Operator, Some(&self.id));
 
-        let client = self.connection.connect(PATIENCE).await?;
+        let client = self.connection.connect(TIMEOUT).await?;
         let id = quoted(&self.id);
 
         let found = look_up(&client, &self.id).await?;

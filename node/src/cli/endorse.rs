@@ -19,12 +19,12 @@ use server::keys::identity::key_x;
 use server::outln;
 
 /// How long the nodes may disagree or be silent, as they can right after an election.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Waits until more than half of `node_count` nodes report the same sets.
 async fn unlinked(client: &Client, node_count: usize) -> Result<Unlinked, Failure> {
-    let poll = Poll::new(POLL_INTERVAL, PATIENCE);
+    let poll = Poll::new(POLL_INTERVAL, TIMEOUT);
     loop {
         let report = majority_report(client, node_count).await;
         if !matches!(report, Err(Failure::Unavailable(_))) || !poll.again().await {

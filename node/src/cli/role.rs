@@ -22,7 +22,7 @@ use super::{Failure, table, text};
 use server::keys::identity::{self, key_x};
 use server::outln;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// How much of a public key's file is read. A valid one is much shorter.
 const MAX_KEY_FILE_BYTES: u64 = 1 << 10;
 const KEY_HELP: &str = "Your key file; by default data/admin.key, or $GRIDSEAL_KEY if there is no such file";
@@ -185,7 +185,7 @@ impl Change {
                 "this needs a key to sign with: run it where data/admin.key is, or name a key with --key FILE".to_owned(),
             ));
         }
-        self.connection.connect(PATIENCE).await
+        self.connection.connect(TIMEOUT).await
     }
 
     /// Spells the scope out, because a forgotten slash turns a prefix into a single asset.
@@ -227,7 +227,7 @@ fn report(response: ApiResponse, effect: &str) -> Result<(), Failure> {
 impl List {
     async fn run(mut self) -> Result<(), Failure> {
         prefer_admin_key(&mut self.connection);
-        let client = self.connection.connect(PATIENCE).await?;
+        let client = self.connection.connect(TIMEOUT).await?;
         let mut rights = client.fetch(0, &access::List::new()).await?;
         while let Some(offset) = rights.next {
             let page = client.fetch(0, &access::List::new().offset(offset)).await?;

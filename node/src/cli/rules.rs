@@ -18,7 +18,7 @@ use server::keys::identity::{self, IdentityError};
 use server::outln;
 
 /// How long the change may take.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the nodes of a new cluster may take to announce the rules that they support.
 const KNOWN: Duration = Duration::from_secs(10);
 /// The polling interval.
@@ -124,7 +124,7 @@ fn alternatives(data: &Path, cluster: &Cluster) -> String {
 
 impl Rules {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let client = self.options.client(PATIENCE).await?;
+        let client = self.options.client(TIMEOUT).await?;
         match self.action {
             Action::Show => {
                 let rules = reported(leader::wait_briefly(&client).await?.status);

@@ -16,7 +16,7 @@ use server::client::{ApiRequest, Client};
 use server::outln;
 
 /// How long a request is retried.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The most epochs that a node takes from one request.
 const BATCH: usize = 64;
 
@@ -47,8 +47,8 @@ impl Command {
     }
 
     async fn seal(mut self) -> Result<(), Failure> {
-        self.period.resolve_last(&self.connection, PATIENCE).await?;
-        let client = self.connection.connect(PATIENCE).await?;
+        self.period.resolve_last(&self.connection, TIMEOUT).await?;
+        let client = self.connection.connect(TIMEOUT).await?;
         let epoch_ms = client.fetch(0, &cluster::Genesis::new()).await?.epoch_ms;
         let epochs = self.ended_epochs(&client, epoch_ms).await?;
         let key = client::random_key()?;

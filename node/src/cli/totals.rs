@@ -10,7 +10,7 @@ use super::support::client;
 use server::client::Client;
 
 /// How long to wait for an answer.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The maximum number of totals in one request.
 pub(in crate::cli) const BATCH: usize = 4_000;
 
@@ -20,7 +20,7 @@ pub(in crate::cli) async fn connect(
     credentials: &client::Credentials,
 ) -> Result<Client, Failure> {
     client::check_listening(&nodes).await?;
-    let client = credentials.client(nodes, PATIENCE)?;
+    let client = credentials.client(nodes, TIMEOUT)?;
     check_quarter_hours(&client).await?;
     Ok(client)
 }

@@ -22,7 +22,7 @@ pub(super) struct LeaseGate {
     /// How long a majority's response keeps the lease valid.
     lease: Duration,
     /// Proposals stop waiting after this long without a response from a majority.
-    patience: Duration,
+    timeout: Duration,
 }
 
 /// The state of the leader's lease.
@@ -35,12 +35,12 @@ enum Lease {
 }
 
 impl LeaseGate {
-    pub(super) fn new(raft: Raft<TypeConfig, Applier>, lease: Duration, patience: Duration) -> LeaseGate {
+    pub(super) fn new(raft: Raft<TypeConfig, Applier>, lease: Duration, timeout: Duration) -> LeaseGate {
         LeaseGate {
             raft,
             turn: Mutex::default(),
             lease,
-            patience,
+            timeout,
         }
     }
 
@@ -76,8 +76,8 @@ impl LeaseGate {
         let acked = metrics.last_quorum_acked.map(|at| at.into_inner().elapsed());
         match acked {
             Some(ago) if ago < self.lease => Lease::Open,
-            Some(ago) => Lease::Closed(Instant::now() + self.patience.saturating_sub(ago)),
-            None => Lease::Closed(since + self.patience),
+            Some(ago) => Lease::Closed(Instant::now() + self.timeout.saturating_sub(ago)),
+            None => Lease::Closed(since + self.timeout),
         }
     }
 }

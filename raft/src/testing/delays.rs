@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use super::replica_faults::{PATIENCE, config, founded, join, leads, members, start, start_with, write};
+use super::replica_faults::{TIMEOUT, config, founded, join, leads, members, start, start_with, write};
 use super::{Journal, Keep, Links, MemoryDisk, MemoryNetwork};
 use crate::network::Network;
 use crate::state_machine::{Capture, Committed, RestoreError, StateMachine};
@@ -42,7 +42,7 @@ async fn with_learner(links: &Links, config: Config) -> (Replica, Replica) {
 }
 
 /// A configuration with 100 ms timeouts and no snapshots.
-fn impatient() -> Config {
+fn short_timeouts() -> Config {
     let mut config = config(1);
     config.timing.append = Duration::from_millis(100);
     config.snapshots.every_entries = 0;
@@ -72,7 +72,7 @@ async fn founders_keep_their_membership_while_the_first_leader_replaces_their_fi
             }
         }
     };
-    timeout(PATIENCE, founding).await.expect("a leader is elected");
+    timeout(TIMEOUT, founding).await.expect("a leader is elected");
 }
 
 /// On a wide-area link, connecting takes longer than the heartbeat interval.
@@ -156,19 +156,19 @@ async fn a_snapshot_is_not_saved_before_the_entries_it_covers_are_synced() {
     let replicas: Vec<&Replica> = group.iter().map(|(replica, _)| replica).collect();
     let (leader, before) = write(&replicas, "before").await;
     let (slow, disk) = &group[usize::from(leader == 1)];
-    slow.wait_applied(before, PATIENCE).await.expect("alive");
+    slow.wait_applied(before, TIMEOUT).await.expect("alive");
     disk.hold(Some("log"));
     for _ in 0..15 {
         write(&replicas, "meanwhile").await;
     }
     // Twelve applied entries are enough to trigger a snapshot.
-    slow.wait_applied(before + 12, PATIENCE)
+    slow.wait_applied(before + 12, TIMEOUT)
         .await
         .expect("two of three have it");
     sleep(Duration::from_secs(5)).await;
     assert_eq!(newest(disk), None, "the log is not there");
     disk.hold(None);
-    let covered = slow.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    let covered = slow.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     assert!(
         covered >= Some(before + 12) && newest(disk) == covered,
         "{covered:?}"
@@ -221,7 +221,7 @@ async fn proposals_that_wait_for_the_lease_are_applied_in_order() {
         let indexes = written.await.expect("no panic").expect("it leads all the time");
         last = last.max(indexes[0]);
     }
-    group[0].0.wait_applied(last, PATIENCE).await.expect("alive");
+    group[0].0.wait_applied(last, TIMEOUT).await.expect("alive");
     let journal = journal.0.lock();
     let numbers = journal.values().filter(|payload| payload.len() == 1);
     let numbers: Vec<u8> = numbers.map(|payload| payload[0]).collect();
@@ -239,7 +239,7 @@ async fn a_requested_snapshot_covers_all_entries_applied_before_the_request() {
         last = write(&[&replica], "x").await.1;
     }
     let ordering = replica.clone();
-    let ordered = tokio::spawn(async move { ordering.trigger_snapshot(PATIENCE).await });
+    let ordered = tokio::spawn(async move { ordering.trigger_snapshot(TIMEOUT).await });
     sleep(Duration::from_secs(1)).await;
     disk.hold(None);
     let covered = ordered.await.expect("no panic").expect("a good disk");
@@ -255,7 +255,7 @@ async fn a_member_that_never_responded_has_no_matched_index() {
     silent.expect("it leads");
     let mut status = replica.watch_status();
     let shown = status.wait_for(|status| status.matched.contains_key(&2));
-    let matched = timeout(PATIENCE, shown)
+    let matched = timeout(TIMEOUT, shown)
         .await
         .expect("replication begins")
         .expect("alive")
@@ -274,7 +274,7 @@ async fn an_overdue_snapshot_is_taken_even_if_the_state_machine_never_settles() 
         write(&[&replica], "open").await;
     }
     let mut status = replica.watch_status();
-    let saved = timeout(PATIENCE, status.wait_for(|status| status.snapshot.is_some())).await;
+    let saved = timeout(TIMEOUT, status.wait_for(|status| status.snapshot.is_some())).await;
     saved.expect("or its log would grow for good").expect("alive");
 }
 
@@ -342,7 +342,7 @@ async fn a_member_keeps_committing_while_its_state_machine_is_blocked() {
     let committed = replica.read_barrier().await.expect("it still leads");
     assert!(committed >= 2_000, "{committed}");
     machine.full.send_replace(false);
-    replica.wait_applied(committed, PATIENCE).await.expect("alive");
+    replica.wait_applied(committed, TIMEOUT).await.expect("alive");
     assert_eq!(machine.journal.0.lock().len(), 2_000);
 }
 
@@ -359,9 +359,9 @@ async fn a_snapshot_transfer_may_last_longer_than_the_chunk_timeout() {
     for _ in 0..100 {
         write(&[&leader], "entry").await;
     }
-    let covered = leader.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    let covered = leader.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     let mut status = leader.watch_status();
-    let purged = timeout(PATIENCE, status.wait_for(|status| status.purged >= covered)).await;
+    let purged = timeout(TIMEOUT, status.wait_for(|status| status.purged >= covered)).await;
     purged.expect("only the snapshot has it").expect("alive");
     join(&leader, Arc::new(links.of("node2"))).await;
 }
@@ -380,7 +380,7 @@ async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() 
         write(&[&leader], "entry").await;
     }
     let mut status = leader.watch_status();
-    let purged = timeout(PATIENCE, status.wait_for(|status| status.purged.is_some())).await;
+    let purged = timeout(TIMEOUT, status.wait_for(|status| status.purged.is_some())).await;
     purged.expect("the first entries are gone").expect("alive");
     let (network, disk) = (Arc::new(links.of("node2")), MemoryDisk::default());
     let learner = start_with(others, &disk, network, &Journal::default()).await;
@@ -399,12 +399,12 @@ async fn a_member_that_needs_a_snapshot_catches_up_though_entries_keep_coming() 
             }
         }
     };
-    let last = timeout(PATIENCE, catching_up).await.expect("it catches up");
+    let last = timeout(TIMEOUT, catching_up).await.expect("it catches up");
     // Once the member has caught up, the leader keeps no extra log for it.
-    let covered = leader.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    let covered = leader.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     assert!(covered >= Some(last), "{covered:?}");
     let kept = timeout(
-        PATIENCE,
+        TIMEOUT,
         status.wait_for(|status| status.purged.map(|purged| purged + 2) >= covered),
     )
     .await;
@@ -425,7 +425,7 @@ async fn an_abandoned_snapshot_transfer_retains_no_log() {
             write(&[&leader], "entry").await;
         }
         let mut status = leader.watch_status();
-        let purged = timeout(PATIENCE, status.wait_for(|status| status.purged > Some(first))).await;
+        let purged = timeout(TIMEOUT, status.wait_for(|status| status.purged > Some(first))).await;
         purged.expect("nothing retains the log").expect("alive");
     };
     write_until_purged().await;
@@ -438,7 +438,7 @@ async fn an_abandoned_snapshot_transfer_retains_no_log() {
             sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(PATIENCE, receiving).await.expect("the transfer begins");
+    timeout(TIMEOUT, receiving).await.expect("the transfer begins");
     leader.remove(2).await.expect("it leads");
     write_until_purged().await;
 }
@@ -499,11 +499,11 @@ async fn the_log_kept_for_a_member_that_falls_ever_further_behind_is_bounded() {
 #[tokio::test(start_paused = true)]
 async fn sending_a_large_append_may_last_longer_than_the_append_timeout() {
     let links = Links::slow(Duration::from_millis(5));
-    let (leader, learner) = with_learner(&links, impatient()).await;
+    let (leader, learner) = with_learner(&links, short_timeouts()).await;
     // With 16 KiB in flight at most, this entry takes more than 300 ms to send.
     let large = vec![Bytes::from(vec![7; 1 << 20])];
     let index = leader.propose(large).await.expect("alone it is a majority")[0];
-    let reached = learner.wait_applied(index, PATIENCE).await;
+    let reached = learner.wait_applied(index, TIMEOUT).await;
     reached.expect("it arrives once it is sent");
 }
 
@@ -519,7 +519,7 @@ async fn a_member_that_accepts_a_connection_but_never_responds_is_dialled_again(
     let _taken = silent.accept().await.expect("it is dialled");
     let learner = start(2, &MemoryDisk::default(), &network, &Journal::default()).await;
     let learner = learner.expect("an empty disk");
-    let caught_up = learner.wait_applied(added.expect("it leads"), PATIENCE).await;
+    let caught_up = learner.wait_applied(added.expect("it leads"), TIMEOUT).await;
     caught_up.expect("it is reached in the end");
 }
 
@@ -528,7 +528,7 @@ async fn a_member_that_accepts_a_connection_but_never_responds_is_dialled_again(
 #[tokio::test(start_paused = true)]
 async fn a_busy_connection_does_not_time_out_while_responses_arrive() {
     let links = Links::slow(Duration::from_millis(5));
-    let (leader, learner) = with_learner(&links, impatient()).await;
+    let (leader, learner) = with_learner(&links, short_timeouts()).await;
     // Replace the learner's listener with a silent one, so that a reconnection would fail.
     let _silent = links.of("node1").listen("node2").await.expect("a name");
     let mut last = 0;
@@ -536,7 +536,7 @@ async fn a_busy_connection_does_not_time_out_while_responses_arrive() {
         last = write(&[&leader], "x").await.1;
         sleep(Duration::from_millis(1)).await;
     }
-    let reached = learner.wait_applied(last, PATIENCE).await;
+    let reached = learner.wait_applied(last, TIMEOUT).await;
     reached.expect("on the connection that there was");
 }
 
@@ -567,7 +567,7 @@ async fn responses_that_arrive_out_of_order_reach_the_right_callers() {
 
     let ask = async |after, ms: &'static str| {
         sleep(Duration::from_millis(after)).await;
-        leader.call(2, Bytes::from_static(ms.as_bytes()), PATIENCE).await
+        leader.call(2, Bytes::from_static(ms.as_bytes()), TIMEOUT).await
     };
     // The third call starts after the first has returned, while the second is still pending.
     let answers = tokio::join!(ask(0, "100"), ask(0, "500"), ask(200, "50"));
@@ -614,7 +614,7 @@ async fn a_large_call_reaches_a_peer_that_accepts_no_new_connections() {
     leads(&replicas[0]).await;
     let call = async |bytes: usize| {
         replicas[0]
-            .call(2, vec![0; bytes].into(), PATIENCE)
+            .call(2, vec![0; bytes].into(), TIMEOUT)
             .await
             .expect("answered");
     };

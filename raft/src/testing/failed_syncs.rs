@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
 use super::lost_files::restart;
-use super::replica_faults::{PATIENCE, members};
+use super::replica_faults::{TIMEOUT, members};
 use super::{Failure, Keep, MemoryDisk};
 use crate::disk_pins::DiskPins;
 use crate::fatal::FatalReporter;
@@ -25,7 +25,7 @@ async fn run(disk: &MemoryDisk, takes_snapshot: bool) -> Option<u64> {
             index = replica.propose(vec![vec![1; 20_000].into()]).await.ok()?[0];
         }
         if takes_snapshot {
-            replica.trigger_snapshot(PATIENCE).await.ok()?;
+            replica.trigger_snapshot(TIMEOUT).await.ok()?;
         }
         replica.purge(index).await.ok()?;
         Some(replica.propose(vec!["last".into()]).await.ok()?[0])

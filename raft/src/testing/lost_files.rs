@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::time::{sleep, timeout};
 
-use super::replica_faults::{PATIENCE, config, leads, members, start_with, write};
+use super::replica_faults::{TIMEOUT, config, leads, members, start_with, write};
 use super::{Failure, Journal, Keep, MemoryDisk, MemoryNetwork};
 use crate::{Disk as _, Replica, Role, StartError, manifest, offline};
 
@@ -51,7 +51,7 @@ impl Group {
         replicas[0].initialize(members(1..=3)).await.expect("a member");
         let (_, index) = write(&replicas.each_ref(), "first").await;
         for replica in replicas.iter().rev() {
-            replica.wait_applied(index, PATIENCE).await.expect("replicated");
+            replica.wait_applied(index, TIMEOUT).await.expect("replicated");
             stop(replica).await;
         }
         let replicas = all().await;
@@ -75,7 +75,7 @@ async fn repaired(disk: &MemoryDisk) {
             sleep(Duration::from_millis(50)).await;
         }
     };
-    timeout(PATIENCE, waiting).await.expect("it catches up");
+    timeout(TIMEOUT, waiting).await.expect("it catches up");
 }
 
 #[tokio::test(start_paused = true)]
@@ -121,12 +121,12 @@ async fn an_idle_leader_resends_acknowledged_entries_that_a_follower_has_lost() 
         let (leader, index) = write(&replicas.each_ref(), "acknowledged").await;
         let place = u8::from(leader == 1);
         let (follower, disk) = (&replicas[usize::from(place)], &group.disks[usize::from(place)]);
-        follower.wait_applied(index, PATIENCE).await.expect("replicated");
+        follower.wait_applied(index, TIMEOUT).await.expect("replicated");
         if with_snapshot {
-            follower.trigger_snapshot(PATIENCE).await.expect("a snapshot");
+            follower.trigger_snapshot(TIMEOUT).await.expect("a snapshot");
         }
         let (_, index) = write(&replicas.each_ref(), "later").await;
-        follower.wait_applied(index, PATIENCE).await.expect("replicated");
+        follower.wait_applied(index, TIMEOUT).await.expect("replicated");
         stop(follower).await;
         damage(disk, None);
         let follower = group.start(place + 1).await;
@@ -146,7 +146,7 @@ async fn sole_voter(purged: bool) -> MemoryDisk {
         .await
         .expect("it leads")[0];
     if purged {
-        replica.trigger_snapshot(PATIENCE).await.expect("a snapshot");
+        replica.trigger_snapshot(TIMEOUT).await.expect("a snapshot");
         replica.purge(index).await.expect("it runs");
         write(&[&replica], "after the purge").await;
     }

@@ -9,7 +9,7 @@ use futures::future::BoxFuture;
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{Instant, timeout};
 
-use super::replica_faults::{PATIENCE, config, join, leads, members, start, start_with, write};
+use super::replica_faults::{TIMEOUT, config, join, leads, members, start, start_with, write};
 use super::{Journal, MemoryDisk, MemoryNetwork};
 use crate::FatalErrorKind;
 use crate::network::{BoxStream, Listener, Network};
@@ -21,7 +21,7 @@ async fn a_connection_that_sends_no_hello_is_closed() {
     let _replica = replica.expect("an empty disk");
     let mut stranger = network.dial("node1").await.expect("it listens");
     let mut heard = Vec::new();
-    let ended = timeout(PATIENCE, stranger.read_to_end(&mut heard)).await;
+    let ended = timeout(TIMEOUT, stranger.read_to_end(&mut heard)).await;
     ended.expect("it hangs up").expect("in order");
 }
 

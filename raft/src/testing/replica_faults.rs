@@ -16,7 +16,7 @@ use crate::{
     StartError, StateMachine, WaitError,
 };
 
-pub(super) const PATIENCE: Duration = Duration::from_secs(60);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn start(
     id: u64,
@@ -63,7 +63,7 @@ pub(super) fn members(ids: impl IntoIterator<Item = u64>) -> BTreeMap<u64, PeerA
 pub(super) async fn leads(replica: &Replica) {
     let mut status = replica.watch_status();
     let leading = status.wait_for(|status| status.role == Role::Leader);
-    timeout(PATIENCE, leading).await.expect("elected").expect("alive");
+    timeout(TIMEOUT, leading).await.expect("elected").expect("alive");
 }
 
 #[tokio::test(start_paused = true)]
@@ -81,7 +81,7 @@ async fn a_disk_error_stops_the_replica_and_loses_no_acknowledged_entry() {
         let mut acknowledged = Vec::new();
         for n in 0..60u64 {
             match timeout(
-                PATIENCE,
+                TIMEOUT,
                 replica.propose(vec![Bytes::from(n.to_be_bytes().to_vec())]),
             )
             .await
@@ -92,7 +92,7 @@ async fn a_disk_error_stops_the_replica_and_loses_no_acknowledged_entry() {
                 Err(_) => panic!("failure at {at}: no answer"),
             }
         }
-        let ended = timeout(PATIENCE, replica.shutdown()).await.expect("it stops");
+        let ended = timeout(TIMEOUT, replica.shutdown()).await.expect("it stops");
         if let Err(FatalError { kind, message }) = &ended {
             stopped += 1;
             assert_eq!(
@@ -114,7 +114,7 @@ async fn a_disk_error_stops_the_replica_and_loses_no_acknowledged_entry() {
             .propose(vec![Bytes::from_static(b"after")])
             .await
             .expect("it goes on")[0];
-        replica.wait_applied(index, PATIENCE).await.expect("alive");
+        replica.wait_applied(index, TIMEOUT).await.expect("alive");
         for (index, n) in acknowledged {
             let found = journal.0.lock().get(&index).cloned();
             assert_eq!(
@@ -149,14 +149,14 @@ async fn configured_addresses_override_those_in_the_membership() {
                 }
                 let mut status = one.watch_status();
                 let purged = status.wait_for(|status| status.purged > Some(known + 10));
-                timeout(PATIENCE, purged)
+                timeout(TIMEOUT, purged)
                     .await
                     .expect("it is tidy")
                     .expect("alive");
             }
         }
         let newest = replicas[0].status().applied.expect("it has applied all that");
-        let caught_up = replicas[2].wait_applied(newest, PATIENCE).await;
+        let caught_up = replicas[2].wait_applied(newest, TIMEOUT).await;
         caught_up.expect("a snapshot finds it, too");
         (_, known) = write(&replicas.iter().collect::<Vec<_>>(), place).await;
         for replica in replicas {
@@ -194,7 +194,7 @@ async fn a_damaged_snapshot_is_refused_with_its_name() {
         .propose(vec![Bytes::from_static(b"x")])
         .await
         .expect("alone it is a majority");
-    replica.trigger_snapshot(PATIENCE).await.expect("a healthy disk");
+    replica.trigger_snapshot(TIMEOUT).await.expect("a healthy disk");
     replica.shutdown().await.expect("no fault");
     let path = disk
         .paths()
@@ -238,8 +238,8 @@ async fn a_deferred_purge_survives_a_later_snapshot_and_a_change_of_leader() {
     for _ in 0..2 {
         let payload = vec![Bytes::from_static(b"x")];
         let index = leader.propose(payload).await.expect("two of three")[0];
-        leader.wait_applied(index, PATIENCE).await.expect("alive");
-        leader.trigger_snapshot(PATIENCE).await.expect("a healthy disk");
+        leader.wait_applied(index, TIMEOUT).await.expect("alive");
+        leader.trigger_snapshot(TIMEOUT).await.expect("a healthy disk");
         leader.purge(index).await.expect("alive");
     }
     assert_eq!(leader.status().role, Role::Leader);
@@ -249,7 +249,7 @@ async fn a_deferred_purge_survives_a_later_snapshot_and_a_change_of_leader() {
     // Once the node stops replicating, the deferred purge completes without another snapshot.
     let mut status = leader.watch_status();
     let gone = timeout(
-        PATIENCE,
+        TIMEOUT,
         status.wait_for(|status| status.purged == status.snapshot),
     )
     .await;
@@ -271,7 +271,7 @@ async fn a_snapshot_waits_until_the_machine_is_settled() {
     assert_eq!(replica.status().snapshot, None);
     let index = write("done").await.expect("alone it is a majority")[0];
     let mut status = replica.watch_status();
-    let taken = timeout(PATIENCE, status.wait_for(|status| status.snapshot == Some(index))).await;
+    let taken = timeout(TIMEOUT, status.wait_for(|status| status.snapshot == Some(index))).await;
     taken.expect("without being asked again").expect("alive");
 }
 
@@ -301,7 +301,7 @@ async fn log_corruption_found_at_run_time_stops_the_replica() {
     let learner = replica.add_learner(2, PeerAddr("node2".into())).await;
     assert_eq!(learner, Err(ChangeError::Stopped));
     let mut fault = replica.fault();
-    let seen = timeout(PATIENCE, fault.wait_for(Option::is_some)).await;
+    let seen = timeout(TIMEOUT, fault.wait_for(Option::is_some)).await;
     let seen = seen.expect("it stops").expect("alive").clone();
     let FatalError { kind, message } = seen.expect("a fault");
     assert!(
@@ -321,7 +321,7 @@ async fn the_disk_is_not_accessed_after_a_shutdown() {
     replica.shutdown().await.expect("no fault");
     let operations = disk.operations();
     assert_eq!(disk.unlocked_at(), Some(operations), "others might write already");
-    tokio::time::sleep(PATIENCE).await;
+    tokio::time::sleep(TIMEOUT).await;
     assert_eq!(disk.operations(), operations);
 }
 
@@ -375,7 +375,7 @@ async fn followers_pin_the_disk_of_a_member_that_starts_late() {
     let (leader, _) = write(&replicas.iter().collect::<Vec<_>>(), "before").await;
     let follower = if leader == 1 { 1 } else { 0 };
     let mut status = replicas[follower].watch_status();
-    let known = timeout(PATIENCE, status.wait_for(|status| status.addrs.len() == 3)).await;
+    let known = timeout(TIMEOUT, status.wait_for(|status| status.addrs.len() == 3)).await;
     known.expect("the leader says so").expect("alive");
     // Let the follower's first attempts to reach node 3 fail.
     tokio::time::sleep(Duration::from_secs(5)).await;
@@ -391,7 +391,7 @@ async fn followers_pin_the_disk_of_a_member_that_starts_late() {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
     };
-    timeout(PATIENCE, met)
+    timeout(TIMEOUT, met)
         .await
         .expect("the follower has met the third");
 }
@@ -408,7 +408,7 @@ pub(super) async fn write(replicas: &[&Replica], text: &'static str) -> (u64, u6
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     };
-    timeout(PATIENCE, writing).await.expect("someone leads")
+    timeout(TIMEOUT, writing).await.expect("someone leads")
 }
 
 /// Founds a group of `count` members on `links` that share one journal.
@@ -437,7 +437,7 @@ async fn a_proposal_that_times_out_has_an_unknown_outcome_and_may_still_commit()
     let alone = leader
         .expect("one of them")
         .propose(vec![Bytes::from_static(b"alone")]);
-    let told = timeout(PATIENCE, alone).await.expect("it gives up");
+    let told = timeout(TIMEOUT, alone).await.expect("it gives up");
     assert!(matches!(told, Err(ProposeError::Unknown(_))), "{told:?}");
     links.open(&from, &to);
     write(&replicas.iter().collect::<Vec<_>>(), "after").await;
@@ -453,12 +453,12 @@ async fn a_partitioned_follower_does_not_raise_its_term() {
         .iter()
         .find(|replica| replica.status().id != leader)
         .expect("three nodes");
-    follower.wait_applied(index, PATIENCE).await.expect("alive");
+    follower.wait_applied(index, TIMEOUT).await.expect("alive");
     let before = follower.status();
     for other in 1..=3 {
         links.close(&format!("node{other}"), &format!("node{}", before.id));
     }
-    tokio::time::sleep(PATIENCE).await;
+    tokio::time::sleep(TIMEOUT).await;
     for replica in &replicas {
         assert_eq!(replica.status().term, before.term);
     }
@@ -496,7 +496,7 @@ async fn delayed_responses_do_not_confirm_a_deposed_leaders_read() {
         links.open(&name(*other), &name(old));
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
-    let read = timeout(PATIENCE, read)
+    let read = timeout(TIMEOUT, read)
         .await
         .expect("it gives up")
         .expect("no panic");
@@ -512,7 +512,7 @@ pub(super) async fn join(leader: &Replica, network: Arc<dyn Network>) -> Replica
     let learner = start_on(2, &MemoryDisk::default(), network, &Journal::default()).await;
     let learner = learner.expect("an empty disk");
     let added = leader.add_learner(2, PeerAddr("node2".into())).await;
-    let caught_up = learner.wait_applied(added.expect("it leads"), PATIENCE).await;
+    let caught_up = learner.wait_applied(added.expect("it leads"), TIMEOUT).await;
     caught_up.expect("it catches up");
     learner
 }

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::handover::group;
 use super::log_lines::Lines;
-use super::replica_faults::{PATIENCE, config, founded, leads, members, start_with, write};
+use super::replica_faults::{TIMEOUT, config, founded, leads, members, start_with, write};
 use super::{Firewall, Journal, Keep, Links, MemoryDisk};
 use crate::{NoService, PeerAddr, Quarantine, Replica};
 
@@ -56,7 +56,7 @@ async fn two_members_are_linked_exactly_if_one_can_dial_the_other() {
                 let is_linked = !is_blocked((from, to)) || !is_blocked((to, from));
                 let caller = member(&replicas, from);
 
-                let answer = caller.call(to, Bytes::new(), PATIENCE).await;
+                let answer = caller.call(to, Bytes::new(), TIMEOUT).await;
                 assert_eq!(answer.is_ok(), is_linked, "{case}");
                 assert_eq!(
                     caller.only_dials_out(to),
@@ -142,8 +142,8 @@ async fn the_links_return_after_the_routers_have_forgotten_all_connections() {
         let forgotten = Instant::now();
         write(&all, "after").await;
         for home in [2, 3] {
-            while replicas[0].call(home, Bytes::new(), PATIENCE).await.is_err() {
-                assert!(forgotten.elapsed() < PATIENCE);
+            while replicas[0].call(home, Bytes::new(), TIMEOUT).await.is_err() {
+                assert!(forgotten.elapsed() < TIMEOUT);
             }
         }
         assert!(forgotten.elapsed() < Duration::from_secs(15));
@@ -181,7 +181,7 @@ async fn a_home_joins_from_a_snapshot_and_later_leaves_its_quarantine() {
     let disk = MemoryDisk::default();
     let home = start_home(disk.clone(), None).await;
     let added = server.add_learner(2, PeerAddr("node2".into())).await;
-    let caught_up = home.wait_applied(added.expect("it leads"), PATIENCE).await;
+    let caught_up = home.wait_applied(added.expect("it leads"), TIMEOUT).await;
     caught_up.expect("it catches up");
     assert!(server.status().purged.is_some());
     home.shutdown().await.expect("a healthy disk");
@@ -189,7 +189,7 @@ async fn a_home_joins_from_a_snapshot_and_later_leaves_its_quarantine() {
     let (_, index) = write(&[&server], "while the home is away").await;
     let quarantine = Quarantine::Undecided(Box::pin(async { Ok(()) }));
     let home = start_home(disk.after_crash(Keep::Nothing), Some(quarantine)).await;
-    home.wait_applied(index, PATIENCE).await.expect("it catches up");
+    home.wait_applied(index, TIMEOUT).await.expect("it catches up");
     sleep(SETTLING).await;
     assert!(!home.is_quarantined());
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use super::replica_faults::{PATIENCE, config, members, start_with, write};
+use super::replica_faults::{TIMEOUT, config, members, start_with, write};
 use super::{Failure, Firewall, Journal, Keep, Links, MemoryDisk};
 use crate::{PeerAddr, Replica};
 
@@ -88,7 +88,7 @@ async fn the_only_server_leads_again_after_it_has_lost_an_entry() {
             let disk = &group.disk_of_first;
             disk.fail_at(disk.operations() + 1, Failure::Error);
             disk.hold(None);
-            let stopped = timeout(PATIENCE, server.shutdown()).await;
+            let stopped = timeout(TIMEOUT, server.shutdown()).await;
             stopped
                 .expect("no entry blocks it")
                 .expect_err("its disk has failed");

@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex, split};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::log_lines::Lines;
-use super::replica_faults::{PATIENCE, config, leads, members, write};
+use super::replica_faults::{TIMEOUT, config, leads, members, write};
 use super::{Firewall, Journal, Links, MemoryDisk, MemoryNetwork};
 use crate::network::{BoxStream, Listener, Network};
 use crate::{KeyRegistry, NoService, NodeKey, PeerAddr, PeerTls, Rejection, Replica, Secret, StartOptions};
@@ -73,7 +73,7 @@ async fn replicate(replicas: &[Replica]) {
     let (_, index) = write(&replicas.iter().collect::<Vec<_>>(), "a private reading").await;
     for replica in replicas {
         replica
-            .wait_applied(index, PATIENCE)
+            .wait_applied(index, TIMEOUT)
             .await
             .expect("it gets the entry");
     }

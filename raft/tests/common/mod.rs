@@ -14,7 +14,7 @@ use raft::{
 };
 
 /// The timeout for every wait in a test.
-pub const PATIENCE: Duration = Duration::from_secs(60);
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two attempts.
 pub const PAUSE: Duration = Duration::from_millis(5);
 
@@ -168,7 +168,7 @@ impl Group {
         config.timing.election_max = Duration::from_secs(5);
         config.timing.connect = Duration::from_secs(10);
         config.timing.read = Duration::from_secs(10);
-        config.timing.propose = PATIENCE;
+        config.timing.propose = TIMEOUT;
         (self.tune)(&mut config);
         config
     }
@@ -242,7 +242,7 @@ impl Group {
                 tokio::time::sleep(PAUSE).await;
             }
         };
-        tokio::time::timeout(PATIENCE, looking)
+        tokio::time::timeout(TIMEOUT, looking)
             .await
             .expect("a leader is elected")
     }
@@ -253,7 +253,7 @@ impl Group {
         let barrier = leader.replica.read_barrier().await.expect("it leads");
         leader
             .replica
-            .wait_applied(barrier, PATIENCE)
+            .wait_applied(barrier, TIMEOUT)
             .await
             .expect("it applies");
         let journal = leader.journal.0.lock();
@@ -285,7 +285,7 @@ impl Group {
                 }
             }
         };
-        tokio::time::timeout(PATIENCE, proposing)
+        tokio::time::timeout(TIMEOUT, proposing)
             .await
             .expect("someone leads")
     }
@@ -294,7 +294,7 @@ impl Group {
     pub async fn settle(&self, index: u64) {
         for node in self.nodes.values() {
             node.replica
-                .wait_applied(index, PATIENCE)
+                .wait_applied(index, TIMEOUT)
                 .await
                 .expect("the node catches up");
         }
@@ -318,7 +318,7 @@ impl Group {
 pub async fn wait(replica: &Replica, until: impl FnMut(&Status) -> bool) -> Status {
     let mut watch = replica.watch_status();
     let waiting = watch.wait_for(until);
-    match tokio::time::timeout(PATIENCE, waiting).await {
+    match tokio::time::timeout(TIMEOUT, waiting).await {
         Ok(status) => status.expect("the replica lives").clone(),
         Err(_) => panic!("waited in vain; the status is {:?}", replica.status()),
     }

@@ -170,7 +170,7 @@ impl<'a> Run<'a> {
             trade: trade.clone(),
             is_real: false,
             rules: case.rules,
-            extra_patience: Duration::from_millis(2 * case.grace_ms().saturating_sub(WIDE_AREA_GRACE_MS)),
+            extra_timeout: Duration::from_millis(2 * case.grace_ms().saturating_sub(WIDE_AREA_GRACE_MS)),
         };
         let clients = if case.parties {
             parties::program_with(options, Arc::clone(&history), Arc::clone(&services), rest.clone())

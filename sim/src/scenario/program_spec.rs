@@ -11,7 +11,7 @@ use crate::support::program::quoted;
 const MAX_PROGRAMS: usize = 32;
 /// Longer than a node's own request timeout, so that its error arrives.
 const DEFAULT_TIMEOUT_MS: u64 = 15_000;
-const DEFAULT_PATIENCE_MS: u64 = 30_000;
+const DEFAULT_STALL_TIMEOUT_MS: u64 = 30_000;
 
 /// A program that takes part in a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,8 +28,8 @@ pub struct ProgramSpec {
     pub(crate) start_ms: Option<u64>,
     /// The virtual time after which a request without a timeout of its own is abandoned.
     pub(crate) timeout_ms: u64,
-    /// The real time for which it may keep virtual time from advancing.
-    pub(crate) patience_ms: u64,
+    /// The real time for which it may keep virtual time from advancing. Its key is `patience`.
+    pub(crate) stall_timeout_ms: u64,
     pub(crate) community: Option<CommunityRole>,
 }
 
@@ -131,7 +131,7 @@ impl ProgramTable {
             site: self.site,
             start_ms: start.transpose()?,
             timeout_ms: read_limit("timeout", self.timeout.as_ref(), default_timeout_ms)?,
-            patience_ms: read_limit("patience", self.patience.as_ref(), DEFAULT_PATIENCE_MS)?,
+            stall_timeout_ms: read_limit("patience", self.patience.as_ref(), DEFAULT_STALL_TIMEOUT_MS)?,
             community,
         })
     }
@@ -196,7 +196,7 @@ impl ProgramSpec {
             toml::Value::from(self.name.as_str()),
             toml::Value::from(self.command.clone()),
             duration(self.timeout_ms),
-            duration(self.patience_ms)
+            duration(self.stall_timeout_ms)
         );
         // Writing to a string can't fail.
         if !directory.as_os_str().is_empty() {

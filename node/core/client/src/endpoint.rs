@@ -98,19 +98,19 @@ impl Endpoint {
     }
 
     /// Sends a request through the simulator, which allows no concurrent health checks. If the caller has an
-    /// alternative, a short timeout replaces them, and doubles with each miss up to `patience`.
+    /// alternative, a short timeout replaces them, and doubles with each miss up to `max_timeout`.
     pub(crate) fn send_simulated(
         &self,
         simulator: &Simulator,
         request: &Request<Bytes>,
-        patience: Duration,
+        max_timeout: Duration,
         has_alternative: bool,
     ) -> Result<Result<Reply, SendError>, Error> {
         let factor = 2u32.saturating_pow(self.unanswered.load(Ordering::Relaxed));
         let timeout = if has_alternative {
-            patience.min(SIMULATED_TIMEOUT * factor)
+            max_timeout.min(SIMULATED_TIMEOUT * factor)
         } else {
-            patience
+            max_timeout
         };
         let Some(response) = simulator.send(&self.address, request, timeout)? else {
             self.unanswered.fetch_add(1, Ordering::Relaxed);
@@ -123,12 +123,12 @@ impl Endpoint {
     }
 
     /// Sends a request and reads the whole response. Fails if that doesn't begin within `first_byte`, or
-    /// pauses for `patience`.
+    /// pauses for `idle_timeout`.
     pub(crate) async fn send(
         &self,
         mut request: Request<Full<Bytes>>,
         first_byte: Duration,
-        patience: Duration,
+        idle_timeout: Duration,
     ) -> Result<Reply, SendError> {
         let silent = |time: Duration| format!("no answer within {} s", time.as_secs());
 
@@ -156,9 +156,9 @@ impl Endpoint {
         let (head, mut coming) = response.into_parts();
         let announced = usize::try_from(coming.size_hint().lower()).unwrap_or(usize::MAX);
         let mut body = BytesMut::with_capacity(announced.min(self.limit.unwrap_or(MAX_RESERVED_BYTES)));
-        while let Some(frame) = timeout(patience, coming.frame())
+        while let Some(frame) = timeout(idle_timeout, coming.frame())
             .await
-            .map_err(|_| silent(patience))?
+            .map_err(|_| silent(idle_timeout))?
         {
             if let Ok(data) = frame.map_err(|error| chain(&error))?.into_data() {
                 if let Some(limit) = self.limit.filter(|limit| body.len() + data.len() > *limit) {

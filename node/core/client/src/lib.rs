@@ -37,8 +37,8 @@
 //! A write carries the same `Idempotency-Key` to every node, so a retry never applies it twice. A call
 //! retries network failures, timeouts, 408, 429, 503, 504 and a proxy's 5xx. It abandons a silent or unready
 //! node within a second, and tries it last for the next minute. After a 429 or 503 it waits for `Retry-After`
-//! before it asks that node again. If a key's limit would outlast the client's patience, the 429 is returned
-//! at once.
+//! before it asks that node again. If a key's limit would outlast the client's call timeout, the 429 is
+//! returned at once.
 //!
 //! A bill or its diagnosis may take minutes. A call waits for one while the node answers health checks, up to
 //! a [timeout of its own](Client::with_bill_timeout). The longer the node has worked, the longer it may
@@ -119,7 +119,7 @@ const ATTEMPT: Duration = Duration::from_secs(15);
 pub struct Client {
     nodes: Vec<Endpoint>,
     /// The total time allowed for retries.
-    patience: Duration,
+    call_timeout: Duration,
     bill_timeout: Duration,
     progress: Option<Progress>,
     credentials: Credentials,
@@ -135,12 +135,12 @@ impl std::fmt::Debug for Progress {
 }
 
 impl Client {
-    /// A client of the nodes at `host:port` or `https://host:port`; `patience` bounds all attempts of a call
-    /// together.
-    pub fn new(nodes: impl IntoIterator<Item = String>, patience: Duration) -> Self {
+    /// A client of the nodes at `host:port` or `https://host:port`; `call_timeout` bounds all attempts of a
+    /// call together.
+    pub fn new(nodes: impl IntoIterator<Item = String>, call_timeout: Duration) -> Self {
         Self {
             nodes: nodes.into_iter().map(Endpoint::new).collect(),
-            patience,
+            call_timeout,
             bill_timeout: long_read::DEFAULT_TIMEOUT,
             progress: None,
             credentials: Credentials::None,
@@ -148,7 +148,7 @@ impl Client {
     }
 
     /// Sets how long a call waits for a node that is working on a bill or its diagnosis. The default is ten
-    /// minutes. It never waits less than for other requests, so a longer patience wins.
+    /// minutes. It never waits less than for other requests, so a longer call timeout wins.
     #[must_use]
     pub fn with_bill_timeout(self, bill_timeout: Duration) -> Self {
         Self { bill_timeout, ..self }

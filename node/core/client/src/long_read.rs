@@ -23,8 +23,8 @@ pub(crate) struct LongRead<'a> {
     action: &'a str,
     started: Instant,
     timeout: Duration,
-    /// The time into the call from which the client's patience counts.
-    patience_from: Duration,
+    /// The time into the call from which the client's call timeout counts.
+    timeout_from: Duration,
 }
 
 impl<'a> LongRead<'a> {
@@ -40,29 +40,29 @@ impl<'a> LongRead<'a> {
             action: &request.action,
             started: Instant::now(),
             timeout: call_timeout(client),
-            patience_from: Duration::ZERO,
+            timeout_from: Duration::ZERO,
         })
     }
 
     /// The time into the call after which no further attempt is made.
     pub(crate) fn retry_until(&self) -> Duration {
-        let end = self.patience_from.saturating_add(self.client.patience);
+        let end = self.timeout_from.saturating_add(self.client.call_timeout);
         end.min(self.timeout)
     }
 
     /// Awaits an attempt for as long as its node is alive, up to the call's timeout.
     pub(crate) async fn watch(&mut self, node: usize, attempt: BoxFuture<'_, Attempt>) -> Attempt {
-        let mut alive_at = self.patience_from;
+        let mut alive_at = self.timeout_from;
         let result = tokio::select! {
             biased;
             result = attempt => result?,
             why = Box::pin(self.until_silent(node, &mut alive_at)) => Err(why?),
         };
 
-        // The node's working time must not use up the patience, or a late crash would leave none for the
+        // The node's working time must not use up the call timeout, or a late crash would leave none for the
         // other nodes.
         if result.as_ref().map_or(true, is_worth_repeating) {
-            self.patience_from = alive_at;
+            self.timeout_from = alive_at;
         }
         Ok(result)
     }
@@ -105,7 +105,7 @@ impl<'a> LongRead<'a> {
 }
 
 fn call_timeout(client: &Client) -> Duration {
-    client.bill_timeout.max(client.patience).max(ATTEMPT)
+    client.bill_timeout.max(client.call_timeout).max(ATTEMPT)
 }
 
 /// How long a connection waits for a response to begin. For a long read, [`LongRead::watch`] ends the wait

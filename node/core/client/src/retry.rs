@@ -106,7 +106,9 @@ impl Client {
                                 explanations.insert(*node, why.clone());
                             }
 
-                            let retry_until = long_read.as_ref().map_or(self.patience, LongRead::retry_until);
+                            let retry_until = long_read
+                                .as_ref()
+                                .map_or(self.call_timeout, LongRead::retry_until);
                             if elapsed >= retry_until {
                                 let why = explanations.into_values().next().unwrap_or(why);
                                 return Err(Error::NoAnswer(format!("{}: no answer: {why}", request.action)));
@@ -150,7 +152,7 @@ impl Client {
 
         if is_from_node && matches!(answer.code(), "rate_limited" | "budget_busy") {
             let wait = wait.max(PAUSE);
-            if elapsed + wait <= self.patience.min(LONGEST_WAIT) {
+            if elapsed + wait <= self.call_timeout.min(LONGEST_WAIT) {
                 return Ok(Next::Wait { why, wait });
             }
         } else if is_busy

@@ -27,7 +27,7 @@ const MAX_RESPONSE: usize = 256 << 10;
 /// The maximum size of the initial HTTP response's head, in bytes.
 const HEAD: usize = 16 << 10;
 /// The longest time that an envelope waits for its signer's limits.
-const PATIENCE: Duration = Duration::from_secs(60);
+const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// A stream connection. Clones share it, and it closes when the last one is dropped.
 #[derive(Clone, Debug)]
@@ -104,7 +104,7 @@ impl StreamClient {
     /// The connection ended: the outcome is unknown.
     pub async fn submit(&self, envelope: &Envelope) -> io::Result<StreamResponse> {
         let bytes = Bytes::from(envelope.to_bytes());
-        let mut left = PATIENCE;
+        let mut left = MAX_WAIT;
         loop {
             let response = self.request(StreamRequest::Envelope(bytes.clone())).await?;
             let Some(wait) = response.retry_after().filter(|wait| *wait <= left) else {

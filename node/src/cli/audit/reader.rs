@@ -24,7 +24,7 @@ use server::cluster::disk_log;
 use server::keys::identity;
 
 /// How long a node may take to send one chunk.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The largest chunk, in base64.
 const MAX_RESPONSE_BYTES: usize = 48 << 20;
 
@@ -113,7 +113,7 @@ impl Source {
     pub(in crate::cli) async fn connect(&self) -> Result<Client, Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
-        let client = self.credentials.client(nodes, PATIENCE)?;
+        let client = self.credentials.client(nodes, TIMEOUT)?;
         Ok(client.with_response_limit(MAX_RESPONSE_BYTES))
     }
 

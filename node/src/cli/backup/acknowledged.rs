@@ -20,7 +20,7 @@ use server::client::Client;
 use server::cluster::recovery;
 
 /// How long a majority may take to answer, which allows for an election.
-const PATIENCE: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A log position at or after every write that was acknowledged before the backup began.
 #[derive(Clone, Copy, Debug)]
@@ -57,7 +57,7 @@ impl Acknowledged {
         let asked = apis
             .iter()
             .map(|api| Box::pin(async { status_after_read(api).await.filter(is_ours).ok_or(()) }));
-        let Ok(Ok((confirmed, _))) = timeout(PATIENCE, select_ok(asked)).await else {
+        let Ok(Ok((confirmed, _))) = timeout(TIMEOUT, select_ok(asked)).await else {
             return Err(format!(
                 "no majority of the nodes of {} answers for generation {}",
                 cluster.source,
@@ -93,7 +93,7 @@ impl Acknowledged {
 /// A node's status after a linearizable read. A status alone proves nothing: a node that was just cut off
 /// still looks healthy.
 async fn status_after_read(api: &str) -> Option<Status> {
-    let client = Client::new([api.to_owned()], PATIENCE);
+    let client = Client::new([api.to_owned()], TIMEOUT);
     client.fetch(0, &request::cluster::Voters::new()).await.ok()?;
     client.fetch(0, &request::cluster::Status::new()).await.ok()
 }

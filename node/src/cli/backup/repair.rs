@@ -18,7 +18,7 @@ use server::keys::identity;
 use server::runtime::admin_command::AdminTask;
 
 /// How long the node may take to fetch one file, which allows for a home's line.
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// The node whose disk is copied.
@@ -66,13 +66,13 @@ impl Repairer<'_> {
         let (Some(api), Some(status)) = (self.api, self.status) else {
             return Err(Failure::Unavailable("it doesn't respond".to_owned()));
         };
-        let client = Client::new([api.to_owned()], PATIENCE);
+        let client = Client::new([api.to_owned()], TIMEOUT);
         let key = self.key_in_use(status)?;
         let task = AdminTask::Repair {
             file: Digest(file.digest),
         };
 
-        let poll = Poll::new(PAUSE, PATIENCE);
+        let poll = Poll::new(PAUSE, TIMEOUT);
         loop {
             let view = leader::best_view(&client).await?;
             let order = admin::order(&key, status.cluster.0, &view, task)?;

@@ -18,7 +18,7 @@ const NAMED: usize = 5;
 /// The largest page of `contract.list`. One page is enough for a warning.
 const PAGE: usize = 10_000;
 /// The bill is complete without this warning, so it doesn't wait long for it.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A warning about the contracts that have never delivered, and a note on the others. Both leave out those
 /// that have a diagnosis which explains it.
@@ -32,7 +32,7 @@ pub(super) async fn lines(
     if bill.why_not_final().is_some() {
         return Vec::new();
     }
-    let Ok(Some(mut idle)) = tokio::time::timeout(PATIENCE, idle_contracts(client, proof)).await else {
+    let Ok(Some(mut idle)) = tokio::time::timeout(TIMEOUT, idle_contracts(client, proof)).await else {
         return Vec::new();
     };
 

@@ -38,7 +38,7 @@ use server::bill::{Bill, Format, Period, Proof, Since, Unconfirmed};
 use server::client::{ApiRequest, ApiResponse, Client};
 
 /// How long a request is retried.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// The shortest pause between two requests of --wait.
 const POLL: Duration = Duration::from_secs(1);
 
@@ -115,11 +115,11 @@ impl Command {
 
     async fn make(mut self) -> Result<(), Failure> {
         self.period.check_zone_fits_proof()?;
-        self.period.resolve_last(&self.connection, PATIENCE).await?;
+        self.period.resolve_last(&self.connection, TIMEOUT).await?;
         let sent = self.read_sent().await?;
         let earlier = sent.as_ref().and_then(|sent| sent.earlier.as_ref());
 
-        let client = self.connection.connect(PATIENCE).await?;
+        let client = self.connection.connect(TIMEOUT).await?;
         let client = client.with_bill_timeout(Duration::from_secs(self.timeout.into()));
         let (proof, bill) = self.await_bill(&client, earlier).await?;
         warn_of_epoch_numbers(&client, &proof.period, proof.genesis.epoch_ms).await;
@@ -210,7 +210,7 @@ impl Command {
             period: &self.period,
             out: self.out.as_deref(),
         };
-        let client = self.connection.connect(PATIENCE).await?;
+        let client = self.connection.connect(TIMEOUT).await?;
         Sent::from_folder(&client, path, &new, self.limit).await.map(Some)
     }
 

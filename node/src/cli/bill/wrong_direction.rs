@@ -23,7 +23,7 @@ const MAX_EPOCHS_PER_READ: usize = 64;
 /// The values of more epochs than this have come from a file, and are corrected with one.
 const MAX_BOOKED_BY_HAND: usize = 3;
 /// The bill is complete without this advice, so it doesn't wait long for it.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The advice if no side is known to be the cause.
 const CHECK_BOTH: &str = "If you expected a delivery, check that the seller fed in and the buyer drew energy in the same epoch, \
@@ -79,7 +79,7 @@ struct Survey {
 
 /// The sentences that follow the list of these idle contracts.
 pub(super) async fn advice(client: &Client, proof: &Proof, idle: &[&ContractFields]) -> String {
-    let found = tokio::time::timeout(PATIENCE, findings(client, proof, idle)).await;
+    let found = tokio::time::timeout(TIMEOUT, findings(client, proof, idle)).await;
     match found {
         Ok(sentences) if !sentences.is_empty() => sentences.join(". "),
         _ => CHECK_BOTH.to_owned(),

@@ -7,7 +7,7 @@ use protocol::response::node::certificate::named;
 use protocol::response::node::cluster::Nodes;
 use protocol::response::node::status::Status;
 
-use super::{PATIENCE, POLL_INTERVAL, faulty_nodes};
+use super::{POLL_INTERVAL, TIMEOUT, faulty_nodes};
 use crate::cli::Failure;
 use crate::cli::support::poll::Poll;
 use crate::cli::support::{certificate, leader};
@@ -29,7 +29,7 @@ pub(super) async fn print(
     let newest = statuses(all).await?.iter().map(newest_block).max().unwrap_or(0);
     let faulty = faulty_nodes(faults);
 
-    let poll = Poll::new(POLL_INTERVAL, PATIENCE);
+    let poll = Poll::new(POLL_INTERVAL, TIMEOUT);
     let mut survey = first.fetch(0, &request::cluster::Nodes::new()).await?;
     for node in mended.iter().filter(|node| !faulty.contains(node)) {
         while !has_caught_up(&survey, *node, newest, faulty.is_empty()) && poll.again().await {

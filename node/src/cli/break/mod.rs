@@ -24,7 +24,7 @@ use server::outln;
 
 const PATH: &str = "/api/break";
 /// How long all nodes together may take to answer, to elect a leader, and to catch up after a fault.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a node may take to stop, start and replay its log.
 const RESTART: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -120,14 +120,14 @@ impl Break {
         self.check_node_count()?;
         let addresses = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&addresses).await?;
-        let client = Client::new(addresses, PATIENCE);
+        let client = Client::new(addresses, TIMEOUT);
         let mut faults = send(&client, &ApiRequest::get(PATH)).await?;
 
         // The nodes may know more of each other than this command's cluster file does.
         let survey = client.fetch(0, &request::cluster::Nodes::new()).await?;
         let listed = survey.nodes.into_iter().filter(|node| !node.api.is_empty());
         let apis = BTreeMap::from_iter(listed.map(|node| (node.node, node.api)));
-        let all = Client::new(apis.values().cloned(), PATIENCE);
+        let all = Client::new(apis.values().cloned(), TIMEOUT);
         let ids = Vec::from_iter(apis.into_keys());
 
         let injections = self.injections(&self.resolve(&client).await?, &ids, &faults)?;
@@ -239,7 +239,7 @@ impl Break {
 
     async fn find_leader(&self, client: &Client) -> Result<u64, Failure> {
         let message = "the cluster has no leader that a majority has confirmed; name a node by its id, or run `gridseal break mend`";
-        let leader = leader::wait_within(client, PATIENCE).await?.status.leader;
+        let leader = leader::wait_within(client, TIMEOUT).await?.status.leader;
         let leader = leader.ok_or_else(|| Failure::Unavailable(message.to_owned()))?;
 
         if !self.json {

@@ -16,7 +16,7 @@ use crate::cli::printed_commands::quoted;
 use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 
 /// How long the command waits for a read that it needs only for a note.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 /// The number of a batch's totals that are checked, which is the number of epochs that one read takes.
 const MAX_CHECKED: usize = 64;
 
@@ -44,7 +44,7 @@ pub(super) async fn note(client: &Client, request: &ApiRequest, answer: &ApiResp
         .filter_map(|item| serde_json::from_value(item).ok())
         .collect();
     let checked = sent.chunks(MAX_CHECKED).next()?;
-    let stored = timeout(PATIENCE, read(client, &answer.node, checked))
+    let stored = timeout(TIMEOUT, read(client, &answer.node, checked))
         .await
         .ok()??;
     checked.iter().find_map(|total| describe(total, &sent, &stored))

@@ -32,7 +32,7 @@ use server::base::output;
 use server::client::{ApiRequest, ApiResponse, Client};
 
 /// The default number of seconds to keep retrying.
-const PATIENCE: u64 = 20;
+const DEFAULT_TIMEOUT_S: u64 = 20;
 
 /// Call an action of the API and print the JSON response.
 ///
@@ -110,9 +110,9 @@ impl Call {
             return Ok(());
         }
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
-        let patience = Duration::from_secs(self.patience.unwrap_or(PATIENCE));
+        let call_timeout = Duration::from_secs(self.patience.unwrap_or(DEFAULT_TIMEOUT_S));
         let Some(action) = self.action else {
-            return pipe::serve(&self.credentials.client(nodes, patience)?).await;
+            return pipe::serve(&self.credentials.client(nodes, call_timeout)?).await;
         };
         let mut clock = None;
         if self
@@ -123,7 +123,7 @@ impl Call {
             if self.patience.is_none() {
                 check_listening(&nodes).await?;
             }
-            clock = Some(EpochClock::fetch(&Client::new(nodes.clone(), patience)).await?);
+            clock = Some(EpochClock::fetch(&Client::new(nodes.clone(), call_timeout)).await?);
         }
         let no_file = self
             .credentials
@@ -147,7 +147,7 @@ impl Call {
         if self.patience.is_none() {
             check_listening(&nodes).await?;
         }
-        let mut client = self.credentials.client(nodes, patience)?;
+        let mut client = self.credentials.client(nodes, call_timeout)?;
         let key = match self.idempotency_key.or(no_file.clone()) {
             _ if api::reads(&action) => None,
             Some(key) => Some(key),

@@ -15,7 +15,7 @@ use server::base::seams::{Clock as _, SystemClock};
 use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 
 /// How long the command waits for the epoch length, which it needs only for a warning.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// `explicit` names the parameters that were written with a unit. `clock` is given if it is known already.
 pub(super) async fn of(
@@ -69,8 +69,8 @@ pub(super) async fn fetch_clock(answer: &ApiResponse) -> Option<EpochClock> {
     if simulated_nodes().is_some() {
         return None;
     }
-    let client = Client::new([answer.node.clone()], PATIENCE);
-    timeout(PATIENCE, EpochClock::fetch(&client)).await.ok()?.ok()
+    let client = Client::new([answer.node.clone()], TIMEOUT);
+    timeout(TIMEOUT, EpochClock::fetch(&client)).await.ok()?.ok()
 }
 
 async fn uncovered_epochs(answer: &ApiResponse) -> Option<String> {

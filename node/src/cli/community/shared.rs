@@ -16,7 +16,7 @@ use server::client::Client;
 
 /// The default community file.
 pub(super) const FILE: &str = "community.toml";
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 // This has no doc comment, because clap would use it as the command's help.
 #[derive(Debug, Args)]
@@ -63,7 +63,7 @@ impl Target {
         };
         refusals::needs(role, Some(&scope));
 
-        let client = self.connection.connect(PATIENCE).await?;
+        let client = self.connection.connect(TIMEOUT).await?;
         totals::check_quarter_hours(&client).await?;
         let status = client.fetch(0, &cluster::Status::new()).await?;
         let in_force = status.rules_in_force();

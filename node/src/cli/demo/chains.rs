@@ -11,7 +11,7 @@ use crate::cli::support::poll::Poll;
 use server::client::Client;
 
 /// How long certificates and slower nodes are waited for.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -33,7 +33,7 @@ pub(super) struct Chain {
 /// # Errors
 /// `Broken` if two nodes have different blocks; `Unavailable` if certificates don't come.
 pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
-    let poll = Poll::new(PAUSE, PATIENCE);
+    let poll = Poll::new(PAUSE, TIMEOUT);
     let waiting = WaitNotice::new();
     loop {
         let mut chains = Vec::new();
@@ -53,7 +53,7 @@ pub(super) async fn compare(client: &Client) -> Result<Chain, Failure> {
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
                 "of {longest} blocks only {far:?} are certified on the nodes after {} s; `gridseal status` shows more",
-                PATIENCE.as_secs()
+                TIMEOUT.as_secs()
             )));
         }
         waiting.on(&format!(

@@ -13,7 +13,7 @@ const MAX_VALUES: u64 = 200_000;
 const LOOK: u64 = 20_000;
 const PAUSE: Duration = Duration::from_millis(50);
 /// If the archives don't grow for this long, no epoch is due for archiving, and the import continues.
-const PATIENCE: Duration = Duration::from_secs(2);
+const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Tracks the epochs that are sealed but not yet archived.
 #[derive(Debug, Default)]
@@ -39,11 +39,11 @@ impl Pace {
             return Ok(());
         }
         self.since_look = 0;
-        let mut poll = Poll::new(PAUSE, PATIENCE);
+        let mut poll = Poll::new(PAUSE, STALL_TIMEOUT);
         loop {
             let archived = archived(client).await?;
             if self.look(archived) {
-                poll = Poll::new(PAUSE, PATIENCE);
+                poll = Poll::new(PAUSE, STALL_TIMEOUT);
             }
             if self.values <= self.most.max(MAX_VALUES) {
                 return Ok(());

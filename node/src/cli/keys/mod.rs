@@ -24,7 +24,7 @@ use server::keys::jwks::{self, jwk};
 use server::{errln, outln};
 
 /// How long the nodes may take to answer.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 const NO_CLUSTER_FILE: &str = "warning: there is no cluster.toml here, so epoch_ms, development and the three local nodes are the defaults \
     of `gridseal up`. For a cluster of your own, write that file, and found it in a new directory with --data DIR.";
@@ -214,7 +214,7 @@ impl Voters {
         }
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
         client::check_listening(&nodes).await?;
-        let keys = Client::new(nodes, PATIENCE).fetch(0, &request).await?;
+        let keys = Client::new(nodes, TIMEOUT).fetch(0, &request).await?;
         client::print(&keys, false)?;
         errln!("A verifier must get this list from a trusted source, not from the sender of the proof.");
         Ok(())

@@ -11,7 +11,7 @@ use gridseal_client::{ApiResponse, Client};
 use ledger::{Action, Genesis, NodeId};
 use serde_json::json;
 
-use super::PATIENCE;
+use super::TIMEOUT;
 use crate::cli::printed_commands::as_called;
 use crate::cli::support::admin::{self, AdminOptions};
 use crate::cli::support::local_nodes::at;
@@ -27,7 +27,7 @@ use server::keys::identity::{self, key_x};
 use server::{errln, outln};
 
 /// How long to wait for a leader if the card can be accepted without one. It allows for an election.
-const KNOWN_CARD_PATIENCE: Duration = Duration::from_secs(15);
+const KNOWN_CARD_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A card that is to be added as node `id`.
 struct Addition<'a> {
@@ -62,7 +62,7 @@ pub(super) async fn add(
     let files = MemberFiles::read(&options.cluster_file())?;
     let is_known =
         files.cluster()?.node(id).is_some() && files.has_accepted_keys(id, &signed.card, &genesis)?;
-    let patience = if is_known { KNOWN_CARD_PATIENCE } else { PATIENCE };
+    let timeout = if is_known { KNOWN_CARD_TIMEOUT } else { TIMEOUT };
     let addition = Addition {
         options,
         path,
@@ -71,7 +71,7 @@ pub(super) async fn add(
         signed,
         genesis,
     };
-    match ask_leader(nodes, patience).await {
+    match ask_leader(nodes, timeout).await {
         Ok((client, status)) => add_with_cluster(&addition, &client, &status).await,
         Err(why) if is_known => add_to_files_only(&addition, &why),
         Err(why) => Err(Failure::Unavailable(format!(
@@ -83,10 +83,10 @@ pub(super) async fn add(
     }
 }
 
-async fn ask_leader(nodes: Vec<String>, patience: Duration) -> Result<(Client, Status), Failure> {
+async fn ask_leader(nodes: Vec<String>, timeout: Duration) -> Result<(Client, Status), Failure> {
     client::check_listening(&nodes).await?;
-    let client = Client::new(nodes, PATIENCE);
-    let view = leader::require_within(&client, patience).await?;
+    let client = Client::new(nodes, TIMEOUT);
+    let view = leader::require_within(&client, timeout).await?;
     Ok((client, view.status))
 }
 

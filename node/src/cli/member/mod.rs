@@ -30,7 +30,7 @@ use server::runtime::admin_command::AdminTask;
 use server::{errln, outln};
 
 /// How long a change may take.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The message for a change that is slow or times out.
 const ORDERED: &str = "the change is committed, but not complete yet: a node becomes a voter once it is running and has caught up, and the voters \
                        change when a majority of the new ones responds";
@@ -166,7 +166,7 @@ impl Member {
         {
             return card::add(&self.options, path, *id, *allow_older).await;
         }
-        let client = self.options.client(PATIENCE).await?;
+        let client = self.options.client(TIMEOUT).await?;
         let mut shortened = None;
         let (id, action, done) = match self.action {
             Action::List => return list(&client, self.options.json).await,
@@ -484,7 +484,7 @@ async fn find(client: &Client, id: u64) -> Result<leader::View, Failure> {
 pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask) -> Result<Obeyed, Failure> {
     let genesis = identity::load_genesis(data)?;
     let key = identity::read_key(&identity::admin_key_path(data))?;
-    let poll = Poll::new(PAUSE, PATIENCE);
+    let poll = Poll::new(PAUSE, TIMEOUT);
     let notice = WaitNotice::new();
     loop {
         let view = find(client, id).await?;
@@ -502,7 +502,7 @@ pub(super) async fn order(client: &Client, data: &Path, id: u64, task: AdminTask
 
 /// Waits until Raft's membership reflects the change.
 async fn wait(client: &Client, id: u64, goal: Membership) -> Result<(), Failure> {
-    let poll = Poll::new(PAUSE, PATIENCE);
+    let poll = Poll::new(PAUSE, TIMEOUT);
     let notice = WaitNotice::new();
     loop {
         // Until the change is committed, stopping a node may still stop the cluster. A node without a log

@@ -27,7 +27,7 @@ use server::keys::identity::card::{SignedCard, cluster_file_head};
 use server::keys::identity::{self, key_x};
 
 /// How long a call is retried.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
@@ -201,7 +201,7 @@ async fn connect(cards: &[&SignedCard]) -> Result<Client, Failure> {
     gridseal_client::trust(Path::new(TRUST_SOURCE), certificates.collect()).map_err(Failure::Usage)?;
     let nodes = Vec::from_iter(cards.iter().map(|signed| signed.card.api.clone()));
     client::check_listening(&nodes).await?;
-    Ok(Client::new(nodes, PATIENCE))
+    Ok(Client::new(nodes, TIMEOUT))
 }
 
 /// The genesis with this fingerprint, from any node that has it.
@@ -250,7 +250,7 @@ async fn ask_founders(cards: &[&SignedCard], genesis: &Genesis) -> Result<Vec<St
         ));
     }
     let client = connect(&founders).await?;
-    leader::wait_within(&client, PATIENCE).await?;
+    leader::wait_within(&client, TIMEOUT).await?;
     let views = Vec::from_iter(leader::views(&client).await?.into_iter().flatten());
     let confirmed = join_all(
         views

@@ -12,7 +12,7 @@ use super::calendar::Calendar;
 use super::generated::{Origin, UNLIMITED};
 use super::order::{later_orders, ranked};
 use super::pool::{self, Sharing};
-use super::session::PATIENCE;
+use super::session::TIMEOUT;
 use super::waiting::{self, Kind, Waiting};
 use super::wording::{cents, kwh, names, say};
 use crate::cli::printed_commands::quoted;
@@ -64,7 +64,7 @@ impl List {
     pub(super) async fn run(self) -> Result<(), Failure> {
         refusals::needs(Role::Reader, self.asset.as_deref());
 
-        let client = self.connection.connect(PATIENCE).await?;
+        let client = self.connection.connect(TIMEOUT).await?;
         let calendar = Calendar::new(EpochClock::fetch(&client).await?, self.zone.get().clone());
         let all = ppas::of(&client, self.asset.as_deref()).await?;
         if all.is_empty()

@@ -24,7 +24,7 @@ use crate::cli::zone::ZoneOption;
 use crate::cli::{Failure, refusals, text};
 use server::client::{ApiRequest, ApiResponse, Client, missing_in_words};
 
-pub(super) const PATIENCE: Duration = Duration::from_secs(20);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(20);
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
@@ -60,7 +60,7 @@ impl<'a> Session<'a> {
     pub(super) async fn open(options: &'a Options) -> Result<Self, Failure> {
         refusals::needs(Role::Operator, None);
 
-        let client = options.connection.connect(PATIENCE).await?;
+        let client = options.connection.connect(TIMEOUT).await?;
         let calendar = Calendar::new(EpochClock::fetch(&client).await?, options.zone.get().clone());
         let rights = KeyRights::read(&client).await?;
         let session = Session {

@@ -19,7 +19,7 @@ pub(super) use approve::Approve;
 pub(super) use pending::Pending;
 pub(super) use shown::action as decode_action;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 // This has no doc comment, because clap would put it at the top of each command's help.
 #[derive(Debug, Args)]
@@ -37,7 +37,7 @@ struct Connection {
 impl Connection {
     async fn open(&self, needs_key: bool) -> Result<Client, Failure> {
         let nodes = client::addresses(&self.node, self.cluster.as_deref())?;
-        let client = self.credentials.client(nodes.clone(), PATIENCE)?;
+        let client = self.credentials.client(nodes.clone(), TIMEOUT)?;
         if needs_key && client.signer().is_none() {
             return Err(Failure::Usage(refusals::NEEDS_KEY.to_owned()));
         }

@@ -20,7 +20,7 @@ use server::fault_injection::FaultKind;
 use server::fault_injection::wire::FaultReport;
 
 /// How long a node may take to list the injected faults.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
 pub(super) struct Causes {
@@ -73,9 +73,9 @@ impl Causes {
     /// may ask.
     pub(super) async fn ask_for_faults(&mut self, address: &str) {
         if is_loopback(address) {
-            let client = Client::new([address.to_owned()], PATIENCE);
+            let client = Client::new([address.to_owned()], TIMEOUT);
             if let Ok(Ok(Ok(response))) =
-                timeout(PATIENCE, client.request(0, &ApiRequest::get("/api/break"))).await
+                timeout(TIMEOUT, client.request(0, &ApiRequest::get("/api/break"))).await
             {
                 self.faults = response.parse("break").ok();
             }

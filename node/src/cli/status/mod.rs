@@ -39,7 +39,7 @@ const STUCK: Duration = Duration::from_secs(5);
 /// How long to wait for an election, or for a node to notice that a peer is back.
 const REPROBE: Duration = Duration::from_secs(4);
 /// How long a call is retried.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
 /// The pause between two checks of --wait.
@@ -148,7 +148,7 @@ impl Status {
     async fn check(&self) -> Result<Findings, Failure> {
         // A starting `up` may announce its cluster file only after the first check.
         let targets = self.targets().await?;
-        let client = self.credentials.client(targets.callable.clone(), PATIENCE)?;
+        let client = self.credentials.client(targets.callable.clone(), TIMEOUT)?;
         let (mut reports, causes, leadership) = survey(&client, &targets).await?;
         let skews_ms = clocks::skews_ms(&statuses(&reports));
         for status in reports
@@ -191,7 +191,7 @@ impl Status {
         let cluster = cluster_file::for_calls(self.cluster.as_deref())?;
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
         if cluster.is_shipped()
-            && let Some((ids, addresses)) = nodes_beyond(&Client::new(callable.clone(), PATIENCE), &ids).await
+            && let Some((ids, addresses)) = nodes_beyond(&Client::new(callable.clone(), TIMEOUT), &ids).await
         {
             return Ok(Targets::callable(ids, addresses));
         }

@@ -80,10 +80,10 @@ impl AdminOptions {
     }
 
     /// Creates a client, unless all nodes refuse connections.
-    pub(in crate::cli) async fn client(&self, patience: Duration) -> Result<Client, Failure> {
+    pub(in crate::cli) async fn client(&self, timeout: Duration) -> Result<Client, Failure> {
         let nodes = self.nodes()?;
         client::check_listening(&nodes).await?;
-        Ok(Client::new(nodes, patience))
+        Ok(Client::new(nodes, timeout))
     }
 }
 

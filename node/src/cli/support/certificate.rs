@@ -11,7 +11,7 @@ use super::poll::Poll;
 use crate::cli::Failure;
 
 /// How long to wait for the signatures of nodes that work.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// What the newest block lacks according to the node that has applied the most. One that is cut off may not
@@ -31,7 +31,7 @@ pub(in crate::cli) fn has_checked(status: &Status, index: u64) -> bool {
 /// The statuses of the nodes that respond. It gives working nodes a moment to sign a new block, so that they
 /// aren't named as missing.
 pub(in crate::cli) async fn statuses_after_signing(client: &Client) -> Result<Vec<Status>, Failure> {
-    let poll = Poll::new(PAUSE, PATIENCE);
+    let poll = Poll::new(PAUSE, TIMEOUT);
     loop {
         let responses = client.fetch_local_all(&cluster::Status::new()).await?;
         let statuses: Vec<Status> = responses.into_iter().flatten().collect();

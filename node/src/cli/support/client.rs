@@ -38,17 +38,17 @@ pub(in crate::cli) struct Connection {
 
 impl Connection {
     /// A client of the nodes, whether or not they can be reached.
-    pub(in crate::cli) fn client(&self, patience: Duration) -> Result<Client, Failure> {
+    pub(in crate::cli) fn client(&self, timeout: Duration) -> Result<Client, Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
-        self.credentials.client(nodes, patience)
+        self.credentials.client(nodes, timeout)
     }
 
-    /// A client of the nodes, unless all of them refuse connections. `patience` bounds the attempts of each
+    /// A client of the nodes, unless all of them refuse connections. `timeout` bounds the attempts of each
     /// call, and a slow call says what it waits for.
-    pub(in crate::cli) async fn connect(&self, patience: Duration) -> Result<Client, Failure> {
+    pub(in crate::cli) async fn connect(&self, timeout: Duration) -> Result<Client, Failure> {
         let nodes = addresses(&self.node, self.cluster.as_deref())?;
         check_listening(&nodes).await?;
-        self.credentials.client(nodes, patience).map(with_notices)
+        self.credentials.client(nodes, timeout).map(with_notices)
     }
 }
 
@@ -80,8 +80,8 @@ impl Credentials {
 
     /// A client of these nodes with the key or the token, if there is one. Options win over the environment,
     /// and a key over a token.
-    pub(in crate::cli) fn client(&self, nodes: Vec<String>, patience: Duration) -> Result<Client, Failure> {
-        let client = self.identify(Client::new(nodes, patience))?;
+    pub(in crate::cli) fn client(&self, nodes: Vec<String>, timeout: Duration) -> Result<Client, Failure> {
+        let client = self.identify(Client::new(nodes, timeout))?;
         refusals::reword_for(client.signer());
         Ok(client)
     }

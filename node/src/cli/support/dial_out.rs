@@ -21,7 +21,7 @@ use server::base::config::{Cluster, Member, split_scheme};
 /// How many characters of a party's name go into its host names. A DNS label has at most 63.
 const MAX_NAME_CHARS: usize = 40;
 /// How long a node may take to list the members that only dial out. It waits two seconds for their statuses.
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The host of the API of a party's node.
 pub(in crate::cli) fn api_host(party: &str) -> String {
@@ -149,7 +149,7 @@ pub(in crate::cli) async fn ask(
 ) -> BTreeMap<NodeId, Option<Value>> {
     let request = &ApiRequest::of(&cluster::DialOuts::new()).local();
     let asked = positions.into_iter().map(|position| async move {
-        let response = timeout(PATIENCE, client.request(position, request)).await;
+        let response = timeout(TIMEOUT, client.request(position, request)).await;
         response.ok()?.ok()?.ok()?.decode::<Vec<DialOut<Value>>>().ok()
     });
 

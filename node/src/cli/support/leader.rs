@@ -17,7 +17,7 @@ use super::wait_notice::WaitNotice;
 use crate::cli::Failure;
 
 /// How long a command that needs a leader waits for one.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a command that also works without a leader waits for one.
 const ELECTION: Duration = Duration::from_secs(5);
 /// The timeout of one confirmation.
@@ -127,7 +127,7 @@ pub(in crate::cli) async fn confirm(client: &Client, position: usize, before: &S
 
 /// Waits for a confirmed leader, and returns the view of a node that is up to date.
 pub(in crate::cli) async fn wait(client: &Client) -> Result<View, Failure> {
-    require_within(client, PATIENCE).await
+    require_within(client, TIMEOUT).await
 }
 
 /// Like [`wait`], with this time limit.

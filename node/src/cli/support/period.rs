@@ -47,10 +47,10 @@ impl PeriodOptions {
     pub(in crate::cli) async fn resolve_last(
         &mut self,
         connection: &Connection,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<(), Failure> {
         if let Some(at) = self.at.take() {
-            let clock = EpochClock::fetch(&connection.connect(patience).await?).await?;
+            let clock = EpochClock::fetch(&connection.connect(timeout).await?).await?;
             self.from = Some(single_epoch(&at, self.zone.get(), clock)?.first.get().to_string());
             self.to.clone_from(&self.from);
         }
@@ -60,7 +60,7 @@ impl PeriodOptions {
         if edges.is_empty() {
             return Ok(());
         }
-        let last = EpochClock::fetch(&connection.connect(patience).await?)
+        let last = EpochClock::fetch(&connection.connect(timeout).await?)
             .await?
             .last();
         let last = last.ok_or_else(|| Failure::Refused("no epoch has ended yet".to_owned()))?;

@@ -16,7 +16,7 @@ use super::poll::Poll;
 
 const FILE: &str = ".gridseal-up";
 /// How long to try for the lock, which a reader of a stale file holds for a moment.
-const PATIENCE: Duration = Duration::from_millis(200);
+const TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The paths with which `up` runs.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +56,7 @@ impl RunningUp {
             .truncate(false)
             .custom_flags(no_link);
         let file = options.open(&path).ok()?;
-        let poll = Poll::new(PATIENCE / 10, PATIENCE);
+        let poll = Poll::new(TIMEOUT / 10, TIMEOUT);
         while file.try_lock().is_err() {
             if !poll.again().await {
                 return None;

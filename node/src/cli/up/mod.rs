@@ -41,7 +41,7 @@ const PORTS: Duration = Duration::from_secs(7);
 /// The polling interval.
 const PAUSE: Duration = Duration::from_millis(50);
 /// How long the demonstration retries a call, which is longer than any election.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Start every node of the cluster file on this machine, run the demonstration, and keep running.
 ///
@@ -197,7 +197,7 @@ impl Up {
         console: &Console,
     ) -> Result<(), Failure> {
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
-        let client = Client::new(apis, PATIENCE);
+        let client = Client::new(apis, TIMEOUT);
         let ids: Vec<u64> = cluster.nodes.iter().map(|node| node.id).collect();
         let ready = readiness::majority(&client, &ids, self.once).await?;
         let ready: Vec<String> = ready
@@ -212,7 +212,7 @@ impl Up {
                 errln!("{}", as_called(&kept));
             }
         } else {
-            self.rules.compare(&Client::new(ready.clone(), PATIENCE)).await?;
+            self.rules.compare(&Client::new(ready.clone(), TIMEOUT)).await?;
         }
 
         let extends_demo = self.demo || self.demo_epochs.is_some() || self.live;
@@ -313,7 +313,7 @@ impl Up {
         }
 
         let waiting = WaitNotice::new();
-        let client = Client::new(ready, PATIENCE).with_progress(move |what| waiting.on(what));
+        let client = Client::new(ready, TIMEOUT).with_progress(move |what| waiting.on(what));
         demo::run(&client, &self.place.data, self.demo_epochs, self.demo).await
     }
 
@@ -433,8 +433,8 @@ fn lock(data: &Path) -> Result<File, Failure> {
 
 /// Waits until the ports are free, because the nodes of a killed `up` take a moment to exit. On timeout, the
 /// error names the port that is in use.
-async fn wait_for_ports(cluster: &Cluster, patience: Duration) -> Result<(), Failure> {
-    let poll = Poll::new(PAUSE, patience);
+async fn wait_for_ports(cluster: &Cluster, timeout: Duration) -> Result<(), Failure> {
+    let poll = Poll::new(PAUSE, timeout);
     while let Err(failure) = free_ports(cluster) {
         if !poll.again().await {
             return Err(failure);

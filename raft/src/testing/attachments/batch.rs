@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::time::{sleep, timeout};
 
-use super::{Failure, Keep, MemoryDisk, MemoryNetwork, Mover, PATIENCE, archived, leader, payload};
+use super::{Failure, Keep, MemoryDisk, MemoryNetwork, Mover, TIMEOUT, archived, leader, payload};
 use crate::attachments::{Attachment, AttachmentReader, is_draft};
 
 /// More files than are open at once.
@@ -21,7 +21,7 @@ async fn a_power_cut_at_any_step_leaves_no_torn_file_and_loses_none_that_was_rep
             let disk = MemoryDisk::default();
             let store = Mover::new(&disk).attachments;
             disk.fail_at(operation, failure);
-            let is_reported = matches!(timeout(PATIENCE, store.write_all(files())).await, Ok(Ok(_)));
+            let is_reported = matches!(timeout(TIMEOUT, store.write_all(files())).await, Ok(Ok(_)));
             assert_eq!(is_reported, disk.operations() < operation);
 
             for keep in (0..8).map(Keep::Some).chain([Keep::Nothing, Keep::Everything]) {

@@ -35,12 +35,12 @@ impl Member {
 
     /// Saves the checkpoint at `index`, and waits until the log is purged.
     async fn save(&self, replica: &Replica, index: u64) {
-        replica.wait_applied(index, PATIENCE).await.expect("it follows");
+        replica.wait_applied(index, TIMEOUT).await.expect("it follows");
         let (position, capture) = self.captured.lock().pop().expect("a checkpoint");
         replica.save_snapshot(position, capture);
         let mut status = replica.watch_status();
         let purged = status.wait_for(|status| status.purged == Some(index));
-        timeout(PATIENCE, purged).await.expect("purged").expect("alive");
+        timeout(TIMEOUT, purged).await.expect("purged").expect("alive");
     }
 }
 
@@ -138,7 +138,7 @@ async fn group(network: &MemoryNetwork) -> ([Member; 3], Vec<Replica>) {
     let members = [true, false, false].map(|forges| Member::new(MemoryDisk::default(), &certified, forges));
     let mut replicas = vec![leader(&members[0].disk, network, &members[0]).await];
     replicas[0]
-        .wait_applied(1, PATIENCE)
+        .wait_applied(1, TIMEOUT)
         .await
         .expect("its membership is committed");
     for (id, member) in (2..).zip(&members[1..]) {
@@ -155,7 +155,7 @@ async fn group(network: &MemoryNetwork) -> ([Member; 3], Vec<Replica>) {
     for n in 0..20 {
         let index = replicas[0].propose(vec![payload(n)]).await.expect("it leads")[0];
         for replica in &replicas {
-            replica.wait_applied(index, PATIENCE).await.expect("it follows");
+            replica.wait_applied(index, TIMEOUT).await.expect("it follows");
         }
     }
     (members, replicas)
@@ -226,7 +226,7 @@ async fn a_forged_snapshot_changes_nothing_and_another_member_supplies_a_valid_o
         .propose(vec![payload(40)])
         .await
         .expect("it still leads")[0];
-    back.wait_applied(last, PATIENCE)
+    back.wait_applied(last, TIMEOUT)
         .await
         .expect("it follows the log again");
     let expected = forger.mover.payloads().await.expect("undamaged");

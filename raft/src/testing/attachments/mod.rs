@@ -21,7 +21,7 @@ use crate::attachments::{Attachment, AttachmentReader, Attachments, Requester};
 use crate::state_machine::{Capture, Committed, Payload, RestoreError, StateMachine};
 use crate::{Config, FatalError, FatalErrorKind, NoService, PeerAddr, Replica, Role, StartError};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The number of payloads per file.
 const MOVED: usize = 8;
 
@@ -175,7 +175,7 @@ async fn leader(
     replica.initialize(members).await.expect("a member");
     let mut status = replica.watch_status();
     let leading = status.wait_for(|status| status.role == Role::Leader);
-    timeout(PATIENCE, leading).await.expect("elected").expect("alive");
+    timeout(TIMEOUT, leading).await.expect("elected").expect("alive");
     replica
 }
 
@@ -205,7 +205,7 @@ async fn a_restarted_node_and_a_new_member_have_all_attachments_of_the_snapshot(
     let machine = Mover::new(&disk);
     let replica = leader(&disk, &network, &machine).await;
     write(&replica, 0..40).await;
-    replica.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    replica.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     assert!(machine.files().len() >= 4, "{:?}", machine.files());
     replica.shutdown().await.expect("no fault");
 
@@ -217,7 +217,7 @@ async fn a_restarted_node_and_a_new_member_have_all_attachments_of_the_snapshot(
     assert_eq!(machine.payloads().await.expect("undamaged"), expected);
 
     let (other_disk, other, joined, index) = join(&replica, &network).await;
-    joined.wait_applied(index, PATIENCE).await.expect("it catches up");
+    joined.wait_applied(index, TIMEOUT).await.expect("it catches up");
     assert_eq!(other.payloads().await.expect("undamaged"), expected);
     assert_eq!(archived(&other_disk), other.attached(), "no more than needed");
     // The new member also keeps the attachments across a power cut.
@@ -239,18 +239,18 @@ async fn an_entry_is_not_reported_applied_while_its_file_is_loading() {
     let replica = leader(&disk, &network, &machine).await;
     write(&replica, 0..10).await;
     let last = replica.propose(vec![payload(10)]).await.expect("it leads")[0];
-    replica.wait_applied(last, PATIENCE).await.expect("alive");
+    replica.wait_applied(last, TIMEOUT).await.expect("alive");
     disk.hold(Some("archive"));
     machine.needs.store(true, Ordering::Relaxed);
     let proposer = replica.clone();
     tokio::spawn(async move { write(&proposer, 11..12).await });
     assert_eq!(
-        replica.wait_applied(last + 1, PATIENCE).await,
+        replica.wait_applied(last + 1, TIMEOUT).await,
         Err(crate::WaitError::Deadline)
     );
     assert!(!machine.needs.load(Ordering::Relaxed), "loading has begun");
     disk.hold(None);
-    replica.wait_applied(last + 1, PATIENCE).await.expect("alive");
+    replica.wait_applied(last + 1, TIMEOUT).await.expect("alive");
     assert_eq!(machine.state.lock().open.last(), Some(&payload(11)));
 }
 
@@ -261,7 +261,7 @@ async fn any_disk_error_while_a_file_is_written_stops_the_replica() {
         let machine = Mover::new(&disk);
         let replica = leader(&disk, &network, &machine).await;
         // Wait until the log is idle, so that the injected error hits the attachment's write.
-        tokio::time::sleep(PATIENCE).await;
+        tokio::time::sleep(TIMEOUT).await;
         let at = disk.operations() + operation;
         disk.fail_at(at, Failure::Error);
         let file = Attachment::of("one.payloads".into(), &payload(1));
@@ -290,11 +290,11 @@ async fn attachments_are_deleted_once_neither_the_state_nor_the_newest_snapshot_
     // The state machine drops its references during the snapshot. The snapshot still refers to the files, so
     // they stay.
     machine.forgets.store(true, Ordering::Relaxed);
-    replica.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    replica.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     machine.forgets.store(false, Ordering::Relaxed);
     assert_eq!((machine.files(), archived(&disk)), (Vec::new(), old));
     write(&replica, 20..40).await;
-    replica.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    replica.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     assert_eq!(archived(&disk), machine.attached());
     assert!(!machine.attached().is_empty());
     replica.shutdown().await.expect("no fault");
@@ -356,7 +356,7 @@ async fn saved(entries: u64) -> (MemoryDisk, Vec<Attachment>) {
     let machine = Mover::new(&disk);
     let replica = leader(&disk, &network, &machine).await;
     write(&replica, 0..entries).await;
-    replica.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    replica.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     replica.shutdown().await.expect("no fault");
     (disk, machine.files())
 }
@@ -416,7 +416,7 @@ fn snapshots(disk: &MemoryDisk) -> Vec<String> {
 
 async fn fault(replica: &Replica) -> FatalError {
     let mut fault = replica.fault();
-    let seen = timeout(PATIENCE, fault.wait_for(Option::is_some)).await;
+    let seen = timeout(TIMEOUT, fault.wait_for(Option::is_some)).await;
     let seen = seen.expect("it stops").expect("alive").clone();
     seen.expect("a fault")
 }
@@ -427,7 +427,7 @@ async fn a_corrupt_snapshot_stops_its_sender_and_not_its_receiver() {
     let machine = Mover::new(&disk);
     let replica = leader(&disk, &network, &machine).await;
     write(&replica, 0..20).await;
-    replica.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    replica.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     let [path] = &snapshots(&disk)[..] else {
         panic!("one snapshot: {:?}", disk.paths());
     };
@@ -444,7 +444,7 @@ async fn a_corrupt_snapshot_stops_its_sender_and_not_its_receiver() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(PATIENCE, removed).await.expect("it is of no use");
+    timeout(TIMEOUT, removed).await.expect("it is of no use");
     joined.shutdown().await.expect("no fault");
 }
 
@@ -455,15 +455,15 @@ async fn a_received_snapshot_that_fails_to_restore_does_not_replace_the_previous
     let replica = leader(&disk, &network, &machine).await;
     write(&replica, 0..3).await;
     let (own_disk, _machine, joined, index) = join(&replica, &network).await;
-    joined.wait_applied(index, PATIENCE).await.expect("it catches up");
-    joined.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    joined.wait_applied(index, TIMEOUT).await.expect("it catches up");
+    joined.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     let own = snapshots(&own_disk);
     joined.shutdown().await.expect("no fault");
     write(&replica, 3..6).await;
-    let covered = replica.trigger_snapshot(PATIENCE).await.expect("a good disk");
+    let covered = replica.trigger_snapshot(TIMEOUT).await.expect("a good disk");
     let mut status = replica.watch_status();
     let purged = status.wait_for(|status| status.purged >= covered);
-    timeout(PATIENCE, purged)
+    timeout(TIMEOUT, purged)
         .await
         .expect("only a snapshot has it")
         .expect("alive");
@@ -485,7 +485,7 @@ async fn a_received_snapshot_that_fails_to_restore_does_not_replace_the_previous
         .await
         .expect("its own is good");
     let last = replica.status().last_log.expect("entries");
-    joined.wait_applied(last, PATIENCE).await.expect("it catches up");
+    joined.wait_applied(last, TIMEOUT).await.expect("it catches up");
     assert_eq!(healed.payloads().await.expect("undamaged").len(), 6);
     joined.shutdown().await.expect("no fault");
     replica.shutdown().await.expect("no fault");
@@ -543,7 +543,7 @@ async fn a_member_that_crashes_while_receiving_a_snapshot_gets_it_again() {
         let joined = start(2, &left, &network, &Mover::new(&left))
             .await
             .expect("a crash harms nothing");
-        let caught_up = joined.wait_applied(index, PATIENCE).await;
+        let caught_up = joined.wait_applied(index, TIMEOUT).await;
         assert_eq!(caught_up, Ok(()), "a crash at operation {at}");
         joined.shutdown().await.expect("no fault");
         replica.shutdown().await.expect("no fault");
@@ -590,15 +590,11 @@ async fn a_disk_that_fails_or_a_crash_at_any_moment_loses_nothing_acknowledged()
         disk.fail_at(at, failure);
         let mut acknowledged = 0;
         for n in 0..30 {
-            match timeout(PATIENCE, replica.propose(vec![payload(n)])).await {
+            match timeout(TIMEOUT, replica.propose(vec![payload(n)])).await {
                 Ok(Ok(_)) => acknowledged = n + 1,
                 _ => break,
             }
-            if n % 7 == 6
-                && timeout(PATIENCE, replica.trigger_snapshot(PATIENCE))
-                    .await
-                    .is_err()
-            {
+            if n % 7 == 6 && timeout(TIMEOUT, replica.trigger_snapshot(TIMEOUT)).await.is_err() {
                 break;
             }
         }

@@ -9,7 +9,7 @@ async fn pair() -> ([MemoryDisk; 2], Vec<Attachment>, Mover, [Replica; 2]) {
     let network = MemoryNetwork::default();
     let replica = leader(&disk, &network, &Mover::new(&disk)).await;
     let (other_disk, machine, joined, index) = join(&replica, &network).await;
-    joined.wait_applied(index, PATIENCE).await.expect("it catches up");
+    joined.wait_applied(index, TIMEOUT).await.expect("it catches up");
     ([disk, other_disk], files, machine, [replica, joined])
 }
 
@@ -20,7 +20,7 @@ async fn wait_for_one_repair(attachments: &Attachments) {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    timeout(PATIENCE, repaired).await.expect("another member has it");
+    timeout(TIMEOUT, repaired).await.expect("another member has it");
 }
 
 #[tokio::test(start_paused = true)]
@@ -30,7 +30,7 @@ async fn a_corrupt_or_missing_attachment_is_fetched_from_another_member() {
     let machine = Mover::new(&disk);
     let replica = leader(&disk, &network, &machine).await;
     let (other_disk, _machine, joined, index) = join(&replica, &network).await;
-    joined.wait_applied(index, PATIENCE).await.expect("it catches up");
+    joined.wait_applied(index, TIMEOUT).await.expect("it catches up");
     joined.shutdown().await.expect("no fault");
 
     let expected: Vec<Bytes> = (0..20).map(payload).collect();
@@ -113,7 +113,7 @@ async fn a_corrupt_attachment_is_repaired_during_the_replay_at_startup() {
     let (disk, _machine, joined, index) = join(&replica, &network).await;
     write(&replica, 20..22).await;
     joined
-        .wait_applied(index + 2, PATIENCE)
+        .wait_applied(index + 2, TIMEOUT)
         .await
         .expect("it catches up");
     joined.shutdown().await.expect("no fault");
@@ -121,7 +121,7 @@ async fn a_corrupt_attachment_is_repaired_during_the_replay_at_startup() {
     disk.with(&format!("archive/{}", files[0].name), |bytes| bytes[7] ^= 1);
     let machine = Mover::new(&disk);
     machine.needs.store(true, Ordering::Relaxed);
-    let started = timeout(PATIENCE, start(2, &disk, &network, &machine)).await;
+    let started = timeout(TIMEOUT, start(2, &disk, &network, &machine)).await;
     let started = started.expect("another member gives it").expect("it starts");
     assert!(
         !machine.needs.load(Ordering::Relaxed),

@@ -142,7 +142,7 @@ impl Run<'_> {
         };
         let settings = ClusterSettings {
             rules: case.rules,
-            extra_patience: Duration::from_millis(2 * case.grace_ms()),
+            extra_timeout: Duration::from_millis(2 * case.grace_ms()),
             trade: self.trade.clone(),
             is_real: true,
         };

@@ -31,9 +31,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// Why a program takes no further part.
 pub(super) enum Ending {
     Exited(ExitStatus),
-    /// It let no virtual time pass for its patience, in which it made `calls` requests that take none.
+    /// It let no virtual time pass for its stall timeout, in which it made `calls` requests that take none.
     Stalled {
-        patience_ms: u64,
+        stall_timeout_ms: u64,
         calls: u64,
     },
     TooMuchOutput,
@@ -71,15 +71,15 @@ impl fmt::Display for Ending {
                 Some(code) => write!(f, "exited with code {code}"),
                 None => write!(f, "was ended by {status}"),
             },
-            Ending::Stalled { patience_ms, calls } => {
+            Ending::Stalled { stall_timeout_ms, calls } => {
                 let did = match calls {
                     0 => "neither sent a request nor ended",
                     _ => "sent only requests that take no virtual time",
                 };
-                let patience = duration(*patience_ms);
+                let stall_timeout = duration(*stall_timeout_ms);
                 write!(
                     f,
-                    "{did} for {patience} of real time; wait with POST /sim/sleep, or raise its `patience`"
+                    "{did} for {stall_timeout} of real time; wait with POST /sim/sleep, or raise its `patience`"
                 )
             }
             Ending::TooMuchOutput => {
@@ -256,7 +256,7 @@ impl Running {
     fn run_until_blocked(&mut self, now_ms: u64) -> io::Result<Option<Ending>> {
         // Outside a simulated runtime this is real time.
         let resumed = tokio::time::Instant::now();
-        let patience_ms = self.spec.patience_ms;
+        let stall_timeout_ms = self.spec.stall_timeout_ms;
         let mut calls = 0;
         loop {
             let call = self.loopback.wait(POLL_INTERVAL);
@@ -275,8 +275,11 @@ impl Running {
                     return Ok(None);
                 }
             }
-            if resumed.elapsed() > Duration::from_millis(patience_ms) {
-                return Ok(Some(Ending::Stalled { patience_ms, calls }));
+            if resumed.elapsed() > Duration::from_millis(stall_timeout_ms) {
+                return Ok(Some(Ending::Stalled {
+                    stall_timeout_ms,
+                    calls,
+                }));
             }
         }
     }

@@ -44,7 +44,7 @@ pub(super) struct Client {
     /// The only node that this client uses until the faults end, if it is a stand-in or a probe.
     pub(super) home: Option<u64>,
     /// Added to the final checks' deadlines, in a cluster with long election timeouts.
-    pub(super) extra_patience: Duration,
+    pub(super) extra_timeout: Duration,
     pub(super) community: Arc<Community>,
     pub(super) history: Arc<Mutex<History>>,
     pub(super) services: Arc<Mutex<Services>>,

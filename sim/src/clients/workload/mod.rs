@@ -157,7 +157,7 @@ pub(crate) struct ClusterSettings {
     pub(crate) rules: Option<u32>,
     /// How much longer than usual the final checks wait for a leader. The usual time suffices for
     /// `network = "wan"`.
-    pub(crate) extra_patience: Duration,
+    pub(crate) extra_timeout: Duration,
     /// The scenario's own trade, whose clients replace all others.
     pub(crate) trade: Option<OwnTrade>,
     /// Whether a scenario runs on real processes, whose keys don't follow from the seed and whose disks no
@@ -169,7 +169,7 @@ impl ClusterSettings {
     fn of(options: &Options) -> Self {
         ClusterSettings {
             rules: options.mix.split_rules().1,
-            extra_patience: Duration::ZERO,
+            extra_timeout: Duration::ZERO,
             trade: None,
             is_real: false,
         }
@@ -350,7 +350,7 @@ impl Workload {
             avoids_damaged: false,
             lacks_certificates: false,
             home: None,
-            extra_patience: self.settings.extra_patience,
+            extra_timeout: self.settings.extra_timeout,
             community: Arc::clone(&self.community),
             history: Arc::clone(&self.history),
             services: Arc::clone(&self.services),

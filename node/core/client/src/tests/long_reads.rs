@@ -106,10 +106,10 @@ async fn any_other_read_keeps_its_short_timeout() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_bill_ends_at_its_timeout_or_at_a_longer_patience() {
-    for (timeout, patience) in [(40, 20), (1, 40)] {
+async fn a_bill_ends_at_its_timeout_or_at_a_longer_call_timeout() {
+    for (timeout, call_timeout) in [(40, 20), (1, 40)] {
         let (address, requests) = working(NEVER).await;
-        let client = Client::new([address], seconds(patience)).with_bill_timeout(seconds(timeout));
+        let client = Client::new([address], seconds(call_timeout)).with_bill_timeout(seconds(timeout));
 
         let ended = call(&client, "balancing.bill").await;
         assert!(
@@ -132,7 +132,7 @@ async fn a_frozen_node_without_an_alternative_is_left_as_for_any_other_request()
 }
 
 #[tokio::test(start_paused = true)]
-async fn another_node_takes_over_even_after_more_work_than_the_patience() {
+async fn another_node_takes_over_even_after_more_work_than_the_call_timeout() {
     for (response, frozen, left_at) in [
         (DROP, 10..NEVER, 11),
         (DROP, 25..NEVER, 28),
@@ -150,7 +150,7 @@ async fn another_node_takes_over_even_after_more_work_than_the_patience() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_a_busy_node_is_asked_again_beyond_the_patience() {
+async fn only_a_busy_node_is_asked_again_beyond_the_call_timeout() {
     for (response, end) in [
         (refusal(429, "busy"), 40),
         (refusal(503, "no_leader"), 20),

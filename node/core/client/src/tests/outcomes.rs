@@ -17,10 +17,10 @@ fn signing(client: Client) -> Client {
 }
 
 /// The results of an unsigned and of a signed write whose attempts get these responses.
-async fn outcomes(responses: &[String], patience: Duration) -> [Result<ApiResponse, Error>; 2] {
-    let unsigned = Client::new([scripted(responses.to_vec()).await.0], patience);
+async fn outcomes(responses: &[String], call_timeout: Duration) -> [Result<ApiResponse, Error>; 2] {
+    let unsigned = Client::new([scripted(responses.to_vec()).await.0], call_timeout);
     let (node, _) = scripted([&[genesis(1)], responses].concat()).await;
-    let signed = signing(Client::new([node], patience));
+    let signed = signing(Client::new([node], call_timeout));
     [unsigned.call(0, &write()).await, signed.call(0, &write()).await]
 }
 
@@ -34,7 +34,7 @@ async fn a_proxys_refusal_after_a_lost_response_is_retried() {
         refusal(504, "outcome_unknown"),
     ] {
         let responses = [lost, page("404 No"), json_error.clone(), reply("200 OK", "{}")];
-        for outcome in outcomes(&responses, PATIENCE).await {
+        for outcome in outcomes(&responses, TIMEOUT).await {
             assert_eq!(outcome.expect("an answer").body, json!({}));
         }
     }
@@ -78,7 +78,7 @@ async fn a_read_may_return_text_even_if_it_has_an_idempotency_key() {
 async fn a_refused_connection_leaves_no_doubt() {
     let (down, _socket) = closed_port();
     let (low, _) = serving(refusal(507, "low_resources")).await;
-    let answer = Client::new([down.clone(), low], PATIENCE).call(0, &write()).await;
+    let answer = Client::new([down.clone(), low], TIMEOUT).call(0, &write()).await;
     assert_eq!(answer.expect("a refusal").code(), "low_resources");
     let alone = Client::new([down], Duration::ZERO).call(0, &write()).await;
     assert!(
@@ -92,7 +92,7 @@ async fn an_abandoned_tls_handshake_leaves_no_doubt() {
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let silent_address = format!("https://{}", silent.local_addr().expect("bound"));
     let (low, _) = serving(refusal(507, "low_resources")).await;
-    let answer = Client::new([silent_address, low], PATIENCE)
+    let answer = Client::new([silent_address, low], TIMEOUT)
         .call(0, &write())
         .await;
     assert_eq!(answer.expect("a refusal").code(), "low_resources");
@@ -107,11 +107,11 @@ async fn a_nodes_temporary_refusals_and_a_lost_read_before_signing_leave_no_doub
         refusal(429, "busy"),
         low.clone(),
     ];
-    for outcome in outcomes(&responses, PATIENCE).await {
+    for outcome in outcomes(&responses, TIMEOUT).await {
         assert_eq!(outcome.expect("a refusal").status, 507);
     }
     let (node, _) = scripted(vec![DROP, page("502 Bad"), genesis(1), low]).await;
-    let answer = signing(Client::new([node], PATIENCE)).call(0, &write()).await;
+    let answer = signing(Client::new([node], TIMEOUT)).call(0, &write()).await;
     assert_eq!(answer.expect("a refusal").status, 507);
 }
 
@@ -125,11 +125,11 @@ async fn after_a_lost_response_only_a_deduplicated_refusal_is_final() {
         (403, "unsigned_refused"),
         (404, "unknown_action"),
     ] {
-        for outcome in outcomes(&[DROP, refusal(status, code)], PATIENCE).await {
+        for outcome in outcomes(&[DROP, refusal(status, code)], TIMEOUT).await {
             assert_unknown(outcome, code);
         }
     }
-    for outcome in outcomes(&[DROP, refusal(409, "already_sealed")], PATIENCE).await {
+    for outcome in outcomes(&[DROP, refusal(409, "already_sealed")], TIMEOUT).await {
         assert_eq!(outcome.expect("a refusal").code(), "already_sealed");
     }
 }
@@ -140,7 +140,7 @@ async fn a_node_of_another_cluster_does_not_hide_a_lost_response() {
         scripted(vec![genesis(1), DROP]).await.0,
         serving(genesis(2)).await.0,
     ];
-    let client = signing(Client::new(nodes, PATIENCE));
+    let client = signing(Client::new(nodes, TIMEOUT));
     assert_unknown(client.call(0, &write()).await, "belongs to cluster");
 }
 
@@ -148,7 +148,7 @@ async fn a_node_of_another_cluster_does_not_hide_a_lost_response() {
 async fn a_write_without_a_key_gets_one_for_its_retries() {
     for action in ["balancing.addSettlement", "/api/balancing/addSettlement"] {
         let (node, mut requests) = scripted(vec![DROP, reply("200 OK", "{}")]).await;
-        let client = Client::new([node], PATIENCE);
+        let client = Client::new([node], TIMEOUT);
         client
             .call(0, &ApiRequest::new(action, &json!({})))
             .await
@@ -161,7 +161,7 @@ async fn a_write_without_a_key_gets_one_for_its_retries() {
 #[tokio::test]
 async fn a_single_attempt_with_an_unknown_outcome_is_not_a_refusal() {
     for response in [refusal(504, "outcome_unknown"), page("503 Down")] {
-        let client = Client::new([serving(response).await.0], PATIENCE);
+        let client = Client::new([serving(response).await.0], TIMEOUT);
         let answer = client
             .request(0, &write())
             .await
@@ -176,7 +176,7 @@ async fn retry_after_on_a_503_delays_only_the_node_that_sent_it() {
     let done = reply("200 OK", "{}");
     let (proxy, _) = scripted(vec![page("503 Down\r\nretry-after: 1"), done.clone()]).await;
     let began = Instant::now();
-    Client::new([proxy], PATIENCE)
+    Client::new([proxy], TIMEOUT)
         .call(0, &write())
         .await
         .expect("an answer");
@@ -184,7 +184,7 @@ async fn retry_after_on_a_503_delays_only_the_node_that_sent_it() {
 
     let (removed, requests) = serving(reply("503 Down\r\nretry-after: 3600", "{}")).await;
     let (other, _) = scripted(vec![DROP, DROP, done]).await;
-    Client::new([removed, other], PATIENCE)
+    Client::new([removed, other], TIMEOUT)
         .call(0, &write())
         .await
         .expect("an answer");
@@ -197,7 +197,7 @@ async fn a_redirect_names_its_target() {
     let redirect = page(&format!("302 Found\r\nLocation: {TARGET}"));
     let stream = StreamClient::connect(&serving(redirect.clone()).await.0).await;
     assert!(stream.is_err_and(|error| error.to_string().contains(TARGET)));
-    for outcome in outcomes(&[redirect], PATIENCE).await {
+    for outcome in outcomes(&[redirect], TIMEOUT).await {
         let result = outcome.expect("a response").ok("write");
         assert!(
             matches!(&result, Err(Error::Refused(why)) if why.contains(TARGET)),
@@ -229,7 +229,7 @@ async fn a_call_that_gives_up_has_a_nodes_explanation_although_another_node_is_s
 #[tokio::test]
 async fn an_idempotency_key_need_not_be_ascii() {
     let (node, mut requests) = serving(reply("200 OK", "{}")).await;
-    let client = Client::new([node], PATIENCE);
+    let client = Client::new([node], TIMEOUT);
     let request = ApiRequest::once("asset.upsert", &json!({"assetId": "roof"}), "März");
 
     client.call(0, &request).await.expect("an answer");

@@ -168,7 +168,7 @@ async fn a_proxy_error_is_an_unknown_outcome_and_is_retried_with_the_same_key() 
 async fn a_silent_node_is_abandoned_and_then_tried_last() {
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let (node, _) = serving(reply("200 OK", "{}")).await;
-    // Without patience, each call makes one attempt.
+    // With a call timeout of 0, each call makes one attempt.
     let client = Client::new(
         [silent.local_addr().expect("bound").to_string(), node.clone()],
         Duration::ZERO,
@@ -193,7 +193,7 @@ async fn a_cut_off_node_that_holds_requests_is_abandoned_and_then_tried_last() {
     })
     .await;
     let (node, _) = serving(reply("200 OK", "{}")).await;
-    // Without patience, each call makes one attempt.
+    // With a call timeout of 0, each call makes one attempt.
     let client = Client::new([cut_off, node.clone()], Duration::ZERO);
     let request = ApiRequest::once("a.b", &json!({}), "k");
     let first = client

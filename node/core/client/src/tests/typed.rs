@@ -6,7 +6,7 @@ use protocol::request::balancing::IsSealed;
 use super::*;
 
 async fn client(response: String) -> Client {
-    Client::new([serving(response).await.0], PATIENCE)
+    Client::new([serving(response).await.0], TIMEOUT)
 }
 
 #[tokio::test]
@@ -42,7 +42,7 @@ async fn an_unexpected_body_is_an_error_that_names_the_field() {
 async fn each_node_has_its_own_result() {
     let (node, mut requests) = serving(reply("200 OK", "true")).await;
     let (down, _socket) = closed_port();
-    let client = Client::new([node, down, serving(refusal(503, "alarm")).await.0], PATIENCE);
+    let client = Client::new([node, down, serving(refusal(503, "alarm")).await.0], TIMEOUT);
     let results = client
         .fetch_local_all(&IsSealed::new("roof", 7))
         .await

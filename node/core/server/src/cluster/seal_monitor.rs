@@ -13,7 +13,7 @@ use crate::gateway::Gateway;
 /// The interval between checks.
 const EVERY: Duration = Duration::from_secs(2);
 /// How long the oldest due epoch may go without a new seal.
-const PATIENCE: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A due epoch and its newest block. The block tells an epoch that late values keep reopening from one that
 /// nobody seals.
@@ -65,7 +65,7 @@ impl Watch {
         let unchanged = self.0.filter(|(watched, _)| waiting.contains(watched));
         self.0 = unchanged.or_else(|| Some((*waiting.iter().min()?, now)));
         let ((epoch, _), since) = self.0?;
-        (now >= since + PATIENCE).then_some(epoch)
+        (now >= since + STALL_TIMEOUT).then_some(epoch)
     }
 }
 
@@ -101,7 +101,7 @@ mod tests {
             (&[(old, 8), (new, 9)], Some(new), "late values don't hide it"),
             (&[], None, "everything is sealed"),
         ] {
-            now += PATIENCE;
+            now += STALL_TIMEOUT;
             assert_eq!(watch.overdue(waiting, now), expected, "{why}");
         }
     }

@@ -14,12 +14,12 @@ use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::status;
 
 /// The timeout for a requested snapshot.
-const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a requested snapshot waits while no block gets its certificate. Clients wait longer than this for
 /// the response.
-const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(11);
+const CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(11);
 /// How long a repair may take before the client has to ask again. The transfer goes on meanwhile.
-const REPAIR_PATIENCE: Duration = Duration::from_secs(10);
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The commands received, until they expire.
 #[derive(Debug, Default)]
@@ -73,7 +73,7 @@ pub(super) async fn execute(
 }
 
 async fn repair(replica: &Replica, file: Digest) -> Result<(), AdminError> {
-    match tokio::time::timeout(REPAIR_PATIENCE, replica.repair_attachment(file.0)).await {
+    match tokio::time::timeout(REPAIR_TIMEOUT, replica.repair_attachment(file.0)).await {
         Ok(repaired) => repaired.map_err(|error| AdminError::Impossible(error.to_string())),
         Err(_) => Err(AdminError::Unknown("the file is still being fetched".to_owned())),
     }
@@ -87,7 +87,7 @@ async fn snapshot(
 ) -> Result<Option<u64>, AdminError> {
     let covered = tokio::select! {
         biased;
-        covered = replica.trigger_snapshot(SNAPSHOT_PATIENCE) => covered.map_err(snapshot_error)?,
+        covered = replica.trigger_snapshot(SNAPSHOT_TIMEOUT) => covered.map_err(snapshot_error)?,
         why = checkpoints.stalled() => return Err(AdminError::Unknown(format!("the snapshot is still waiting: {why}"))),
         why = stalled_certificate(ledger) => return Err(AdminError::Unknown(format!("the snapshot is still waiting, because {why}"))),
     };
@@ -122,7 +122,7 @@ async fn stalled_certificate(ledger: &RwLock<Ledger>) -> AwaitedCertificate {
             Some(_) => stalled_at = Some(certified),
             None => stalled_at = None,
         }
-        tokio::time::sleep(CERTIFICATE_PATIENCE).await;
+        tokio::time::sleep(CERTIFICATE_TIMEOUT).await;
     }
 }
 

@@ -31,10 +31,10 @@ use crate::runtime::events::Events;
 use crate::runtime::status::LedgerStatus;
 
 /// The maximum time that a client waits for this node to sign a block.
-const SIGNATURE_PATIENCE: Duration = Duration::from_secs(1);
+const SIGNATURE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum time that a proof request waits for the other nodes' signatures.
-const CERTIFICATE_PATIENCE: Duration = Duration::from_secs(5);
+const CERTIFICATE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Gateway {
     /// Whether this node is set to seal automatically, and its gateway key is missing or revoked.
@@ -292,7 +292,7 @@ impl Backend for Gateway {
                 biased;
                 _ = alarmed.wait_for(|raised| *raised) => {}
                 _ = signed.wait_for(|own| own.is_some_and(|own| own.last() >= index)) => {}
-                () = tokio::time::sleep(SIGNATURE_PATIENCE) => {}
+                () = tokio::time::sleep(SIGNATURE_TIMEOUT) => {}
             }
             self.has_signed(index)
         })
@@ -316,7 +316,7 @@ impl Backend for Gateway {
 
     fn certified(&self, index: u64) -> BoxFuture<'_, bool> {
         Box::pin(async move {
-            let deadline = Instant::now() + CERTIFICATE_PATIENCE;
+            let deadline = Instant::now() + CERTIFICATE_TIMEOUT;
             loop {
                 let applied = {
                     let ledger = self.query();

@@ -28,7 +28,7 @@ use crate::bill::{Caveats, Period, Proof, Query, Reason, Signed, TooLarge, confi
 
 /// The maximum time that a voter spends on a confirmation. A bill's size is limited, so only a node that
 /// hangs needs this long.
-const PATIENCE: Duration = Duration::from_secs(3600);
+const TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// How long a voter waits for its turn and for the bill's entries. It isn't told when a bill is abandoned, so
 /// this bounds its backlog.
@@ -98,7 +98,7 @@ impl Gateway {
 
         // Each confirmation costs its voter as much as the bill, so only a quorum is asked at first.
         let (first, others) = self.split_voters(&voters);
-        let ask = |node: NodeId| self.ask_one(node, request.clone(), PATIENCE);
+        let ask = |node: NodeId| self.ask_one(node, request.clone(), TIMEOUT);
         let mut asked: FuturesUnordered<_> = first.into_iter().map(ask).collect();
 
         // The voters work while this node does. If it has no proof, their answers are not awaited.
@@ -252,11 +252,11 @@ impl Gateway {
         &self,
         nodes: &[NodeId],
         request: &Request,
-        patience: Duration,
+        timeout: Duration,
         give_up: impl Future,
     ) -> Vec<(NodeId, Signature)> {
         let request = &peer_protocol::encode(request);
-        let ask = |&node: &NodeId| self.ask_one(node, request.clone(), patience);
+        let ask = |&node: &NodeId| self.ask_one(node, request.clone(), timeout);
         let asked: FuturesUnordered<_> = nodes.iter().map(ask).collect();
         let answers: Vec<_> = asked.take_until(give_up).collect().await;
 
@@ -265,8 +265,8 @@ impl Gateway {
         answers
     }
 
-    async fn ask_one(&self, node: NodeId, request: Bytes, patience: Duration) -> Option<(NodeId, Signature)> {
-        let answer = self.replica().call(node, request, patience).await.ok()?;
+    async fn ask_one(&self, node: NodeId, request: Bytes, timeout: Duration) -> Option<(NodeId, Signature)> {
+        let answer = self.replica().call(node, request, timeout).await.ok()?;
         match peer_protocol::decode(&answer)? {
             Response::BillConfirmed(signature) => Some((node, signature)),
             _ => None,
@@ -282,7 +282,7 @@ impl Gateway {
     pub(super) async fn confirm_bill(self, query: Query, caveats: Caveats) -> Option<Signature> {
         // Spawn a task, so that the peer's other requests aren't blocked. Dropping the `JoinSet` cancels it.
         let mut task = JoinSet::new();
-        task.spawn(timeout(PATIENCE, async move {
+        task.spawn(timeout(TIMEOUT, async move {
             let deadline = Instant::now() + VOTER_QUEUE;
             self.replica().wait_applied(query.entry, VOTER_QUEUE).await.ok()?;
             let turn = timeout_at(deadline, self.inner.peers.confirming.acquire());

@@ -23,7 +23,7 @@ use crate::backend::Backend as _;
 use crate::community::{self, Computed, Finished, Job, Jobs, Progress, Query, RunError, RunStatus};
 
 /// How long a voter works on a run at most.
-const PATIENCE: Duration = Duration::from_secs(3600);
+const TIMEOUT: Duration = Duration::from_secs(3600);
 /// A voter is awaited for three times as long as the run took here, and this much more. It also has this long
 /// to catch up.
 const GRACE: Duration = Duration::from_secs(10);
@@ -90,7 +90,7 @@ impl Gateway {
         };
         let theirs = async {
             if job.is_final && looks_signable.await.is_ok() {
-                self.ask(&first, &request, PATIENCE, give_up).await
+                self.ask(&first, &request, TIMEOUT, give_up).await
             } else {
                 Vec::new()
             }
@@ -105,7 +105,7 @@ impl Gateway {
             answers.push((self.replica().status().id, self.sign(&message)));
             if quorum(&voters, &message, &answers).is_none() {
                 let give_up = sleep(3 * took + GRACE);
-                answers.extend(self.ask(&others, &request, PATIENCE, give_up).await);
+                answers.extend(self.ask(&others, &request, TIMEOUT, give_up).await);
             }
             signatures = quorum(&voters, &message, &answers);
         }
@@ -146,7 +146,7 @@ impl Gateway {
     pub(super) async fn confirm_run(self, query: Query) -> Option<Signature> {
         // Spawn a task, so that the peer's other requests aren't blocked. Dropping the `JoinSet` cancels it.
         let mut task = JoinSet::new();
-        task.spawn(timeout(PATIENCE, async move {
+        task.spawn(timeout(TIMEOUT, async move {
             self.replica().wait_applied(query.entry, GRACE).await.ok()?;
             let _turn = self.inner.peers.runs.for_peers.lock().await;
 

@@ -334,13 +334,13 @@ mod tests {
         assert_eq!((first, count), (45, 3));
     }
 
-    const PATIENCE: Duration = Duration::from_secs(60);
+    const TIMEOUT: Duration = Duration::from_secs(60);
 
     fn waiting(settlements: usize) -> (Waiting, oneshot::Receiver<Result<Receipt, RequestError>>) {
         let (answer, outcome) = oneshot::channel();
         let waiting = Waiting {
             action: settle(vec![settlement("a"); settlements]),
-            deadline: Instant::now() + PATIENCE,
+            deadline: Instant::now() + TIMEOUT,
             answer,
         };
         (waiting, outcome)
@@ -387,7 +387,7 @@ mod tests {
         };
         let (outcomes, sent_for) = push();
         assert_eq!(sent_for, [true, true, false]);
-        let late = Instant::now() + PATIENCE;
+        let late = Instant::now() + TIMEOUT;
         for _ in 0..IN_FLIGHT {
             assert!(coalescer.take(&None, late).is_none());
         }

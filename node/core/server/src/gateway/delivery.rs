@@ -141,7 +141,7 @@ impl Gateway {
 
         // The leader's check may take longer than an ordinary request is allowed to.
         if self.needs_leader_check(envelope) {
-            until = Deadlines::one(until.last.max(Instant::now() + membership_check::PATIENCE));
+            until = Deadlines::one(until.last.max(Instant::now() + membership_check::MIN_TIMEOUT));
         }
 
         self.await_readable(&envelope.action, until.first).await?;
@@ -229,7 +229,7 @@ impl Gateway {
     pub(crate) async fn act_as_node(&self, action: Action) -> Result<Receipt, RequestError> {
         // This takes no request slot, because each of the node's few tasks has only one request at a time.
         self.check_member()?;
-        let until = Deadlines::one(Instant::now() + self.inner.patience);
+        let until = Deadlines::one(Instant::now() + self.inner.request_timeout);
         self.sign_and_deliver(&self.inner.node_key, action, None, until)
             .await
     }

@@ -14,7 +14,7 @@ use super::{Gateway, cadence};
 const INTERVAL: Duration = Duration::from_millis(250);
 /// How long a follower may get none of the committed entries that it lacks. By default, its clients' reads
 /// have timed out by then.
-const ENTRY_PATIENCE: Duration = Duration::from_secs(10);
+const ENTRY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The entry that a follower has been waiting for, and since when.
 #[derive(Default)]
@@ -35,7 +35,7 @@ impl AwaitedEntry {
         }
 
         let waited = now - self.0?.since;
-        (waited >= ENTRY_PATIENCE).then_some(waited)
+        (waited >= ENTRY_TIMEOUT).then_some(waited)
     }
 }
 

@@ -22,7 +22,7 @@ pub(crate) struct MajorityMonitor(Arc<Mutex<State>>);
 #[derive(Debug)]
 struct State {
     /// The time without a response after which the majority counts as lost. It is longer than an election.
-    patience: Duration,
+    timeout: Duration,
     /// The last time at which a majority was known to be reachable.
     answered: Instant,
     /// The last known commit index, as of that time or later.
@@ -37,7 +37,7 @@ impl MajorityMonitor {
     /// Creates the monitor for a starting node, which gets the usual timeout.
     pub(crate) fn new(timing: &raft::Timing) -> MajorityMonitor {
         let state = State {
-            patience: cadence::majority_check(timing) + timing.append,
+            timeout: cadence::majority_check(timing) + timing.append,
             answered: Instant::now(),
             committed: None,
             silent_for: None,
@@ -63,7 +63,7 @@ impl MajorityMonitor {
         }
 
         let silent = state.answered.elapsed();
-        state.silent_for = (silent > state.patience).then_some(silent);
+        state.silent_for = (silent > state.timeout).then_some(silent);
     }
 
     /// See [`super::NodeStatus::silent_for`]. Reads no clock, because the caller may run on a different one.
@@ -98,19 +98,19 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_majority_counts_as_lost_after_the_timeout_until_it_responds_again() {
-        const PATIENCE: Duration = Duration::from_secs(3);
+        const TIMEOUT: Duration = Duration::from_secs(3);
         let majority = MajorityMonitor::new(&raft::Timing::default());
         let mut shown = Vec::new();
         for _ in 0..3 {
-            tokio::time::advance(PATIENCE / 2).await;
+            tokio::time::advance(TIMEOUT / 2).await;
             majority.silent(None);
             shown.push(majority.silent_for());
         }
-        assert_eq!(shown, [None, None, Some(PATIENCE * 3 / 2)]);
+        assert_eq!(shown, [None, None, Some(TIMEOUT * 3 / 2)]);
         majority.answered(Instant::now());
         assert_eq!(majority.silent_for(), None);
-        for (committed, silent_for) in [(5, None), (5, Some(2 * PATIENCE)), (6, None)] {
-            tokio::time::advance(2 * PATIENCE).await;
+        for (committed, silent_for) in [(5, None), (5, Some(2 * TIMEOUT)), (6, None)] {
+            tokio::time::advance(2 * TIMEOUT).await;
             majority.silent(Some(committed));
             assert_eq!(majority.silent_for(), silent_for, "{committed}");
         }

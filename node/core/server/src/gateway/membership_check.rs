@@ -22,7 +22,7 @@ const ROLL_CALL: Duration = Duration::from_secs(2);
 
 /// The minimum timeout of a membership change, regardless of `request_ms`, because a refusal takes a whole
 /// roll call.
-pub(super) const PATIENCE: Duration = Duration::from_secs(5);
+pub(super) const MIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Whether an action changes members or their keys.
 fn is_change(action: &Action) -> bool {

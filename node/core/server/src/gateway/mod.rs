@@ -209,7 +209,7 @@ pub(crate) struct Inner {
     /// Admin commands that this process has received.
     pub(crate) seen_commands: SeenCommands,
     /// The request timeout.
-    pub(crate) patience: Duration,
+    pub(crate) request_timeout: Duration,
 }
 
 impl Gateway {
@@ -291,7 +291,7 @@ impl Gateway {
         let slot = self.inner.waiters.reserve_slot().ok_or(RequestError::Busy {
             retry_after: Duration::from_secs(1),
         })?;
-        Ok((slot, Deadlines::one(Instant::now() + self.inner.patience)))
+        Ok((slot, Deadlines::one(Instant::now() + self.inner.request_timeout)))
     }
 
     /// The underlying replica, for membership and shutdown.

@@ -26,13 +26,13 @@ const PAUSE: Duration = Duration::from_millis(50);
 pub(crate) type Reader = oneshot::Sender<Result<u64, RequestError>>;
 
 /// Runs barrier rounds against the leader until the queue closes. Failed rounds are retried; requests older
-/// than `patience` then get a no-leader error.
+/// than `request_timeout` then get a no-leader error.
 async fn run(
     mut readers: mpsc::Receiver<Reader>,
     replica: Replica,
     majority: MajorityMonitor,
     prober: Arc<PeerProber>,
-    patience: Duration,
+    request_timeout: Duration,
 ) {
     let mut status = replica.watch_status();
     // The readers of the current round, each with the start of its first round.
@@ -51,7 +51,7 @@ async fn run(
         waiting.extend(new.drain(..).map(|reader| (begun, reader)));
 
         let leader = status.borrow_and_update().leader;
-        let point = match ask_leader(&replica, &prober, leader, patience).await {
+        let point = match ask_leader(&replica, &prober, leader, request_timeout).await {
             Ok(index) => {
                 majority.answered(begun);
                 Ok(index)
@@ -61,10 +61,10 @@ async fn run(
                 majority.silent(replica.status().committed);
 
                 // Retry when Raft's status changes, or after a short pause at the latest.
-                let changed = tokio::time::timeout(PAUSE.min(patience), status.changed()).await;
+                let changed = tokio::time::timeout(PAUSE.min(request_timeout), status.changed()).await;
                 let has_stopped = matches!(changed, Ok(Err(_)));
                 if !has_stopped {
-                    fail_overdue(&mut waiting, patience);
+                    fail_overdue(&mut waiting, request_timeout);
                     continue;
                 }
 
@@ -79,9 +79,9 @@ async fn run(
     }
 }
 
-/// Gives a no-leader error to the readers that have waited for `patience`.
-fn fail_overdue(waiting: &mut Vec<(Instant, Reader)>, patience: Duration) {
-    for (_, reader) in waiting.extract_if(.., |(since, _)| since.elapsed() >= patience) {
+/// Gives a no-leader error to the readers that have waited for `request_timeout`.
+fn fail_overdue(waiting: &mut Vec<(Instant, Reader)>, request_timeout: Duration) {
+    for (_, reader) in waiting.extract_if(.., |(since, _)| since.elapsed() >= request_timeout) {
         let _ = reader.send(Err(RequestError::NoLeader));
     }
 }
@@ -97,11 +97,11 @@ async fn ask_leader(
     replica: &Replica,
     prober: &PeerProber,
     leader: Option<NodeId>,
-    patience: Duration,
+    request_timeout: Duration,
 ) -> Result<u64, Retry> {
     let leader = leader.ok_or(Retry::WhenChanged)?;
     if leader != replica.status().id {
-        return remote(replica, leader, patience).await;
+        return remote(replica, leader, request_timeout).await;
     }
 
     // After an outage, wait for the time jump, or nodes would report ready while their ledger's time is far
@@ -109,7 +109,7 @@ async fn ask_leader(
     if !prober.is_on_time() {
         return Err(Retry::WhenChanged);
     }
-    local(replica, patience).await
+    local(replica, request_timeout).await
 }
 
 async fn local(replica: &Replica, left: Duration) -> Result<u64, Retry> {
@@ -141,10 +141,13 @@ pub(crate) fn start_barrier(
     replica: Replica,
     majority: MajorityMonitor,
     prober: Arc<PeerProber>,
-    patience: Duration,
+    request_timeout: Duration,
 ) -> mpsc::Sender<Reader> {
     let (readers, queue) = mpsc::channel(1024);
-    supervisor.spawn("read barrier", run(queue, replica, majority, prober, patience));
+    supervisor.spawn(
+        "read barrier",
+        run(queue, replica, majority, prober, request_timeout),
+    );
     readers
 }
 
@@ -165,7 +168,7 @@ impl Gateway {
 
         let applied = tokio::select! {
             biased;
-            applied = self.inner.replica.wait_applied(index, self.inner.patience) => applied,
+            applied = self.inner.replica.wait_applied(index, self.inner.request_timeout) => applied,
             () = self.wait_visible(index), if goal == CatchUp::Visible => return Ok(()),
         };
         applied.map_err(|error| match error {
@@ -216,7 +219,12 @@ impl Gateway {
             Err(_) => return Err(RequestError::Stopping),
         };
         loop {
-            match self.inner.replica.wait_applied(index, self.inner.patience).await {
+            match self
+                .inner
+                .replica
+                .wait_applied(index, self.inner.request_timeout)
+                .await
+            {
                 Ok(()) => return Ok(()),
                 Err(raft::WaitError::Stopped) => return Err(RequestError::Stopping),
                 Err(raft::WaitError::Deadline) => {}

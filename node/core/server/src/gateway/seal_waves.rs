@@ -53,8 +53,8 @@ impl Gateway {
     /// Waits until the ledger shows what a wave has to seal. Choose the wave's epochs only afterwards.
     pub(crate) async fn prepare_wave(&self) -> Result<CaughtUp, RequestError> {
         self.check_member()?;
-        let patience = self.inner.patience;
-        self.await_certificates(Deadlines::one(Instant::now() + patience))
+        let request_timeout = self.inner.request_timeout;
+        self.await_certificates(Deadlines::one(Instant::now() + request_timeout))
             .await;
 
         // A leader's log has all that it or an earlier leader may still commit.
@@ -63,7 +63,7 @@ impl Gateway {
         self.check_still_leads(caught_up)?;
         let applied = self
             .replica()
-            .wait_applied(status.last_log.unwrap_or(0), patience);
+            .wait_applied(status.last_log.unwrap_or(0), request_timeout);
         applied.await.map_err(|error| match error {
             raft::WaitError::Stopped => RequestError::Stopping,
             raft::WaitError::Deadline => RequestError::NoLeader,
@@ -80,7 +80,7 @@ impl Gateway {
     ) -> Result<Vec<Outcome>, RequestError> {
         self.check_member()?;
         self.check_alarms()?;
-        let until = Deadlines::one(Instant::now() + self.inner.patience);
+        let until = Deadlines::one(Instant::now() + self.inner.request_timeout);
         let seal = |&epoch: &Epoch| Action::SealEpoch { epoch, under: None };
         let actions: Vec<Action> = epochs.iter().map(seal).collect();
         let _archive_budget = self.room_for_wave(&actions, until).await?;

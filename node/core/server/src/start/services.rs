@@ -144,7 +144,7 @@ fn new_gateway(
         ..
     } = &setup.config;
     let Replication { replica, peers, .. } = replication;
-    let patience = Duration::from_millis(cluster.timing.request_ms);
+    let request_timeout = Duration::from_millis(cluster.timing.request_ms);
     let majority = gateway::MajorityMonitor::new(replica.timing());
 
     Gateway::new(Inner {
@@ -175,7 +175,7 @@ fn new_gateway(
             replica.clone(),
             majority.clone(),
             Arc::clone(&peers.prober),
-            patience,
+            request_timeout,
         ),
         majority,
         supervisor: state.supervisor.clone(),
@@ -196,7 +196,7 @@ fn new_gateway(
         ready_at: state.ready_at.clone(),
         seen_commands: gateway::SeenCommands::default(),
         refusal_counts: RefusalCounts::default(),
-        patience,
+        request_timeout,
     })
 }
 

@@ -78,12 +78,12 @@ impl<'a> Requests<'a> {
         community::Run::new(self.session.ids.community(), self.month)
     }
 
-    /// Computes the run. Seals the epochs that need it, and waits up to `patience` for certificates and
+    /// Computes the run. Seals the epochs that need it, and waits up to `timeout` for certificates and
     /// voters.
     pub(super) async fn run(
         &mut self,
         request: &community::Run,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<BillingRun, Failure> {
         let mut poll = None;
         let notice = WaitNotice::new();
@@ -108,7 +108,7 @@ impl<'a> Requests<'a> {
                 }
             }
             if !poll
-                .get_or_insert_with(|| Poll::new(PAUSE, patience))
+                .get_or_insert_with(|| Poll::new(PAUSE, timeout))
                 .again()
                 .await
             {

@@ -31,7 +31,7 @@ use server::client::{ApiRequest, Client};
 use server::outln;
 
 /// How long a request is retried.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Set what a meter drew or fed in during one epoch.
 ///
@@ -100,7 +100,7 @@ impl Book {
         refusals::needs(Role::Metering, Some(&self.meter));
 
         let mut stage = Stage::Reading;
-        let outcome = match self.connection.connect(PATIENCE).await {
+        let outcome = match self.connection.connect(TIMEOUT).await {
             Ok(client) => noting_missing_leader(&client, self.book(&client, &mut stage)).await,
             Err(failure) => Err(failure),
         };

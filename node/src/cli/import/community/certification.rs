@@ -14,12 +14,12 @@ use server::client::Client;
 
 const PAUSE: Duration = Duration::from_millis(250);
 /// How long to wait while the cluster certifies none of them.
-const PATIENCE: Duration = Duration::from_secs(120);
+const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clock) -> Result<(), Failure> {
     remove_certified(client, &mut epochs).await?;
     let progress = Progress::new("quarter-hours certified", epochs.len() as u64);
-    let mut poll = Poll::new(PAUSE, PATIENCE);
+    let mut poll = Poll::new(PAUSE, STALL_TIMEOUT);
     while let Some(first) = epochs.first() {
         if !poll.again().await {
             return Err(Failure::Unavailable(format!(
@@ -33,7 +33,7 @@ pub(super) async fn wait(client: &Client, mut epochs: BTreeSet<u64>, clock: &Clo
         remove_certified(client, &mut epochs).await?;
         if epochs.len() < before {
             progress.add((before - epochs.len()) as u64);
-            poll = Poll::new(PAUSE, PATIENCE);
+            poll = Poll::new(PAUSE, STALL_TIMEOUT);
         }
     }
     progress.finish();

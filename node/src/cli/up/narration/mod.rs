@@ -30,7 +30,7 @@ use server::client::Error;
 
 const POLL: Duration = Duration::from_millis(500);
 /// How long a node may take to list blocks.
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 /// The most that `cluster.blocks` returns.
 const PAGE: usize = 1_000;
 
@@ -47,7 +47,7 @@ impl Narrator {
     /// Notes the cluster's present state, so that all later changes are reported.
     pub(super) async fn new(cluster: &Cluster, data: &Path, faults: &FaultController) -> Narrator {
         let mut narrator = Narrator {
-            client: Client::new(cluster.nodes.iter().map(|node| node.api.clone()), PATIENCE),
+            client: Client::new(cluster.nodes.iter().map(|node| node.api.clone()), TIMEOUT),
             ids: cluster.nodes.iter().map(|node| node.id).collect(),
             faults: faults.clone(),
             imminent: faults.observe(),
@@ -141,7 +141,7 @@ impl Narrator {
     async fn list(&self, node: u64, from: u64, limit: usize) -> Option<Vec<Block>> {
         let position = self.ids.iter().position(|id| *id == node)?;
         let request = cluster::Blocks::new().from(from).limit(limit);
-        timeout(PATIENCE, self.client.fetch_local_from(position, &request))
+        timeout(TIMEOUT, self.client.fetch_local_from(position, &request))
             .await
             .ok()?
             .ok()

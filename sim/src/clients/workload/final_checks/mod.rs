@@ -77,7 +77,7 @@ impl Client {
         body: &Value,
         key: Option<&str>,
     ) -> Result<Response, String> {
-        let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT + self.extra_patience;
+        let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT + self.extra_timeout;
         loop {
             let give_up = restart_of(node);
             let answer = self
@@ -106,7 +106,7 @@ impl Client {
 
     /// Waits until the leader reports exactly the expected members.
     pub(super) async fn await_members(&mut self) -> Result<(), String> {
-        let deadline = tokio::time::Instant::now() + MEMBERSHIP_TIMEOUT + self.extra_patience;
+        let deadline = tokio::time::Instant::now() + MEMBERSHIP_TIMEOUT + self.extra_timeout;
         let mut last_status = Value::Null;
         while tokio::time::Instant::now() < deadline {
             let expected = self.load.roster.lock().members.clone();
@@ -161,7 +161,7 @@ impl Client {
     /// Sends a settlement without a key, as small clients do, which the node merges with others. It can't be
     /// retried, so each attempt is a new settlement.
     async fn settle_without_key(&mut self, node: u64, meter: &str) -> Result<(), String> {
-        let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT + self.extra_patience;
+        let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT + self.extra_timeout;
         loop {
             let mut pending = self.new_settlement(meter, self.epoch());
             pending.keyed = false;
@@ -532,7 +532,7 @@ impl Client {
         let meter = self.community.meters[0].id.clone();
         let members = self.load.roster.lock().members.clone();
         for node in &self.load.distrusted_now() & &members {
-            let deadline = tokio::time::Instant::now() + REQUEST_TIMEOUT + self.extra_patience;
+            let deadline = tokio::time::Instant::now() + REQUEST_TIMEOUT + self.extra_timeout;
             loop {
                 let status = "cluster.status?consistency=local";
                 let status = self.call_with_retry(node, status, &json!({}), None).await?.body;

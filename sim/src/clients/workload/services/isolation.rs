@@ -25,7 +25,7 @@ impl Workload {
         loop {
             timeline::update_cut_off(&mut cursor, &mut cut_off);
             for node in cut_off.difference(&self.load.distrusted_now()) {
-                reads.push(self.read_patiently(*node));
+                reads.push(self.read_with_long_timeout(*node));
             }
             let next = tokio::time::Instant::now() + INTERVAL;
             while let Ok(Some(())) = tokio::time::timeout_at(next, reads.next()).await {}
@@ -33,7 +33,7 @@ impl Workload {
         }
     }
 
-    async fn read_patiently(&self, node: u64) {
+    async fn read_with_long_timeout(&self, node: u64) {
         let mut http = self.http("isolation");
         let now = || self.time.now_ms();
         let journal_id = (self.community.meters[0].id.as_str(), FIRST_EPOCH);

@@ -15,7 +15,7 @@ use crate::runtime::status;
 /// The number of uncertified seals at which sealing the next epoch waits.
 const MAX_UNCERTIFIED: u64 = 50_000;
 /// The longest wait. A cluster that can't certify, for lack of signers, must still be able to seal.
-const PATIENCE: Duration = Duration::from_secs(5);
+const MAX_WAIT: Duration = Duration::from_secs(5);
 
 impl Gateway {
     /// Waits for earlier certificates if the action seals an epoch.
@@ -28,7 +28,7 @@ impl Gateway {
     /// Waits until few seals lack their certificates, for at most half of the request's time.
     pub(in crate::gateway) async fn await_certificates(&self, until: Deadlines) {
         let now = Instant::now();
-        let deadline = now + PATIENCE.min(until.first.saturating_duration_since(now) / 2);
+        let deadline = now + MAX_WAIT.min(until.first.saturating_duration_since(now) / 2);
         loop {
             let applied = {
                 let ledger = self.read_ledger().await;

@@ -1,7 +1,7 @@
 //! Buffers block signatures on the leader until they certify a block.
 //!
 //! A block then costs one extra log entry and sync instead of one per signer; later signatures are dropped.
-//! Without a quorum they are proposed after [`PATIENCE`] anyway. Signatures are verified only when applied,
+//! Without a quorum they are proposed after [`MAX_DELAY`] anyway. Signatures are verified only when applied,
 //! so an invalid one just flushes the buffer early.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use crate::gateway::offer::{Answers, Offer};
 
 /// The maximum time that signatures are buffered while waiting for more.
-const PATIENCE: Duration = Duration::from_millis(50);
+const MAX_DELAY: Duration = Duration::from_millis(50);
 
 /// A buffer of offers that contain only signatures.
 #[derive(Default)]
@@ -47,7 +47,7 @@ impl Signatures {
 
     /// The deadline for proposing the buffered signatures.
     pub(super) fn wait_until(&self) -> Instant {
-        self.since.unwrap_or_else(Instant::now) + PATIENCE
+        self.since.unwrap_or_else(Instant::now) + MAX_DELAY
     }
 
     /// On the leader: returns the waiters whose blocks are already certified, and the offers to propose now

@@ -34,7 +34,7 @@ use crate::runtime::status::{CachedCount, StatusCell};
 /// The interval between probes of an unresponsive member; for the others see [`cadence::probe`].
 const EVERY: Duration = Duration::from_secs(1);
 /// The timeout of a probe.
-const PATIENCE: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the response to a probe stays valid.
 const VALID: Duration = Duration::from_secs(5);
 
@@ -347,7 +347,7 @@ impl PeerProber {
             return self.check_readable(action);
         }
 
-        let probes_done = deadline.min(Instant::now() + PATIENCE);
+        let probes_done = deadline.min(Instant::now() + PROBE_TIMEOUT);
         loop {
             let probed = self.probed.notified();
             let checked = self.check_readable(action);
@@ -379,7 +379,7 @@ impl PeerProber {
 
     async fn ask_seen_version(&self, replica: &Replica, node: NodeId) -> Result<(), CallError> {
         let request = peer_protocol::encode(&Request::SeenVersion);
-        let answer = replica.call(node, request, PATIENCE).await?;
+        let answer = replica.call(node, request, PROBE_TIMEOUT).await?;
 
         if let Some(Response::SeenVersion(version)) = peer_protocol::decode(&answer) {
             self.state.lock().versions.note_seen(version);
@@ -516,7 +516,7 @@ fn refusals_as_removed(replica: &Replica) -> usize {
 /// Asks a member for its report; `None` from a build without reports.
 pub(super) async fn probe(replica: &Replica, node: NodeId) -> Result<Option<Report>, CallError> {
     let answer = replica
-        .call(node, peer_protocol::encode(&Request::PROBE), PATIENCE)
+        .call(node, peer_protocol::encode(&Request::PROBE), PROBE_TIMEOUT)
         .await?;
     Ok(match peer_protocol::decode(&answer) {
         Some(Response::Report(report)) => Some(report),
