@@ -19,10 +19,10 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     checkers::oracle::orders::MarketAction, checkers::oracle::parties::Parties, checkers::oracle::proof::Proven, checkers::services::Findings,
     checkers::signatures::attestation::Attestations, checkers::signatures::chains::Chains, checkers::storage::failstop::Damaged,
     checkers::storage::failstop::FailStop, checkers::storage::retention::Retention, checkers::wal::Changes, checkers::wal::Directory, checkers::wal::DiskView,
-    checkers::wal::LogId, checkers::wal::SnapshotFile, checkers::wal::Tail, checkers::wal::Vote, deal::Components, deal::Contract, deal::Delivered,
-    deal::Delivery, deal::Direction, deal::Flow, deal::IncrementalAllocation, deal::InputError, deal::Reason, deal::Rules, deal::Values, deal::auction::Auction,
-    deal::auction::Clearing, deal::auction::Order, deal::auction::Pricing, deal::auction::Side, deal::flows::AssetFlows, deal::flows::EnergyCo2,
-    deal::flows::Residual, ed25519_dalek::SigningKey, futures::future::BoxFuture, gridseal::archive::ArchiveStatus, gridseal::audit::kept_log::Contents,
+    checkers::wal::LogId, checkers::wal::SnapshotFile, checkers::wal::Tail, checkers::wal::Vote, allocation::Components, allocation::Contract, allocation::Delivered,
+    allocation::Delivery, allocation::Direction, allocation::Flow, allocation::IncrementalAllocation, allocation::InputError, allocation::Reason, allocation::Rules, allocation::Values, allocation::auction::Auction,
+    allocation::auction::Clearing, allocation::auction::Order, allocation::auction::Pricing, allocation::auction::Side, allocation::flows::AssetFlows, allocation::flows::EnergyCo2,
+    allocation::flows::Residual, ed25519_dalek::SigningKey, futures::future::BoxFuture, gridseal::archive::ArchiveStatus, gridseal::audit::kept_log::Contents,
     gridseal::audit::kept_log::Part, gridseal::audit::record::Record, gridseal::audit::replay::AuditError, gridseal::audit::replay::Replay,
     gridseal::audit::replay::Report, gridseal::backend::Backend, gridseal::backend::ChangeRefusal, gridseal::backend::Health, gridseal::backend::NodeStatus,
     gridseal::backend::Receipt, gridseal::backend::Registry, gridseal::backend::RequestError, gridseal::base::config::Actors, gridseal::base::config::Archiving,
@@ -789,33 +789,33 @@ calls!(checkers::wording: counted(u64, &str) -> String, nodes(Vec<&'_ u64>) -> S
 items!(checkers::wording: counted difference json list nodes or_none seal short voters);
 constants!(data: WEEK: &str);
 items!(data: WEEK);
-calls!(deal: apportion(i64, &[i64], u64, &mut Vec<i64>) -> (), splitmix64(u64) -> u64, allocate(&deal::Network, &Values) -> Result<Vec<Delivered>, InputError>,
-    allocate_under(Rules, &deal::Network, &Values) -> Result<Vec<Delivered>, InputError>);
-constants!(deal: ROOT: u32);
-items!(deal: Components Contract Delivered Delivery Direction Fill Flow IncrementalAllocation InputError Network ROOT Reason Rules Terms Values allocate
+calls!(allocation: apportion(i64, &[i64], u64, &mut Vec<i64>) -> (), splitmix64(u64) -> u64, allocate(&allocation::Network, &Values) -> Result<Vec<Delivered>, InputError>,
+    allocate_under(Rules, &allocation::Network, &Values) -> Result<Vec<Delivered>, InputError>);
+constants!(allocation: ROOT: u32);
+items!(allocation: Components Contract Delivered Delivery Direction Fill Flow IncrementalAllocation InputError Network ROOT Reason Rules Terms Values allocate
     allocate_under apportion auction flows splitmix64 Fault Parts deal figures);
-calls!(Components: new(deal::Terms) -> Result<Components, InputError>, terms(&Components) -> &deal::Terms);
+calls!(Components: new(allocation::Terms) -> Result<Components, InputError>, terms(&Components) -> &allocation::Terms);
 implements!(Components: Debug, Default, Send, Sync);
 builds!(Contract: owner: u32, partner: u32, direction: Direction, delivery: Delivery, priority: i64, age: u64, load_min: i64, price: i64);
 implements!(Contract: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-literal!(deal::Contract: owner partner direction delivery priority age load_min price);
+literal!(allocation::Contract: owner partner direction delivery priority age load_min price);
 builds!(Delivered: energy: i64, co2: i64, counter_co2: i64, reason: Option<Reason>);
 implements!(Delivered: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
-literal!(deal::Delivered: energy co2 counter_co2 reason);
+literal!(allocation::Delivered: energy co2 counter_co2 reason);
 implements!(Delivery: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-items!(deal::Delivery: AsAvailable Matched Firm SharedByNeed SharedByKey);
+items!(allocation::Delivery: AsAvailable Matched Firm SharedByNeed SharedByKey);
 variants!(Delivery: AsAvailable {} Matched {} Firm {} SharedByNeed {} SharedByKey {0: u32});
 implements!(Direction: Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
-items!(deal::Direction: From To);
+items!(allocation::Direction: From To);
 variants!(Direction: From {} To {});
-items!(deal::Fault: Length Upstream Circle Party);
-builds!(deal::Fill: asset: u32, market: u32, energy: i64);
-implements!(deal::Fill: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+items!(allocation::Fault: Length Upstream Circle Party);
+builds!(allocation::Fill: asset: u32, market: u32, energy: i64);
+implements!(allocation::Fill: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
 builds!(Flow: energy: i64, co2: i64);
 implements!(Flow: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
-literal!(deal::Flow: energy co2);
-calls!(IncrementalAllocation: new(&deal::Terms, &Values) -> Result<IncrementalAllocation, InputError>, cached(&mut Arc<Components>, deal::Terms, &Values) ->
-    Result<IncrementalAllocation, InputError>, under(IncrementalAllocation, Rules) -> IncrementalAllocation, with_fills(IncrementalAllocation, Vec<deal::Fill>)
+literal!(allocation::Flow: energy co2);
+calls!(IncrementalAllocation: new(&allocation::Terms, &Values) -> Result<IncrementalAllocation, InputError>, cached(&mut Arc<Components>, allocation::Terms, &Values) ->
+    Result<IncrementalAllocation, InputError>, under(IncrementalAllocation, Rules) -> IncrementalAllocation, with_fills(IncrementalAllocation, Vec<allocation::Fill>)
     -> Result<IncrementalAllocation, InputError>, backed(&IncrementalAllocation) -> &[Flow], add_metered(&mut IncrementalAllocation, u32, Flow, Flow) -> (),
     is_current(&IncrementalAllocation) -> bool, refresh(&mut IncrementalAllocation) -> (), release_all(&mut IncrementalAllocation) -> (),
     next_ready(&IncrementalAllocation) -> Option<usize>, refresh_next_ready(&mut IncrementalAllocation) -> (), delivered(&IncrementalAllocation) ->
@@ -823,29 +823,29 @@ calls!(IncrementalAllocation: new(&deal::Terms, &Values) -> Result<IncrementalAl
 implements!(IncrementalAllocation: Clone, Debug, Default, Send, Sync);
 implements!(InputError: Clone, Copy, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
 variants!(InputError: Length {} Upstream {0: u32} Circle {0: u32} Party {0: usize});
-calls!(deal::Network: new(&deal::Terms) -> Result<deal::Network, InputError>);
-implements!(deal::Network: Clone, Debug, Send, Sync);
-methods!(deal::Network: new);
-methods!(deal::Parts: delivered is_settled meter new settle);
+calls!(allocation::Network: new(&allocation::Terms) -> Result<allocation::Network, InputError>);
+implements!(allocation::Network: Clone, Debug, Send, Sync);
+methods!(allocation::Network: new);
+methods!(allocation::Parts: delivered is_settled meter new settle);
 implements!(Reason: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-items!(deal::Reason: Fulfilled Exhausted BelowLoadMin);
+items!(allocation::Reason: Fulfilled Exhausted BelowLoadMin);
 variants!(Reason: Fulfilled {} Exhausted {} BelowLoadMin {});
 implements!(Rules: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
 variants!(Rules: Two {} Three {});
-builds!(deal::Terms: upstream_from: Vec<u32>, upstream_to: Vec<u32>, contracts: Vec<Contract>);
-implements!(deal::Terms: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
-literal!(deal::Terms: upstream_from upstream_to contracts);
+builds!(allocation::Terms: upstream_from: Vec<u32>, upstream_to: Vec<u32>, contracts: Vec<Contract>);
+implements!(allocation::Terms: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+literal!(allocation::Terms: upstream_from upstream_to contracts);
 builds!(Values: epoch: u64, made: Vec<Flow>, used: Vec<Flow>, caps: Vec<i64>);
 implements!(Values: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
-literal!(deal::Values: epoch made used caps);
-constants!(deal::auction: MAX_ORDERS: usize, MAX_ENERGY: i64, MAX_PRICE: i64);
-items!(deal::auction: Auction Clearing Error MAX_ENERGY MAX_ORDERS MAX_PRICE Order Pricing Side);
-calls!(Auction: clear(&mut Auction, &[Order], Pricing, u64) -> Result<Clearing<'_>, deal::auction::Error>);
+literal!(allocation::Values: epoch made used caps);
+constants!(allocation::auction: MAX_ORDERS: usize, MAX_ENERGY: i64, MAX_PRICE: i64);
+items!(allocation::auction: Auction Clearing Error MAX_ENERGY MAX_ORDERS MAX_PRICE Order Pricing Side);
+calls!(Auction: clear(&mut Auction, &[Order], Pricing, u64) -> Result<Clearing<'_>, allocation::auction::Error>);
 implements!(Auction: Clone, Debug, Default, Send, Sync);
 builds!(Clearing: volume: i64, price: Option<i64>, surplus: i64, fills: &'_ [i64], payments: &'_ [i64]);
 implements!(Clearing: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-implements!(deal::auction::Error: Clone, Copy, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
-variants!(deal::auction::Error: SelfCrossing {bid: usize, offer: usize} Energy {0: usize} Price {0: usize} Member {0: usize} TooManyOrders {} TooMuchMoney {} K
+implements!(allocation::auction::Error: Clone, Copy, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
+variants!(allocation::auction::Error: SelfCrossing {bid: usize, offer: usize} Energy {0: usize} Price {0: usize} Member {0: usize} TooManyOrders {} TooMuchMoney {} K
     {});
 builds!(Order: member: u32, side: Side, energy: i64, price: i64);
 implements!(Order: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
@@ -853,13 +853,13 @@ implements!(Pricing: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
 variants!(Pricing: Uniform {k: u32} PayAsBid {} LastPair {k: u32});
 implements!(Side: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
 variants!(Side: Bid {} Offer {});
-items!(deal::figures: Figures Mix Residual);
-literal!(deal::figures::Figures: made used got gave);
-methods!(deal::figures::Figures: close residual standing);
-literal!(deal::figures::Mix: energy co2);
-methods!(deal::figures::Mix: of part);
-literal!(deal::figures::Residual: net_out end_out net_in end_in);
-items!(deal::flows: AssetFlows EnergyCo2 Residual);
+items!(allocation::figures: Figures Mix Residual);
+literal!(allocation::figures::Figures: made used got gave);
+methods!(allocation::figures::Figures: close residual standing);
+literal!(allocation::figures::Mix: energy co2);
+methods!(allocation::figures::Mix: of part);
+literal!(allocation::figures::Residual: net_out end_out net_in end_in);
+items!(allocation::flows: AssetFlows EnergyCo2 Residual);
 builds!(AssetFlows: made: EnergyCo2, used: EnergyCo2, got: EnergyCo2, gave: EnergyCo2);
 calls!(AssetFlows: residual(&AssetFlows) -> i128, standing(&AssetFlows) -> i128, close(&AssetFlows) -> Residual);
 implements!(AssetFlows: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);

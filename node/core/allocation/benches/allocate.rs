@@ -2,10 +2,12 @@
 //! buyers. Time should grow linearly with the number of assets, and rules 3 should take at most 1.5 times as
 //! long as rules 2.
 
-use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
-use gridseal_deal::{
+extern crate gridseal_deal as allocation;
+
+use allocation::{
     Contract, Delivery, Direction, Flow, Network, ROOT, Rules, Terms, Values, allocate_under, splitmix64,
 };
+use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 
 struct Community {
     terms: Terms,

@@ -1,9 +1,7 @@
 //! Small markets under rules 3, with results that follow from what their contracts mean.
 
 use crate::common::oracle;
-use gridseal_deal::{
-    Contract, Delivery, Direction, Flow, Network, ROOT, Rules, Terms, Values, allocate_under,
-};
+use allocation::{Contract, Delivery, Direction, Flow, Network, ROOT, Rules, Terms, Values, allocate_under};
 
 /// Checks the energy of each contract, in several epochs.
 ///

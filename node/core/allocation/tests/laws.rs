@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use crate::common::generate::{self, Rng};
 use crate::common::oracle;
+use allocation::{Delivery, Direction, Network, Rules, Terms, Values, allocate_under};
 use checkers::oracle::laws;
-use gridseal_deal::{Delivery, Direction, Network, Rules, Terms, Values, allocate_under};
 
 fn energies(rules: Rules, terms: &Terms, values: &Values) -> Vec<i128> {
     let delivered = allocate_under(rules, &Network::new(terms).expect("terms"), values).expect("values");

@@ -1,5 +1,7 @@
 //! Tests of the allocation's public interface.
 
+extern crate gridseal_deal as allocation;
+
 mod common;
 mod examples;
 mod laws;

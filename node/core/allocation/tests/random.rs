@@ -2,7 +2,7 @@
 //! communities.
 
 use crate::common::{generate, oracle};
-use gridseal_deal::{Delivered, IncrementalAllocation, Network, Rules, Terms, Values, allocate_under};
+use allocation::{Delivered, IncrementalAllocation, Network, Rules, Terms, Values, allocate_under};
 
 const RULES: [Rules; 2] = [Rules::Two, Rules::Three];
 

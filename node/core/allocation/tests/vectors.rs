@@ -1,7 +1,7 @@
 //! Checks the allocation against the test vectors: what each contract and its counter book in a sealed epoch.
 
 use crate::common::{oracle, vectors};
-use gridseal_deal::{Network, Rules, allocate, allocate_under};
+use allocation::{Network, Rules, allocate, allocate_under};
 use serde_json::Value;
 use std::collections::BTreeMap;
 

@@ -90,7 +90,7 @@ fn labelled() -> Ledger {
 }
 
 /// A ledger under rules 2 with terms by epoch, a pool and a reversal.
-fn dealt() -> Ledger {
+fn allocated() -> Ledger {
     let mut cluster = Cluster::with_rules(2);
     for line in [
         "rule flat from=grid",
@@ -112,7 +112,7 @@ fn dealt() -> Ledger {
     cluster.ledger
 }
 
-/// Like `dealt`, with a meter that was read twice.
+/// Like `allocated`, with a meter that was read twice.
 fn read() -> Ledger {
     let mut cluster = Cluster::with_rules(2);
     for line in [
@@ -130,7 +130,7 @@ fn read() -> Ledger {
 /// one.
 #[test]
 fn snapshots_of_every_version_are_read() {
-    for (version, ledger) in [(2, labelled()), (4, dealt()), (5, read())] {
+    for (version, ledger) in [(2, labelled()), (4, allocated()), (5, read())] {
         let file = format!("{}/tests/snapshots/version-{version}", env!("CARGO_MANIFEST_DIR"));
         if std::env::var_os("KEEP").is_some() && !std::fs::exists(&file).expect("a folder") {
             std::fs::write(&file, ledger.snapshot()).expect("writable");

@@ -1,7 +1,7 @@
 //! Random communities: a few levels of houses, groups and suppliers, and contracts of every kind between any
 //! two.
 
-use gridseal_deal::{Contract, Delivery, Direction, Flow, ROOT, Terms, Values};
+use allocation::{Contract, Delivery, Direction, Flow, ROOT, Terms, Values};
 
 /// A seeded pseudo-random generator.
 pub(crate) struct Rng(pub(crate) u64);
@@ -151,7 +151,7 @@ pub(crate) fn community(seed: u64, assets: u64, contracts: u64) -> (Terms, Value
 /// Three to nine parties, none below another, that trade densely. Some have their meter below them, and up to
 /// two are traders.
 pub(crate) fn market(seed: u64) -> (Terms, Values) {
-    let mut rng = Rng(gridseal_deal::splitmix64(seed));
+    let mut rng = Rng(allocation::splitmix64(seed));
     let (parties, traders) = (3 + rng.below(7), rng.below(3));
     let (mut terms, mut values) = (
         Terms::default(),
@@ -228,7 +228,7 @@ pub(crate) fn market(seed: u64) -> (Terms, Values) {
 
 /// A [`market`] in which some parties are below others.
 pub(crate) fn nested_market(seed: u64) -> (Terms, Values) {
-    let ((mut terms, values), mut rng) = (market(seed), Rng(gridseal_deal::splitmix64(!seed)));
+    let ((mut terms, values), mut rng) = (market(seed), Rng(allocation::splitmix64(!seed)));
     for asset in 1..terms.upstream_to.len() {
         if rng.one_in(3) {
             let upstream = rng.below(asset as u64) as u32;

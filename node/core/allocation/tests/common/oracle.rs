@@ -1,7 +1,7 @@
 //! Runs the same input through the oracle, which follows docs/internals/rules.md literally.
 
+use allocation::{Delivered, Delivery, Direction, Flow, ROOT, Reason, Rules, Terms, Values};
 use checkers::oracle::allocation::{self as oracle, Community, Mix};
-use gridseal_deal::{Delivered, Delivery, Direction, Flow, ROOT, Reason, Rules, Terms, Values};
 
 pub(crate) fn community(terms: &Terms, values: &Values) -> Community {
     let place = |asset: u32| (asset != ROOT).then_some(asset as usize);

@@ -1,6 +1,6 @@
 //! Extracts from the test vectors an epoch's terms and values at the moment it is sealed.
 
-use gridseal_deal::{Contract, Delivery, Direction, Flow, ROOT, Terms, Values};
+use allocation::{Contract, Delivery, Direction, Flow, ROOT, Terms, Values};
 use serde_json::Value;
 use std::collections::BTreeMap;
 

@@ -32,8 +32,8 @@ impl Proof {
             *amounts.entry(Account { counterparty, buys }).or_default() += amount;
         };
 
-        for (deal, charge) in figures.deals {
-            add(deal.counterparty, deal.buys, charge.amount_micro);
+        for (line, charge) in figures.contracts {
+            add(line.counterparty, line.buys, charge.amount_micro);
         }
         for (line, charge) in figures.markets {
             add(line.counterparty, line.buys, charge.amount_micro);
@@ -63,16 +63,16 @@ impl Proof {
     /// The PPA of each version that delivered energy in those epochs, after all corrections.
     #[doc(hidden)]
     pub fn delivering_contracts(&self) -> Result<Vec<ContractId>, Invalid> {
-        let deals = Figures::of(self)?.deals.into_iter();
+        let contracts = Figures::of(self)?.contracts.into_iter();
         let ppa_of = |id: &ContractId| {
             let found = self
                 .contracts
                 .binary_search_by(|contract| contract.terms().id.cmp(id));
             self.contracts[found.ok()?].ppa.clone()
         };
-        Ok(deals
+        Ok(contracts
             .filter(|(_, charge)| charge.energy_wh != 0)
-            .map(|(deal, _)| ppa_of(&deal.contract).unwrap_or(deal.contract))
+            .map(|(line, _)| ppa_of(&line.contract).unwrap_or(line.contract))
             .collect())
     }
 }

@@ -58,14 +58,14 @@ impl Days {
             for (line, charge) in figures.markets {
                 add(line.buys, charge.energy_wh);
             }
-            for (deal, charge) in figures.deals {
+            for (line, charge) in figures.contracts {
                 if charge.energy_wh != 0 {
-                    add(deal.buys, charge.energy_wh);
+                    add(line.buys, charge.energy_wh);
                     let only_today = DeliveryDays {
                         first: day,
                         last: day,
                     };
-                    days.deliveries.entry(deal.contract).or_insert(only_today).last = day;
+                    days.deliveries.entry(line.contract).or_insert(only_today).last = day;
                 }
             }
         }

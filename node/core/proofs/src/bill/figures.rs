@@ -15,7 +15,7 @@ use super::sums::{Charge, MeterEnergy};
 
 /// A contract as the billed asset sees it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Deal {
+pub(super) struct ContractLine {
     pub(super) contract: ContractId,
     pub(super) counterparty: AssetId,
     pub(super) buys: bool,
@@ -27,7 +27,7 @@ pub(super) struct Deal {
 pub(super) struct Figures {
     /// By meter and label.
     pub(super) meters: BTreeMap<(AssetId, Label), MeterEnergy>,
-    pub(super) deals: BTreeMap<Deal, Charge>,
+    pub(super) contracts: BTreeMap<ContractLine, Charge>,
     /// Fills and imbalance.
     pub(super) markets: BTreeMap<MarketLine, Charge>,
 }
@@ -37,7 +37,7 @@ impl Figures {
     pub(super) fn of(proof: &Proof) -> Result<Figures, Invalid> {
         let figures = Figures::of_epochs(proof, &proof.epochs)?;
         require!(
-            figures.deals.len() == proof.contracts.len(),
+            figures.contracts.len() == proof.contracts.len(),
             "it has the terms of a contract without statements"
         );
         Ok(figures)
@@ -118,27 +118,27 @@ impl Figures {
             charge.amount_micro = -charge.amount_micro;
         }
 
-        let deal = Deal {
+        let line = ContractLine {
             contract: terms.id.clone(),
             counterparty: counterparty.clone(),
             buys,
             price: terms.price,
         };
-        *self.deals.entry(deal).or_default() += charge;
+        *self.contracts.entry(line).or_default() += charge;
     }
 
     /// The difference from the earlier figures.
     pub(super) fn minus(&self, earlier: &Figures) -> Figures {
         Figures {
             meters: difference(&self.meters, &earlier.meters),
-            deals: difference(&self.deals, &earlier.deals),
+            contracts: difference(&self.contracts, &earlier.contracts),
             markets: difference(&self.markets, &earlier.markets),
         }
     }
 
     /// The total amount that the asset pays.
     pub(super) fn amount(&self) -> i128 {
-        amount(&self.deals) + amount(&self.markets)
+        amount(&self.contracts) + amount(&self.markets)
     }
 }
 

@@ -303,12 +303,12 @@ impl Part {
             drawn_kwh: kwh(energy.drawn_wh),
             fed_in_kwh: kwh(energy.fed_in_wh),
         });
-        let contracts = figures.deals.iter().map(|(deal, charge)| Traded {
-            contract_id: deal.contract.to_string(),
-            direction: if deal.buys { "bought" } else { "sold" },
-            counterparty: deal.counterparty.to_string(),
+        let contracts = figures.contracts.iter().map(|(line, charge)| Traded {
+            contract_id: line.contract.to_string(),
+            direction: if line.buys { "bought" } else { "sold" },
+            counterparty: line.counterparty.to_string(),
             energy_kwh: kwh(charge.energy_wh),
-            price_per_kwh: decimal(deal.price.wide(), 6),
+            price_per_kwh: decimal(line.price.wide(), 6),
             amount: decimal(charge.amount_micro, 6),
         });
         let markets = figures.markets.iter().map(|(line, charge)| MarketTrade {
@@ -341,7 +341,7 @@ impl Part {
             fed_in_kwh: kwh(figures.meters.values().map(|energy| energy.fed_in_wh).sum()),
             contracts: contracts.collect(),
             markets: markets.collect(),
-            contracts_amount: decimal(amount(&figures.deals), 6),
+            contracts_amount: decimal(amount(&figures.contracts), 6),
             markets_amount: decimal(amount(&figures.markets), 6),
             amount: decimal(figures.amount(), 6),
             remarks: coverage::remarks(proof, checked),

@@ -146,8 +146,8 @@ impl Bill {
         self.held_partners.dedup();
 
         let is_changed = |signers: &ContractSigners| {
-            let mut deals = change.deals.keys();
-            deals.any(|deal| deal.contract.as_str() == signers.contract_id)
+            let mut contracts = change.contracts.keys();
+            contracts.any(|line| line.contract.as_str() == signers.contract_id)
         };
         let signers = corrected.contracts.iter().map(ContractSigners::of);
         self.signatures.extend(signers.filter(is_changed));

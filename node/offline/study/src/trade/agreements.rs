@@ -42,7 +42,7 @@ impl Limit {
 
 /// One agreement, with its parties as indexes of members.
 #[derive(Clone)]
-struct Deal {
+struct Agreement {
     /// Its index among the community's agreements.
     number: usize,
     seller: usize,
@@ -51,7 +51,7 @@ struct Deal {
     terms: Ppa,
 }
 
-impl Deal {
+impl Agreement {
     fn price(&self, quarter: &Quarter) -> i64 {
         quarter.table.of_agreement(self.number, quarter.epoch)
     }
@@ -111,9 +111,9 @@ pub(super) struct Agreements {
     /// followed by the feed-in of each.
     parties: Vec<usize>,
     /// The network's contracts.
-    physical: Vec<Deal>,
+    physical: Vec<Agreement>,
     /// Contracts for difference, each with the series of market prices that is its `index`.
-    financial: Vec<(Deal, Series)>,
+    financial: Vec<(Agreement, Series)>,
 }
 
 impl Agreements {
@@ -133,7 +133,7 @@ impl Agreements {
         let mut deliveries = Vec::new();
         let mut financial = Vec::new();
         for (number, ppa) in community.ppa.iter().enumerate() {
-            let deal = Deal {
+            let agreement = Agreement {
                 number,
                 seller: index(&ppa.seller),
                 buyer: index(&ppa.buyer),
@@ -145,14 +145,21 @@ impl Agreements {
                 Delivery::AsAvailable => allocation::Delivery::AsAvailable,
                 Delivery::Firm => allocation::Delivery::Firm,
                 Delivery::Cfd => {
-                    financial.push((deal, values.series(ppa.index.as_deref().unwrap_or_default())?));
+                    financial.push((
+                        agreement,
+                        values.series(ppa.index.as_deref().unwrap_or_default())?,
+                    ));
                     continue;
                 }
             });
-            physical.push(deal);
+            physical.push(agreement);
         }
 
-        let parties = BTreeSet::from_iter(physical.iter().flat_map(|deal| [deal.seller, deal.buyer]));
+        let parties = BTreeSet::from_iter(
+            physical
+                .iter()
+                .flat_map(|agreement| [agreement.seller, agreement.buyer]),
+        );
         let parties = Vec::from_iter(parties);
         let ranks = community.merit_order();
         let is_ranked = ranks.iter().any(|rank| *rank > 1);
@@ -186,29 +193,29 @@ impl Agreements {
                 co2: member.co2,
             };
         }
-        for (cap, deal) in self.values.caps.iter_mut().zip(&self.physical) {
-            *cap = deal.cap(quarter);
+        for (cap, agreement) in self.values.caps.iter_mut().zip(&self.physical) {
+            *cap = agreement.cap(quarter);
         }
 
         let delivered = allocation::allocate_under(self.rules, &self.network, &self.values)
             .expect("the columns have the network's length");
-        for (deal, delivered) in self.physical.iter().zip(delivered) {
-            deal.deliver(delivered.energy, quarter, totals);
+        for (agreement, delivered) in self.physical.iter().zip(delivered) {
+            agreement.deliver(delivered.energy, quarter, totals);
         }
 
         // These deliver nothing, and pay on the seller's production (docs/reference/community-file.md,
         // "Contracts for difference").
-        for (deal, index) in &self.financial {
-            let energy = deal.cap(quarter).min(quarter.members[deal.seller].made);
-            deal.pay(energy, deal.price(quarter) - index.at(quarter.epoch), totals);
+        for (agreement, index) in &self.financial {
+            let energy = agreement.cap(quarter).min(quarter.members[agreement.seller].made);
+            agreement.pay(energy, agreement.price(quarter) - index.at(quarter.epoch), totals);
         }
     }
 }
 
-/// Returns the network of the sorted `parties`. The other lists have an entry for each of the `deals`.
+/// Returns the network of the sorted `parties`. The other lists have an entry for each of the `agreements`.
 fn network_terms(
     parties: &[usize],
-    deals: &[Deal],
+    agreements: &[Agreement],
     deliveries: &[allocation::Delivery],
     ages: &[u64],
     ranks: &[usize],
@@ -217,16 +224,18 @@ fn network_terms(
     let consumption_asset = |member: usize| parties.partition_point(|party| *party < member) as u32;
 
     let mut contracts = Vec::new();
-    for ((deal, &delivery), (&age, &rank)) in deals.iter().zip(deliveries).zip(ages.iter().zip(ranks)) {
+    for ((agreement, &delivery), (&age, &rank)) in
+        agreements.iter().zip(deliveries).zip(ages.iter().zip(ranks))
+    {
         contracts.push(Contract {
-            owner: count + consumption_asset(deal.seller),
-            partner: consumption_asset(deal.buyer),
+            owner: count + consumption_asset(agreement.seller),
+            partner: consumption_asset(agreement.buyer),
             direction: Direction::To,
             delivery,
             priority: (rank as u64).cast_signed(),
             age,
             load_min: 0,
-            price: deal.terms.price.0,
+            price: agreement.terms.price.0,
         });
     }
 

@@ -75,13 +75,13 @@ impl Matching {
 
     /// Ends a quarter-hour.
     pub(super) fn record(&mut self, members: &[Position], ends_hour: bool) {
-        for deal in self.contracted.drain(..) {
-            let made = members[deal.seller].made;
-            let sold = self.members[deal.seller].sold;
-            self.members[deal.buyer].hour_supply += if sold > made {
-                prorate(deal.energy, made, sold)
+        for delivery in self.contracted.drain(..) {
+            let made = members[delivery.seller].made;
+            let sold = self.members[delivery.seller].sold;
+            self.members[delivery.buyer].hour_supply += if sold > made {
+                prorate(delivery.energy, made, sold)
             } else {
-                deal.energy
+                delivery.energy
             };
         }
 

@@ -53,7 +53,7 @@ pub struct MarketFill {
     pub amount: i64,
 }
 
-struct Deal<'a> {
+struct Agreement<'a> {
     seller: usize,
     buyer: usize,
     ppa: &'a Ppa,
@@ -65,7 +65,7 @@ struct Deal<'a> {
 pub(crate) struct Billing<'a> {
     community: &'a Model,
     prices: Arc<PriceTable>,
-    deals: Vec<Deal<'a>>,
+    agreements: Vec<Agreement<'a>>,
     /// By tariff: `imbalance_buy` and `imbalance_sell`.
     imbalance: Vec<[Option<Curve>; 2]>,
     auction: Auction,
@@ -108,10 +108,10 @@ impl<'a> Billing<'a> {
         series: &MeterValues,
         prices: Arc<PriceTable>,
     ) -> Result<Self, CommunityError> {
-        let mut deals = Vec::new();
+        let mut agreements = Vec::new();
         for ppa in &community.ppa {
             let index = ppa.index.as_ref().filter(|_| ppa.delivery == Delivery::Cfd);
-            deals.push(Deal {
+            agreements.push(Agreement {
                 seller: community.member_index(&ppa.seller).expect("checked"),
                 buyer: community.member_index(&ppa.buyer).expect("checked"),
                 index: index.map(|name| series.series(name)).transpose()?,
@@ -130,7 +130,7 @@ impl<'a> Billing<'a> {
         Ok(Self {
             community,
             prices,
-            deals,
+            agreements,
             imbalance,
             auction: Auction::default(),
             pooled: [vec![(0, 0); count], vec![(0, 0); count]],
@@ -246,29 +246,29 @@ impl<'a> Billing<'a> {
 
     fn agreements(&self, epoch: u64, energy: &Energy, trades: &mut [Position]) {
         let mut deliveries = energy.agreements.iter();
-        for (number, deal) in self.deals.iter().enumerate() {
+        for (number, agreement) in self.agreements.iter().enumerate() {
             let price = self.prices.of_agreement(number, epoch);
-            let ppa = deal.ppa;
-            let gross = self.prices.gross(deal.buyer, epoch);
-            if let Some(index) = &deal.index {
+            let ppa = agreement.ppa;
+            let gross = self.prices.gross(agreement.buyer, epoch);
+            if let Some(index) = &agreement.index {
                 if ppa.period.contains(self.prices.timeline.day(epoch).date)
-                    && self.is_member(deal.seller, epoch)
-                    && self.is_member(deal.buyer, epoch)
+                    && self.is_member(agreement.seller, epoch)
+                    && self.is_member(agreement.buyer, epoch)
                 {
                     let share = ppa.share.map_or(WHOLE, |share| share.0.into());
-                    let covered = part_of(energy.members[deal.seller].produced, share, WHOLE);
+                    let covered = part_of(energy.members[agreement.seller].produced, share, WHOLE);
                     let difference = value(covered.min(ppa.cap()), price - index.at(epoch));
-                    trades[deal.buyer].amount += difference;
-                    trades[deal.seller].amount -= difference;
+                    trades[agreement.buyer].amount += difference;
+                    trades[agreement.seller].amount -= difference;
                 }
                 continue;
             }
             let delivered = deliveries.next().copied().unwrap_or(0);
-            let taxed = self.prices.community_gross(deal.buyer, epoch);
-            let net = trades[deal.buyer].buy(delivered, price, if ppa.vat { taxed.0 } else { WHOLE });
-            trades[deal.seller].sell(delivered, net);
+            let taxed = self.prices.community_gross(agreement.buyer, epoch);
+            let net = trades[agreement.buyer].buy(delivered, price, if ppa.vat { taxed.0 } else { WHOLE });
+            trades[agreement.seller].sell(delivered, net);
             if let Some(fee) = ppa.grid_community {
-                trades[deal.buyer].pay_grid_fee(delivered, fee.0, gross.0);
+                trades[agreement.buyer].pay_grid_fee(delivered, fee.0, gross.0);
             }
         }
     }

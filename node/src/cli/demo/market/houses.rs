@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn price_and_volume_move_also_while_a_node_is_cut_off() {
-        use deal::auction::{self, Auction, Pricing};
+        use allocation::auction::{self, Auction, Pricing};
         let houses = Houses::example();
         let clear = |epoch: u64, is_cut: bool| {
             let present = (0..HOUSES).filter(|house| !is_cut || house % 3 != 2);

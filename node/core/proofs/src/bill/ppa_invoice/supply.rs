@@ -66,9 +66,9 @@ pub fn buyers(proof: &Proof) -> Result<BTreeSet<String>, Invalid> {
         changes.push(Figures::of(current)?.minus(&figures_of(earlier)?));
     }
 
-    let deals = changes.iter().flat_map(|figures| figures.deals.keys());
-    let sales = deals.filter(|deal| !deal.buys);
-    Ok(sales.map(|deal| deal.counterparty.to_string()).collect())
+    let contracts = changes.iter().flat_map(|figures| figures.contracts.keys());
+    let sales = contracts.filter(|line| !line.buys);
+    Ok(sales.map(|line| line.counterparty.to_string()).collect())
 }
 
 /// The proofs of one period.
@@ -258,14 +258,14 @@ impl Line {
     }
 }
 
-/// The deals in one direction with one counterparty, by contract and price. Those that were wholly reversed
-/// are left out.
+/// The deliveries in one direction with one counterparty, by contract and price. Those that were wholly
+/// reversed are left out.
 fn sums(figures: &Figures, counterparty: &str, buys: bool) -> Result<BTreeMap<(String, i64), Sum>, Invalid> {
     let narrow = |number: i128| i64::try_from(number).map_err(|_| Invalid(Malformed::TooLarge.to_string()));
 
     let mut sums = BTreeMap::new();
-    for (deal, charge) in &figures.deals {
-        if deal.buys != buys || deal.counterparty.as_str() != counterparty || charge.is_zero() {
+    for (line, charge) in &figures.contracts {
+        if line.buys != buys || line.counterparty.as_str() != counterparty || charge.is_zero() {
             continue;
         }
         // The figures have what the proof's asset pays, and an invoice what the buyer pays.
@@ -274,7 +274,7 @@ fn sums(figures: &Figures, counterparty: &str, buys: bool) -> Result<BTreeMap<(S
             energy: narrow(charge.energy_wh)?,
             amount: narrow(if buys { paid } else { -paid })?,
         };
-        sums.insert((deal.contract.to_string(), narrow(deal.price.wide())?), sum);
+        sums.insert((line.contract.to_string(), narrow(line.price.wide())?), sum);
     }
     Ok(sums)
 }

@@ -8,7 +8,7 @@ use formatting::short_decimal;
 
 use super::headed;
 use crate::bill::details::Days;
-use crate::bill::figures::{Deal, Figures, cents};
+use crate::bill::figures::{ContractLine, Figures, cents};
 use crate::bill::render::layout::{Block, IMBALANCE, row, table};
 use crate::bill::render::words::day_range;
 use crate::bill::summary::{Bill, Part};
@@ -97,8 +97,8 @@ pub(super) fn due(bill: &Bill) -> Vec<Block> {
 fn debts<'a>(asset: &'a str, parts: &[&'a Part]) -> Vec<Debt<'a>> {
     let mut balances = BTreeMap::<&str, i128>::new();
     for Part { figures, .. } in parts {
-        for (deal, charge) in &figures.deals {
-            *balances.entry(deal.counterparty.as_str()).or_default() += charge.amount_micro;
+        for (line, charge) in &figures.contracts {
+            *balances.entry(line.counterparty.as_str()).or_default() += charge.amount_micro;
         }
         for (line, charge) in &figures.markets {
             *balances.entry(line.counterparty.as_str()).or_default() += charge.amount_micro;
@@ -178,25 +178,25 @@ fn trade_lines(figures: &Figures, days: Option<&Days>) -> Vec<Line> {
     };
 
     // A contract whose deliveries were all reversed, as after a mistyped price, is no item of the bill.
-    let mut deals = Vec::from_iter(figures.deals.iter().filter(|(_, charge)| !charge.is_zero()));
-    let delivered = |deal: &Deal| days?.deliveries.get(&deal.contract).copied();
+    let mut contracts = Vec::from_iter(figures.contracts.iter().filter(|(_, charge)| !charge.is_zero()));
+    let delivered = |line: &ContractLine| days?.deliveries.get(&line.contract).copied();
     // This puts a PPA's versions together and in order, even `sun@9` and `sun@10` of one day.
-    deals.sort_by_key(|&(deal, _)| {
+    contracts.sort_by_key(|&(line, _)| {
         (
-            &deal.counterparty,
-            deal.buys,
-            delivered(deal),
-            deal.contract.as_str().len(),
+            &line.counterparty,
+            line.buys,
+            delivered(line),
+            line.contract.as_str().len(),
         )
     });
 
     let mut lines = Vec::new();
-    for (deal, charge) in deals {
-        let trade = format!("{} {}", verb(deal.buys), deal.counterparty.as_str());
-        let when = delivered(deal).map(|days| day_range(days.first, days.last, "%b"));
-        let price = short_decimal(deal.price.wide(), 4, 2);
+    for (traded, charge) in contracts {
+        let trade = format!("{} {}", verb(traded.buys), traded.counterparty.as_str());
+        let when = delivered(traded).map(|days| day_range(days.first, days.last, "%b"));
+        let price = short_decimal(traded.price.wide(), 4, 2);
         lines.push(line(
-            deal.contract.to_string(),
+            traded.contract.to_string(),
             trade,
             when.unwrap_or_default(),
             price,

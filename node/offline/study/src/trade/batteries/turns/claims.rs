@@ -8,7 +8,7 @@ use crate::input::timeline::Timeline;
 use crate::trade::quarter::prorate;
 
 /// An agreement's watt-hours, by step.
-pub(super) struct Deal<'a> {
+pub(super) struct PpaClaims<'a> {
     pub(super) contract: &'a Contract,
     pub(super) caps: Vec<i32>,
     /// What the buyer would use, even if the seller has less.
@@ -22,7 +22,7 @@ pub(super) struct Deal<'a> {
 pub(super) struct Party {
     /// The net load, with all batteries.
     pub(super) load: Vec<i64>,
-    /// Indexes of deals, in the order of delivery.
+    /// Indexes of PPAs, in the order of delivery.
     pub(super) purchases: Vec<usize>,
     pub(super) sales: Vec<usize>,
     /// What buyers ask of its surplus.
@@ -44,10 +44,10 @@ impl Party {
 
 /// The agreements around the owners, with what each buyer asks of each seller at the present schedules.
 pub(in crate::trade::batteries) struct Claims<'a> {
-    pub(super) deals: Vec<Deal<'a>>,
+    pub(super) ppas: Vec<PpaClaims<'a>>,
     /// By member.
     pub(super) parties: Vec<Party>,
-    /// All who buy, in the order of their first deal.
+    /// All who buy, in the order of their first PPA.
     pub(super) buyers: Vec<usize>,
 }
 
@@ -62,7 +62,7 @@ impl<'a> Claims<'a> {
     ) -> Self {
         let steps = timeline.epochs.clone().count();
         let mut parties = vec![Party::default(); members];
-        let mut deals = Vec::new();
+        let mut ppas = Vec::new();
         let mut buyers = Vec::new();
         let mut unconditional = vec![Vec::new(); members];
         for (index, contract) in contracts.iter().enumerate() {
@@ -85,7 +85,7 @@ impl<'a> Claims<'a> {
                 buyers.push(contract.buyer);
             }
             purchases.push(index);
-            deals.push(Deal {
+            ppas.push(PpaClaims {
                 contract,
                 caps,
                 claims: vec![0; steps],
@@ -100,7 +100,7 @@ impl<'a> Claims<'a> {
         }
 
         let mut claims = Self {
-            deals,
+            ppas,
             parties,
             buyers: buyers.clone(),
         };
@@ -110,14 +110,14 @@ impl<'a> Claims<'a> {
         claims
     }
 
-    /// Returns what a deal can deliver if its seller has `surplus`. Its own claim must have been withdrawn.
-    pub(super) fn available(&self, deal: &Deal, step: usize, surplus: i64) -> i64 {
-        let cap = deal.caps[step].into();
-        let ahead = deal.ahead.get(step).copied().unwrap_or(0);
-        let taken = match deal.contract.kind {
+    /// Returns what a PPA can deliver if its seller has `surplus`. Its own claim must have been withdrawn.
+    pub(super) fn available(&self, ppa: &PpaClaims, step: usize, surplus: i64) -> i64 {
+        let cap = ppa.caps[step].into();
+        let ahead = ppa.ahead.get(step).copied().unwrap_or(0);
+        let taken = match ppa.contract.kind {
             Kind::Firm => return cap,
             Kind::AsProduced => ahead,
-            Kind::Remainder | Kind::Matched => ahead.max(self.parties[deal.contract.seller].claimed[step]),
+            Kind::Remainder | Kind::Matched => ahead.max(self.parties[ppa.contract.seller].claimed[step]),
         };
         (surplus - taken).clamp(0, cap)
     }
@@ -125,8 +125,8 @@ impl<'a> Claims<'a> {
     /// Takes back a buyer's claims.
     pub(super) fn withdraw(&mut self, buyer: usize) {
         for index in self.parties[buyer].purchases.clone() {
-            for step in 0..self.deals[index].claims.len() {
-                self.claim(index, step, -i64::from(self.deals[index].claims[step]));
+            for step in 0..self.ppas[index].claims.len() {
+                self.claim(index, step, -i64::from(self.ppas[index].claims[step]));
             }
         }
     }
@@ -139,30 +139,30 @@ impl<'a> Claims<'a> {
         for step in 0..self.parties[buyer].load.len() {
             let mut need = self.parties[buyer].load[step].max(0);
             for &index in &purchases {
-                let deal = &self.deals[index];
-                let surplus = self.parties[deal.contract.seller].surplus(step);
-                let covered = need.min(self.available(deal, step, surplus));
+                let ppa = &self.ppas[index];
+                let surplus = self.parties[ppa.contract.seller].surplus(step);
+                let covered = need.min(self.available(ppa, step, surplus));
                 self.claim(index, step, covered);
                 need -= covered;
             }
 
             // Whichever seller had more could deliver the rest.
             for &index in &purchases {
-                let deal = &self.deals[index];
-                let unclaimed = deal.caps[step] - deal.claims[step];
+                let ppa = &self.ppas[index];
+                let unclaimed = ppa.caps[step] - ppa.claims[step];
                 self.claim(index, step, need.min(unclaimed.into()));
             }
         }
     }
 
     fn claim(&mut self, index: usize, step: usize, energy: i64) {
-        let deal = &mut self.deals[index];
+        let ppa = &mut self.ppas[index];
         // No claim exceeds its cap, which fits.
-        deal.claims[step] += energy as i32;
+        ppa.claims[step] += energy as i32;
 
         // An agreement that reserves its energy is in `claimed` with its whole cap from the start.
-        if !deal.contract.kind.reserves() {
-            self.parties[deal.contract.seller].claimed[step] += energy;
+        if !ppa.contract.kind.reserves() {
+            self.parties[ppa.contract.seller].claimed[step] += energy;
         }
     }
 
@@ -206,7 +206,7 @@ impl<'a> Claims<'a> {
                 let claims = party
                     .purchases
                     .iter()
-                    .map(|deal| i64::from(self.deals[*deal].claims[step]));
+                    .map(|ppa| i64::from(self.ppas[*ppa].claims[step]));
                 if net > 0 {
                     *need += (net - claims.sum::<i64>()).max(0);
                 } else if party.sales.is_empty() {

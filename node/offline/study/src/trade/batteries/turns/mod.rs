@@ -125,7 +125,7 @@ fn share_anything(reaches: &[Vec<i64>], claims: &Claims, steps: usize) -> bool {
             return true;
         }
 
-        let buyers = party.sales.iter().map(|deal| claims.deals[*deal].contract.buyer);
+        let buyers = party.sales.iter().map(|ppa| claims.ppas[*ppa].contract.buyer);
         let owners = buyers.filter(|buyer| !reaches[*buyer].is_empty());
         owners.count() > 1 && (0..steps).any(|step| party.is_contested(step))
     })
@@ -159,7 +159,7 @@ fn adopt(store: &mut Store, schedule: Vec<i32>, claims: &mut Claims, mut root: O
     store.schedule = schedule;
 
     claims.renew(store.owner);
-    for deal in claims.parties[store.owner].sales.clone() {
-        claims.renew(claims.deals[deal].contract.buyer);
+    for ppa in claims.parties[store.owner].sales.clone() {
+        claims.renew(claims.ppas[ppa].contract.buyer);
     }
 }

@@ -2,7 +2,7 @@
 
 use market::battery::{Level, MAX_NET_WH};
 
-use super::claims::{Claims, Deal};
+use super::claims::{Claims, PpaClaims};
 use super::contracts::Kind;
 use crate::input::tariff::{PriceTable, Prices};
 use crate::trade::lines::ChargeRange;
@@ -35,10 +35,10 @@ impl<'a> Tariffs<'a> {
         &self.prices[self.table.tariff_of[member]][step]
     }
 
-    fn charges(&self, deal: &Deal, step: usize) -> i64 {
+    fn charges(&self, ppa: &PpaClaims, step: usize) -> i64 {
         let epoch = self.table.timeline.epochs.start + step as u64;
-        let usual_fee = self.of(deal.contract.buyer, step).within;
-        deal.contract.charges(self.table, epoch, usual_fee)
+        let usual_fee = self.of(ppa.contract.buyer, step).within;
+        ppa.contract.charges(self.table, epoch, usual_fee)
     }
 
     /// Returns the largest price, without its sign.
@@ -129,13 +129,13 @@ impl TurnPrices<'_> {
         }
     }
 
-    fn purchases(&self) -> impl Iterator<Item = &Deal<'_>> {
+    fn purchases(&self) -> impl Iterator<Item = &PpaClaims<'_>> {
         let indexes = self.claims.parties[self.owner].purchases.iter();
-        indexes.map(|index| &self.claims.deals[*index])
+        indexes.map(|index| &self.claims.ppas[*index])
     }
 
     fn has_rivals(&self, step: usize) -> bool {
-        let is_contested = |deal: &Deal| self.claims.parties[deal.contract.seller].is_contested(step);
+        let is_contested = |ppa: &PpaClaims| self.claims.parties[ppa.contract.seller].is_contested(step);
         self.shared_reach_wh > 0 || self.purchases().any(is_contested)
     }
 
@@ -158,19 +158,19 @@ impl TurnPrices<'_> {
         };
 
         for index in &self.claims.parties[self.owner].sales {
-            let deal = &self.claims.deals[*index];
-            if deal.contract.kind == Kind::Firm {
+            let ppa = &self.claims.ppas[*index];
+            if ppa.contract.kind == Kind::Firm {
                 // It delivers anyway, so the surplus saves the owner's own purchase from its supplier.
-                sell(deal.caps[step].into(), own.buy);
+                sell(ppa.caps[step].into(), own.buy);
                 continue;
             }
 
-            let buyer = self.tariffs.of(deal.contract.buyer, step);
-            let charges = self.tariffs.charges(deal, step);
-            sell(deal.claims[step].into(), buyer.buy - charges);
+            let buyer = self.tariffs.of(ppa.contract.buyer, step);
+            let charges = self.tariffs.charges(ppa, step);
+            sell(ppa.claims[step].into(), buyer.buy - charges);
             // The buyer sells to its supplier what it gets without needing it.
-            if deal.contract.kind != Kind::Matched {
-                sell((deal.caps[step] - deal.claims[step]).into(), buyer.sell - charges);
+            if ppa.contract.kind != Kind::Matched {
+                sell((ppa.caps[step] - ppa.claims[step]).into(), buyer.sell - charges);
             }
         }
     }
@@ -186,17 +186,17 @@ impl TurnPrices<'_> {
         let own = self.tariffs.of(self.owner, step);
         let mut bought = 0;
         let mut last_cost = own.sell;
-        for deal in self.purchases() {
-            let seller = deal.contract.seller;
+        for ppa in self.purchases() {
+            let seller = ppa.contract.seller;
             let party = &self.claims.parties[seller];
             let mut surplus = party.surplus(step);
-            if party.is_contested(step) && !deal.contract.kind.reserves() {
+            if party.is_contested(step) && !ppa.contract.kind.reserves() {
                 surplus += vary(surplus);
             }
-            let energy = if deal.contract.kind.reserves() {
-                self.claims.available(deal, step, surplus)
+            let energy = if ppa.contract.kind.reserves() {
+                self.claims.available(ppa, step, surplus)
             } else {
-                let energy = self.claims.available(deal, step, surplus - taken[seller]);
+                let energy = self.claims.available(ppa, step, surplus - taken[seller]);
                 taken[seller] += energy;
                 energy
             };
@@ -206,8 +206,8 @@ impl TurnPrices<'_> {
 
             // Only a matched agreement delivers more for a higher need. What the others deliver, the owner
             // would otherwise have sold.
-            let cost = match deal.contract.kind {
-                Kind::Matched => self.tariffs.of(seller, step).sell + self.tariffs.charges(deal, step),
+            let cost = match ppa.contract.kind {
+                Kind::Matched => self.tariffs.of(seller, step).sell + self.tariffs.charges(ppa, step),
                 Kind::Firm | Kind::AsProduced | Kind::Remainder => own.sell,
             };
             add_jump(jumps, bought, cost - last_cost);
@@ -216,8 +216,8 @@ impl TurnPrices<'_> {
         }
         add_jump(jumps, bought, own.buy - last_cost);
 
-        for deal in self.purchases() {
-            taken[deal.contract.seller] = 0;
+        for ppa in self.purchases() {
+            taken[ppa.contract.seller] = 0;
         }
     }
 

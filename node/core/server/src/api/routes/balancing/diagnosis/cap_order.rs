@@ -10,9 +10,9 @@ use std::time::Duration;
 use ledger::{ContractId, DryRun, Epoch};
 use tokio::time::Instant;
 
+use super::active_ppa::ActivePpa;
 use super::caps;
 use super::case::Case;
-use super::deal::Deal;
 use super::dry_runs::{MAX_ROUND_TIME, Search, find_epoch};
 use super::sides::Sides;
 use crate::api::http::{ApiError, ApiRequest};
@@ -34,7 +34,7 @@ pub(super) enum CapOrder {
 
 /// A PPA that delivered in the period or later.
 struct Suspect<'a, 'b> {
-    deal: &'b Deal<'a>,
+    ppa: &'b ActivePpa<'a>,
     /// The epochs whose loss of energy to later ones would affect the period.
     at_risk: EpochSet,
 }
@@ -45,27 +45,31 @@ pub(super) async fn of<'a>(
     case: &Case<'a>,
     sides: &Sides<'a>,
 ) -> Result<BTreeMap<&'a ContractId, CapOrder>, ApiError> {
-    let mut deals = Vec::from_iter(case.deals.iter().filter(|deal| deal.is_used_up_in(&case.period)));
-    deals.extend(sides.used_up_rivals.values().map(|rival| &rival.deal));
-    let mut orders = BTreeMap::from_iter(deals.iter().map(|deal| (id(deal), CapOrder::Unchecked)));
-    if deals.is_empty() {
+    let mut active_ppas = Vec::from_iter(
+        case.active_ppas
+            .iter()
+            .filter(|ppa| ppa.is_used_up_in(&case.period)),
+    );
+    active_ppas.extend(sides.used_up_rivals.values().map(|rival| &rival.ppa));
+    let mut orders = BTreeMap::from_iter(active_ppas.iter().map(|ppa| (id(ppa), CapOrder::Unchecked)));
+    if active_ppas.is_empty() {
         return Ok(orders);
     }
 
     // A cap that was used up before the period can't affect it, however long its history is.
-    let mut recent = raft::block_in_place(|| plan_recent(case, &deals));
+    let mut recent = raft::block_in_place(|| plan_recent(case, &active_ppas));
     if recent.is_too_large(case.ledger) {
         return Ok(orders);
     }
     request.backend.observe(&mut recent).await?;
 
     let mut suspects = Vec::new();
-    for deal in deals {
-        let at_risk = caps::at_risk(case, deal, &recent);
+    for ppa in active_ppas {
+        let at_risk = caps::at_risk(case, ppa, &recent);
         if at_risk.is_empty() {
-            orders.insert(id(deal), CapOrder::Right);
+            orders.insert(id(ppa), CapOrder::Right);
         } else {
-            suspects.push(Suspect { deal, at_risk });
+            suspects.push(Suspect { ppa, at_risk });
         }
     }
 
@@ -82,44 +86,44 @@ pub(super) async fn of<'a>(
         let deadline = Instant::now() + MAX_ROUND_TIME;
         for suspect in batch {
             let order = judge(request, suspect, &histories, deadline).await?;
-            orders.insert(id(suspect.deal), order);
+            orders.insert(id(suspect.ppa), order);
         }
     }
     Ok(orders)
 }
 
-fn id<'a>(deal: &Deal<'a>) -> &'a ContractId {
-    &deal.terms.id
+fn id<'a>(ppa: &ActivePpa<'a>) -> &'a ContractId {
+    &ppa.terms.id
 }
 
 /// Plans to observe the deliveries from the period on.
-fn plan_recent(case: &Case<'_>, deals: &[&Deal<'_>]) -> Observations {
-    let terms = EpochSet::union(deals.iter().map(|deal| &deal.active));
+fn plan_recent(case: &Case<'_>, active_ppas: &[&ActivePpa<'_>]) -> Observations {
+    let terms = EpochSet::union(active_ppas.iter().map(|ppa| &ppa.active));
     let window = case.period.start..terms.span().end;
 
     let mut observations = Observations::new(case.ledger, window, case.time.days_of(&case.period));
-    for deal in deals {
-        caps::watch(case, deal, &mut observations);
+    for ppa in active_ppas {
+        caps::watch(case, ppa, &mut observations);
     }
     observations
 }
 
 /// Empty observations that span all epochs in which the suspects are active.
 fn whole_terms(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations {
-    let terms = EpochSet::union(suspects.iter().map(|suspect| &suspect.deal.active));
+    let terms = EpochSet::union(suspects.iter().map(|suspect| &suspect.ppa.active));
     Observations::new(case.ledger, terms.span(), case.time.days_of(&case.period))
 }
 
 /// Plans to observe when the suspects delivered, and when their sides were sealed.
 fn plan_histories(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations {
     let mut observations = whole_terms(case, suspects);
-    for Suspect { deal, .. } in suspects {
-        let Some(owner) = case.ledger.asset_number(&deal.terms.asset) else {
+    for Suspect { ppa, .. } in suspects {
+        let Some(owner) = case.ledger.asset_number(&ppa.terms.asset) else {
             continue;
         };
 
-        let versions = deal.ppa.versions().map(|version| version.id.clone());
-        let witnesses = [deal.seller, deal.buyer]
+        let versions = ppa.stored.versions().map(|version| version.id.clone());
+        let witnesses = [ppa.seller, ppa.buyer]
             .into_iter()
             .filter_map(|side| case.ledger.asset_number(side));
         observations.watch_cap_history(owner, versions.collect(), witnesses.collect());
@@ -134,15 +138,15 @@ async fn judge(
     histories: &Observations,
     deadline: Instant,
 ) -> Result<CapOrder, ApiError> {
-    let deal = suspect.deal;
-    let Some(history) = histories.cap_history(id(deal)) else {
+    let ppa = suspect.ppa;
+    let Some(history) = histories.cap_history(id(ppa)) else {
         return Ok(CapOrder::Unchecked);
     };
-    let limited = history.sealed_when(|delivered| deal.cap_has_room_after(delivered) == Some(false));
+    let limited = history.sealed_when(|delivered| ppa.cap_has_room_after(delivered) == Some(false));
     let passed_over = limited.intersection(&suspect.at_risk);
 
     let epochs = Vec::from_iter(passed_over.epochs().flat_map(Epoch::new));
-    let search = find_epoch(request, deal, &epochs, deadline, DryRun::delivers_more_if_first).await?;
+    let search = find_epoch(request, ppa, &epochs, deadline, DryRun::delivers_more_if_first).await?;
     Ok(match search {
         Search::Found(_) => CapOrder::Wrong,
         Search::NotFound => CapOrder::Right,

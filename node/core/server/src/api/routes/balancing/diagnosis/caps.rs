@@ -3,25 +3,25 @@
 
 use ledger::Epoch;
 
+use super::active_ppa::ActivePpa;
 use super::case::Case;
-use super::deal::Deal;
 use crate::archive::observations::{CappedEpochs, Observations};
 use crate::base::epoch_set::EpochSet;
 
 /// Plans to observe the deliveries of all versions of a PPA.
-pub(super) fn watch(case: &Case<'_>, deal: &Deal<'_>, observations: &mut Observations) {
-    let Some(owner) = case.ledger.asset_number(&deal.terms.asset) else {
+pub(super) fn watch(case: &Case<'_>, ppa: &ActivePpa<'_>, observations: &mut Observations) {
+    let Some(owner) = case.ledger.asset_number(&ppa.terms.asset) else {
         return;
     };
-    for version in deal.ppa.versions() {
+    for version in ppa.stored.versions() {
         observations.watch_cap(owner, &version.id);
     }
 }
 
 /// The epochs of the period that may take some of a cap's room.
-pub(super) fn limited(case: &Case<'_>, deal: &Deal<'_>, observations: &Observations) -> Vec<Epoch> {
+pub(super) fn limited(case: &Case<'_>, ppa: &ActivePpa<'_>, observations: &Observations) -> Vec<Epoch> {
     let mut epochs = Vec::new();
-    for found in of_versions(deal, observations) {
+    for found in of_versions(ppa, observations) {
         // The last delivery may have been reduced.
         let delivered = found.delivered.within(case.period.clone());
         epochs.extend(delivered.span().next_back());
@@ -32,19 +32,19 @@ pub(super) fn limited(case: &Case<'_>, deal: &Deal<'_>, observations: &Observati
 
 /// The epochs in which a loss of energy to later ones would affect the period. The observations must begin
 /// with the period.
-pub(super) fn at_risk(case: &Case<'_>, deal: &Deal<'_>, observations: &Observations) -> EpochSet {
-    let versions = of_versions(deal, observations);
+pub(super) fn at_risk(case: &Case<'_>, ppa: &ActivePpa<'_>, observations: &Observations) -> EpochSet {
+    let versions = of_versions(ppa, observations);
     let delivered = EpochSet::union(versions.iter().map(|found| &found.delivered));
 
     // An earlier period's loss concerns this one only if this one got some of the cap.
     let has_delivered = !delivered.within(case.period.clone()).is_empty();
     let start = if has_delivered { 0 } else { case.period.start };
     let last_delivery = delivered.span().end.saturating_sub(1);
-    deal.active.within(start..last_delivery.min(case.period.end))
+    ppa.active.within(start..last_delivery.min(case.period.end))
 }
 
-fn of_versions<'a>(deal: &Deal<'_>, observations: &'a Observations) -> Vec<&'a CappedEpochs> {
-    let versions = deal.ppa.versions();
+fn of_versions<'a>(ppa: &ActivePpa<'_>, observations: &'a Observations) -> Vec<&'a CappedEpochs> {
+    let versions = ppa.stored.versions();
     versions
         .filter_map(|version| observations.capped_epochs(&version.id))
         .collect()

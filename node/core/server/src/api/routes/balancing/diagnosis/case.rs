@@ -7,7 +7,7 @@ use ledger::model::contract::Record;
 use ledger::query::listing::Listing;
 use ledger::{AssetId, Ledger};
 
-use super::deal::Deal;
+use super::active_ppa::ActivePpa;
 use crate::api::reader::{Part, Reader};
 use crate::archive::meter_history::Days;
 
@@ -42,7 +42,7 @@ pub(super) struct Case<'a> {
     pub(super) period: Range<u64>,
     pub(super) time: Time,
     /// The asset's PPAs that are active in the period or later.
-    pub(super) deals: Vec<Deal<'a>>,
+    pub(super) active_ppas: Vec<ActivePpa<'a>>,
 }
 
 impl<'a> Case<'a> {
@@ -54,8 +54,8 @@ impl<'a> Case<'a> {
         period: Range<u64>,
         time: Time,
     ) -> Case<'a> {
-        let mut deals = Deal::involving(ppas, &BTreeSet::from([asset]));
-        deals.retain(|deal| deal.span().end > period.start);
+        let mut active_ppas = ActivePpa::involving(ppas, &BTreeSet::from([asset]));
+        active_ppas.retain(|ppa| ppa.span().end > period.start);
 
         Case {
             ledger,
@@ -64,7 +64,7 @@ impl<'a> Case<'a> {
             asset,
             period,
             time,
-            deals,
+            active_ppas,
         }
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use ledger::{ContractId, DryRun, Epoch, Refusal};
 use tokio::time::Instant;
 
-use super::deal::Deal;
+use super::active_ppa::ActivePpa;
 use crate::api::http::{ApiError, ApiRequest};
 
 /// How long one round of dry runs may take.
@@ -22,7 +22,7 @@ pub(super) enum Search {
 /// nothing to deliver, so only a dry run can tell.
 pub(super) async fn find_epoch(
     request: &ApiRequest,
-    deal: &Deal<'_>,
+    ppa: &ActivePpa<'_>,
     epochs: &[Epoch],
     deadline: Instant,
     delivers_more: fn(DryRun, &ContractId) -> Result<bool, Refusal>,
@@ -33,7 +33,7 @@ pub(super) async fn find_epoch(
         }
 
         let run = request.ledger_at(epoch).await?.dry_run(epoch, None);
-        match raft::block_in_place(|| delivers_more(run?, &deal.terms.id).ok()) {
+        match raft::block_in_place(|| delivers_more(run?, &ppa.terms.id).ok()) {
             None => return Ok(Search::Unfinished),
             Some(true) => return Ok(Search::Found(epoch)),
             Some(false) => tokio::task::yield_now().await,

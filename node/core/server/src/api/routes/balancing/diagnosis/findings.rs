@@ -7,9 +7,9 @@ use ledger::model::contract::Delivery;
 use ledger::model::merit_order::cap;
 use ledger::{AssetId, Epoch};
 
+use super::active_ppa::ActivePpa;
 use super::caps;
 use super::case::Case;
-use super::deal::Deal;
 use super::sides::Sides;
 use super::zeros;
 use crate::archive::observations::Observations;
@@ -35,11 +35,11 @@ pub(super) fn of(case: &Case<'_>, sides: &Sides<'_>, observations: &Observations
     let idle = zeros::idle_sides(case, sides, observations);
 
     let mut all = Vec::new();
-    for deal in &case.deals {
-        let idle_side = deal.deciding_sides().find(|side| idle.contains(side));
+    for ppa in &case.active_ppas {
+        let idle_side = ppa.deciding_sides().find(|side| idle.contains(side));
         all.push(Findings {
-            unsealed: unsealed(case, deal, observations, &awaited),
-            capped: caps::limited(case, deal, observations),
+            unsealed: unsealed(case, ppa, observations, &awaited),
+            capped: caps::limited(case, ppa, observations),
             idle_side: idle_side.cloned(),
             ..Findings::default()
         });
@@ -53,22 +53,22 @@ pub(super) fn of(case: &Case<'_>, sides: &Sides<'_>, observations: &Observations
 /// they are `awaited`.
 fn unsealed(
     case: &Case<'_>,
-    deal: &Deal<'_>,
+    ppa: &ActivePpa<'_>,
     observations: &Observations,
     awaited: &BTreeSet<Epoch>,
 ) -> EpochSet {
     // Without a start it is valid since 1970, which nobody means.
-    if deal.terms.delivery != Delivery::Firm || deal.span().start == 0 || case.ledger.rules() < 2 {
+    if ppa.terms.delivery != Delivery::Firm || ppa.span().start == 0 || case.ledger.rules() < 2 {
         return EpochSet::default();
     }
 
     let is_forgotten = |epoch: &Epoch| {
-        let terms = deal.ppa.terms_in(*epoch);
-        let cap_wh = cap(terms, 0, deal.delivered_wh);
+        let terms = ppa.stored.terms_in(*epoch);
+        let cap_wh = cap(terms, 0, ppa.delivered_wh);
         let delivers = cap_wh >= terms.load_min.wide().max(1);
         delivers && !observations.is_booked(*epoch) && !awaited.contains(epoch)
     };
-    let ended = deal.active.within(case.ended());
+    let ended = ppa.active.within(case.ended());
     ended
         .epochs()
         .flat_map(Epoch::new)
@@ -80,11 +80,11 @@ fn unsealed(
 /// Attributes each uncovered epoch to the parties' next PPA, or else to their last one.
 fn count_uncovered(case: &Case<'_>, with_energy: &EpochSet, all: &mut [Findings]) {
     let mut by_parties = BTreeMap::<_, Vec<_>>::new();
-    for (place, deal) in case.deals.iter().enumerate() {
+    for (place, ppa) in case.active_ppas.iter().enumerate() {
         by_parties
-            .entry((deal.seller, deal.buyer))
+            .entry((ppa.seller, ppa.buyer))
             .or_default()
-            .push((deal.span(), place));
+            .push((ppa.span(), place));
     }
 
     for mut spans in by_parties.into_values() {

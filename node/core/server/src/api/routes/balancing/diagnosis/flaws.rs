@@ -15,7 +15,7 @@ pub(super) struct Flawed<'a> {
     pub(super) name: AssetId,
     pub(super) side: &'a AssetId,
     /// The place among the case's PPAs of the first one that it affects.
-    pub(super) deal_place: usize,
+    pub(super) ppa_place: usize,
     pub(super) epochs: EpochSet,
     /// The registers that have it, unless that is all of them or the reader may not see them.
     pub(super) labels: BTreeSet<Label>,
@@ -108,7 +108,7 @@ impl<'a> Flawed<'a> {
         Some(Flawed {
             name: check.meter.name.clone(),
             side: check.side,
-            deal_place: check.deal_place,
+            ppa_place: check.ppa_place,
             epochs,
             labels: shown,
         })

@@ -11,11 +11,11 @@
 //! Case ─ Sides ─ Survey ─ one pass over the epochs ─ Flaws, Findings ─ dry runs ─ causes in words
 //! ```
 
+mod active_ppa;
 mod budget;
 mod cap_order;
 mod caps;
 mod case;
-mod deal;
 mod dry_runs;
 mod findings;
 mod flaws;
@@ -35,9 +35,9 @@ use protocol::request;
 use protocol::response::books::diagnosis::{Cause, Diagnosis};
 use tokio::time::Instant;
 
+use self::active_ppa::ActivePpa;
 use self::cap_order::CapOrder;
 use self::case::{Case, Time};
-use self::deal::Deal;
 use self::dry_runs::{MAX_ROUND_TIME, Search, find_epoch};
 use self::findings::Findings;
 use self::flaws::Flaws;
@@ -91,10 +91,10 @@ async fn diagnose(
 
     let mut sides = Sides::default();
     let mut flaws = Flaws::default();
-    let mut findings = Vec::from_iter(case.deals.iter().map(|_| Findings::default()));
+    let mut findings = Vec::from_iter(case.active_ppas.iter().map(|_| Findings::default()));
     let mut cap_orders = BTreeMap::new();
     let is_checked = is_for_payment(&case);
-    if is_checked && !case.deals.is_empty() {
+    if is_checked && !case.active_ppas.is_empty() {
         sides = raft::block_in_place(|| Sides::of(&case, &case.period));
         (flaws, findings) = investigate(request, &case, &sides).await?;
         excuse_nights(request, &case, &mut flaws).await?;
@@ -113,19 +113,19 @@ async fn diagnose(
     let mut diagnoses = Vec::new();
     let about_values = wording::flaws(&case, &sides, &flaws, &show_time);
     for (place, mut causes) in about_values.into_iter().enumerate() {
-        let deal = &case.deals[place];
+        let ppa = &case.active_ppas[place];
         let found = &findings[place];
-        let id = &deal.terms.id;
+        let id = &ppa.terms.id;
 
-        let resealing = try_resealing(request, &case, deal, &found.capped, deadline).await?;
-        causes.extend(wording::warnings(&case, deal, found, resealing, &show_time));
+        let resealing = try_resealing(request, &case, ppa, &found.capped, deadline).await?;
+        causes.extend(wording::warnings(&case, ppa, found, resealing, &show_time));
         causes.extend(used_up_caps(&case, &sides, place, &cap_orders));
         for what in waiting.remove(id).unwrap_or_default() {
             causes.push(wording::waiting(id, what));
         }
-        causes.extend(wording::notes(&case, deal, found, &show_time));
+        causes.extend(wording::notes(&case, ppa, found, &show_time));
 
-        let is_active = deal.is_active_within(&case.period);
+        let is_active = ppa.is_active_within(&case.period);
         if is_active || !causes.is_empty() {
             diagnoses.push(diagnosis(id, is_active, causes));
         }
@@ -146,16 +146,16 @@ fn used_up_caps(
     place: usize,
     orders: &BTreeMap<&ContractId, CapOrder>,
 ) -> Vec<Cause> {
-    let deal = &case.deals[place];
+    let ppa = &case.active_ppas[place];
     let mut causes = Vec::new();
-    if deal.is_used_up_in(&case.period) {
-        causes.push(wording::used_up_cap(deal, orders.get(&deal.terms.id).copied()));
+    if ppa.is_used_up_in(&case.period) {
+        causes.push(wording::used_up_cap(ppa, orders.get(&ppa.terms.id).copied()));
     }
 
     for rival in sides.used_up_rivals.values() {
         if rival.affects == place {
-            let order = orders[&rival.deal.terms.id];
-            causes.extend(wording::rivals_cap(deal, &rival.deal, order));
+            let order = orders[&rival.ppa.terms.id];
+            causes.extend(wording::rivals_cap(ppa, &rival.ppa, order));
         }
     }
     causes
@@ -218,7 +218,7 @@ async fn excuse_nights(request: &ApiRequest, case: &Case<'_>, flaws: &mut Flaws<
 /// The amounts of a study or a community are on other documents, which have their own checks of the meters.
 fn is_for_payment(case: &Case<'_>) -> bool {
     if is_of_community(case.asset.as_str()) {
-        let mut versions = case.deals.iter().flat_map(|deal| deal.ppa.versions());
+        let mut versions = case.active_ppas.iter().flat_map(|ppa| ppa.stored.versions());
         return versions.any(|terms| terms.price.get() != 0);
     }
     !case.ledger.is_study_asset(case.asset)
@@ -228,11 +228,11 @@ fn is_for_payment(case: &Case<'_>) -> bool {
 async fn try_resealing(
     request: &ApiRequest,
     case: &Case<'_>,
-    deal: &Deal<'_>,
+    ppa: &ActivePpa<'_>,
     epochs: &[Epoch],
     deadline: Instant,
 ) -> Result<Resealing, ApiError> {
-    let search = find_epoch(request, deal, epochs, deadline, DryRun::delivers_more).await?;
+    let search = find_epoch(request, ppa, epochs, deadline, DryRun::delivers_more).await?;
     Ok(match search {
         Search::Found(epoch) if has_capped_pool(&request.ledger(), epoch) => {
             Resealing::DeliversMoreIfForced(epoch.get())
@@ -244,7 +244,7 @@ async fn try_resealing(
         Search::Found(epoch) => {
             match find_epoch(
                 request,
-                deal,
+                ppa,
                 &[epoch],
                 deadline,
                 DryRun::delivers_more_under_owner,

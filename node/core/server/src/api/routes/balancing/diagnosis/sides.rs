@@ -9,9 +9,9 @@ use std::ops::Range;
 
 use ledger::{AssetId, ContractId, ROOT};
 
+use super::active_ppa::ActivePpa;
 use super::budget::{Budget, Exhausted};
 use super::case::Case;
-use super::deal::Deal;
 use crate::api::reader::Part;
 use crate::base::epoch_set::EpochSet;
 
@@ -27,14 +27,14 @@ pub(super) struct Dependency<'a> {
     /// The asset from which the search came to it.
     via: &'a AssetId,
     /// The place among the case's PPAs of the one that leads there.
-    pub(super) deal_place: usize,
+    pub(super) ppa_place: usize,
     /// The epochs in which all PPAs on the way are active, and no shorter way is.
     pub(super) epochs: EpochSet,
 }
 
 /// A PPA of other assets whose deliveries can change the bill.
 pub(super) struct Rival<'a> {
-    pub(super) deal: Deal<'a>,
+    pub(super) ppa: ActivePpa<'a>,
     /// The place among the case's PPAs of the one that leads there.
     pub(super) affects: usize,
 }
@@ -70,10 +70,10 @@ impl<'a> Sides<'a> {
     /// Searches breadth first. Each level scans the ledger's PPAs, which is cheaper than indexing them all.
     fn search(&mut self, case: &Case<'a>, window: &Range<u64>) -> Result<(), Exhausted> {
         let mut level = Vec::new();
-        for (place, deal) in case.deals.iter().enumerate() {
-            for side in [case.asset, deal.other_side(case.asset)] {
-                if deal.depends_on(side) {
-                    level.extend(self.reach(side, case.asset, place, &deal.active.within(window.clone())));
+        for (place, ppa) in case.active_ppas.iter().enumerate() {
+            for side in [case.asset, ppa.other_side(case.asset)] {
+                if ppa.depends_on(side) {
+                    level.extend(self.reach(side, case.asset, place, &ppa.active.within(window.clone())));
                 }
             }
         }
@@ -81,11 +81,11 @@ impl<'a> Sides<'a> {
         let mut budget = Budget::new(MAX_WORK);
         while !level.is_empty() {
             let assets = BTreeSet::from_iter(level.iter().map(|dependency| dependency.side));
-            let deals = Deal::involving(case.ppas, &assets);
-            let by_side = active_by_side(assets, &deals, window);
+            let active_ppas = ActivePpa::involving(case.ppas, &assets);
+            let by_side = active_by_side(assets, &active_ppas, window);
 
-            for (side, deals) in &by_side {
-                if resells(case, side, deals) {
+            for (side, active_ppas) in &by_side {
+                if resells(case, side, active_ppas) {
                     self.resellers.insert(side);
                 }
             }
@@ -104,19 +104,19 @@ impl<'a> Sides<'a> {
         Ok(())
     }
 
-    /// Follows the `deals` of a dependency's side, and adds their other sides to `next_level`.
+    /// Follows the `active_ppas` of a dependency's side, and adds their other sides to `next_level`.
     fn follow(
         &mut self,
         case: &Case<'a>,
         from: &Dependency<'a>,
-        deals: &[&Deal<'a>],
+        active_ppas: &[&ActivePpa<'a>],
         budget: &mut Budget,
         next_level: &mut Vec<Dependency<'a>>,
     ) -> Result<(), Exhausted> {
         let is_readable = case.may_read(Part::Whole, from.side);
-        for deal in deals {
-            let side = deal.other_side(from.side);
-            let epochs = from.epochs.intersection(&deal.active);
+        for ppa in active_ppas {
+            let side = ppa.other_side(from.side);
+            let epochs = from.epochs.intersection(&ppa.active);
             let known_ranges = self.epochs.get(side).map_or(0, |known| known.ranges().len());
             budget.spend(STEP_WORK * (from.epochs.ranges().len() + epochs.ranges().len()) + known_ranges)?;
 
@@ -124,16 +124,16 @@ impl<'a> Sides<'a> {
                 continue;
             }
 
-            let is_own = deal.seller == case.asset || deal.buyer == case.asset;
-            if !is_own && !epochs.is_empty() && deal.cap_has_room() == Some(false) {
-                let terms = deal.terms;
+            let is_own = ppa.seller == case.asset || ppa.buyer == case.asset;
+            if !is_own && !epochs.is_empty() && ppa.cap_has_room() == Some(false) {
+                let terms = ppa.terms;
                 self.used_up_rivals.entry(&terms.id).or_insert_with(|| Rival {
-                    deal: Deal::clone(deal),
-                    affects: from.deal_place,
+                    ppa: ActivePpa::clone(ppa),
+                    affects: from.ppa_place,
                 });
             }
-            if deal.depends_on(side) {
-                next_level.extend(self.reach(side, from.side, from.deal_place, &epochs));
+            if ppa.depends_on(side) {
+                next_level.extend(self.reach(side, from.side, from.ppa_place, &epochs));
             }
         }
         Ok(())
@@ -145,7 +145,7 @@ impl<'a> Sides<'a> {
         &mut self,
         side: &'a AssetId,
         via: &'a AssetId,
-        deal_place: usize,
+        ppa_place: usize,
         epochs: &EpochSet,
     ) -> Option<Dependency<'a>> {
         let known = self.epochs.entry(side).or_default();
@@ -158,14 +158,19 @@ impl<'a> Sides<'a> {
         Some(Dependency {
             side,
             via,
-            deal_place,
+            ppa_place,
             epochs,
         })
     }
 
-    /// `deals` are those of the dependency's side. The bill of a readable side would show its own partners,
-    /// so none of them is hidden.
-    fn note_hidden_rivals(&mut self, case: &Case<'a>, dependency: &Dependency<'a>, deals: &[&Deal<'a>]) {
+    /// `active_ppas` are those of the dependency's side. The bill of a readable side would show its own
+    /// partners, so none of them is hidden.
+    fn note_hidden_rivals(
+        &mut self,
+        case: &Case<'a>,
+        dependency: &Dependency<'a>,
+        active_ppas: &[&ActivePpa<'a>],
+    ) {
         let Dependency { side, via, .. } = *dependency;
         if case.may_read(Part::Whole, side) || self.hidden_rivals.contains_key(&[side, via]) {
             return;
@@ -173,11 +178,11 @@ impl<'a> Sides<'a> {
 
         let mut buyers = BTreeSet::new();
         let mut sellers = BTreeSet::new();
-        for deal in deals {
-            if deal.seller == side {
-                buyers.insert(deal.buyer);
+        for ppa in active_ppas {
+            if ppa.seller == side {
+                buyers.insert(ppa.buyer);
             } else {
-                sellers.insert(deal.seller);
+                sellers.insert(ppa.seller);
             }
         }
 
@@ -194,14 +199,14 @@ impl<'a> Sides<'a> {
 /// The PPAs of each of these sides that are active in the window.
 fn active_by_side<'a, 'b>(
     sides: BTreeSet<&'a AssetId>,
-    deals: &'b [Deal<'a>],
+    active_ppas: &'b [ActivePpa<'a>],
     window: &Range<u64>,
-) -> BTreeMap<&'a AssetId, Vec<&'b Deal<'a>>> {
+) -> BTreeMap<&'a AssetId, Vec<&'b ActivePpa<'a>>> {
     let mut by_side = BTreeMap::from_iter(sides.into_iter().map(|side| (side, Vec::new())));
-    for deal in deals.iter().filter(|deal| deal.is_active_within(window)) {
-        for side in [deal.seller, deal.buyer] {
+    for ppa in active_ppas.iter().filter(|ppa| ppa.is_active_within(window)) {
+        for side in [ppa.seller, ppa.buyer] {
             if let Some(own) = by_side.get_mut(side) {
-                own.push(deal);
+                own.push(ppa);
             }
         }
     }
@@ -209,8 +214,12 @@ fn active_by_side<'a, 'b>(
 }
 
 /// Whether a side with these PPAs both buys and sells.
-fn resells(case: &Case<'_>, side: &AssetId, deals: &[&Deal<'_>]) -> bool {
+fn resells(case: &Case<'_>, side: &AssetId, active_ppas: &[&ActivePpa<'_>]) -> bool {
     // A second look at the days around the period must not turn a forgotten meter into a reseller.
-    let in_period = || deals.iter().filter(|deal| deal.is_active_within(&case.period));
-    in_period().any(|deal| deal.seller == side) && in_period().any(|deal| deal.buyer == side)
+    let in_period = || {
+        active_ppas
+            .iter()
+            .filter(|ppa| ppa.is_active_within(&case.period))
+    };
+    in_period().any(|ppa| ppa.seller == side) && in_period().any(|ppa| ppa.buyer == side)
 }

@@ -43,7 +43,7 @@ pub(super) struct Check<'a> {
     pub(super) meter: Meter,
     pub(super) side: &'a AssetId,
     /// The place among the case's PPAs of the one that leads to the side.
-    pub(super) deal_place: usize,
+    pub(super) ppa_place: usize,
     /// Whether it should have values even if the window has none. A group or a reseller needn't.
     pub(super) is_expected: bool,
 }
@@ -148,9 +148,9 @@ impl<'a> Survey<'a> {
 
     fn watch_caps(&mut self, case: &Case<'_>) {
         // Resealing a capped pool moves its shares each time, so that is never advised.
-        for deal in &case.deals {
-            if deal.cap_has_room() == Some(true) && !deal.is_in_pool() {
-                caps::watch(case, deal, &mut self.observations);
+        for ppa in &case.active_ppas {
+            if ppa.cap_has_room() == Some(true) && !ppa.is_in_pool() {
+                caps::watch(case, ppa, &mut self.observations);
             }
         }
     }
@@ -194,7 +194,7 @@ fn find_checks<'a>(
             checks.push(Check {
                 is_expected: case.ledger.has_reported(&meter.id) || !needs_no_meter,
                 side: dependency.side,
-                deal_place: dependency.deal_place,
+                ppa_place: dependency.ppa_place,
                 meter,
             });
         }

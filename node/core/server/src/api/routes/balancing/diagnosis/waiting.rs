@@ -77,7 +77,7 @@ fn add_pending_actions<'a>(case: &Case<'a>, sides: &Sides<'a>, found: &mut ByPpa
     let access = case.ledger.access();
     // Reversed, so that the nearest way to a side wins.
     let ways = sides.dependencies.iter().rev();
-    let deal_places = BTreeMap::from_iter(ways.map(|way| (way.side, way.deal_place)));
+    let ppa_places = BTreeMap::from_iter(ways.map(|way| (way.side, way.ppa_place)));
 
     for (digest, pending, missing) in case.ledger.pending_actions() {
         if !may_see(case.ledger, case.reader, pending, &missing) {
@@ -110,14 +110,14 @@ fn add_pending_actions<'a>(case: &Case<'a>, sides: &Sides<'a>, found: &mut ByPpa
                 };
                 found.entry(&terms.id).or_default().insert(waiting);
             } else if (is_asked || has_signed || case.reader.reads_contract(case.ledger, terms))
-                && let Some(place) = deal_places.get(&terms.asset).or(deal_places.get(&terms.partner))
+                && let Some(place) = ppa_places.get(&terms.asset).or(ppa_places.get(&terms.partner))
             {
                 let waiting = if is_new {
                     Waiting::NewRival
                 } else {
                     Waiting::RivalChange
                 };
-                let affected = &case.deals[*place].terms.id;
+                let affected = &case.active_ppas[*place].terms.id;
                 found.entry(affected).or_default().insert(waiting);
             }
         }

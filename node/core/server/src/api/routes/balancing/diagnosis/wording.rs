@@ -9,9 +9,9 @@ use proofs::epoch_text;
 use protocol::id_text::{command_line, quoted_id, shell_option};
 use protocol::response::books::diagnosis::Cause;
 
+use super::active_ppa::ActivePpa;
 use super::cap_order::CapOrder;
 use super::case::Case;
-use super::deal::Deal;
 use super::findings::Findings;
 use super::flaws::{Flawed, Flaws};
 use super::sides::Sides;
@@ -77,7 +77,7 @@ pub(super) fn flaws(
         },
     ];
 
-    let mut causes = vec![Vec::new(); case.deals.len()];
+    let mut causes = vec![Vec::new(); case.active_ppas.len()];
     for FlawKind {
         meters,
         code,
@@ -85,17 +85,17 @@ pub(super) fn flaws(
         remedy,
     } in kinds
     {
-        let mut by_deal = BTreeMap::<_, Vec<_>>::new();
+        let mut by_ppa = BTreeMap::<_, Vec<_>>::new();
         for flawed in meters {
-            by_deal.entry(flawed.deal_place).or_default().push(flawed);
+            by_ppa.entry(flawed.ppa_place).or_default().push(flawed);
         }
 
-        for (place, flawed) in by_deal {
-            let deal = &case.deals[place];
-            let id = quoted_id(&deal.terms.id);
+        for (place, flawed) in by_ppa {
+            let ppa = &case.active_ppas[place];
+            let id = quoted_id(&ppa.terms.id);
             let message = format!(
                 "the PPA {id} {verb} meter values of {}. {remedy}",
-                list(deal, &flawed, time)
+                list(ppa, &flawed, time)
             );
             causes[place].push(Cause::warning(code, message));
         }
@@ -104,16 +104,16 @@ pub(super) fn flaws(
     // The limits of the check concern the whole bill, so each is reported with only one PPA.
     if (flaws.is_partial || flaws.lacks_look_back)
         && let Some(place) = case
-            .deals
+            .active_ppas
             .iter()
-            .position(|deal| deal.is_active_within(&case.period))
+            .position(|ppa| ppa.is_active_within(&case.period))
     {
         causes[place].push(too_large(flaws));
     }
 
     let mut dependencies = sides.dependencies.iter();
     if let Some(first) = dependencies.find(|dependency| !case.may_read(Part::Whole, dependency.side)) {
-        causes[first.deal_place].push(unchecked_partners(case, sides));
+        causes[first.ppa_place].push(unchecked_partners(case, sides));
     }
     causes
 }
@@ -143,20 +143,20 @@ fn unchecked_partners(case: &Case<'_>, sides: &Sides<'_>) -> Cause {
 }
 
 /// A bill that isn't for payment has no `order`.
-pub(super) fn used_up_cap(deal: &Deal<'_>, order: Option<CapOrder>) -> Cause {
-    let fact = format!("the PPA {} {}", quoted_id(&deal.terms.id), has_used_up(deal));
+pub(super) fn used_up_cap(ppa: &ActivePpa<'_>, order: Option<CapOrder>) -> Cause {
+    let fact = format!("the PPA {} {}", quoted_id(&ppa.terms.id), has_used_up(ppa));
 
     match order {
         None => Cause::note(
             "cap_used_up",
             format!("{fact}, in the epochs that were sealed first"),
         ),
-        Some(order) => about_order(&deal.terms.id, order, &fact),
+        Some(order) => about_order(&ppa.terms.id, order, &fact),
     }
 }
 
 /// `None` if the rival's cap is in order.
-pub(super) fn rivals_cap(deal: &Deal<'_>, rival: &Deal<'_>, order: CapOrder) -> Option<Cause> {
+pub(super) fn rivals_cap(ppa: &ActivePpa<'_>, rival: &ActivePpa<'_>, order: CapOrder) -> Option<Cause> {
     if order == CapOrder::Right {
         return None;
     }
@@ -164,14 +164,14 @@ pub(super) fn rivals_cap(deal: &Deal<'_>, rival: &Deal<'_>, order: CapOrder) -> 
     let fact = format!(
         "the PPA {}, which can affect {}, {}",
         quoted_id(&rival.terms.id),
-        quoted_id(&deal.terms.id),
+        quoted_id(&ppa.terms.id),
         has_used_up(rival)
     );
     Some(about_order(&rival.terms.id, order, &fact))
 }
 
-fn has_used_up(deal: &Deal<'_>) -> String {
-    let total_kwh = decimal(deal.terms.energy_total.unwrap_or_default().wide(), 3);
+fn has_used_up(ppa: &ActivePpa<'_>) -> String {
+    let total_kwh = decimal(ppa.terms.energy_total.unwrap_or_default().wide(), 3);
     format!("has used up its lifetime cap of {total_kwh} kWh")
 }
 
@@ -221,12 +221,12 @@ pub(super) fn waiting(id: &ContractId, waiting: Waiting) -> Cause {
 /// The warnings about a PPA's epochs that should be sealed, or sealed again.
 pub(super) fn warnings(
     case: &Case<'_>,
-    deal: &Deal<'_>,
+    ppa: &ActivePpa<'_>,
     found: &Findings,
     resealing: Resealing,
     time: ShowTime<'_>,
 ) -> Vec<Cause> {
-    let id = quoted_id(&deal.terms.id);
+    let id = quoted_id(&ppa.terms.id);
     let mut causes = Vec::new();
 
     if !found.unsealed.is_empty() {
@@ -249,14 +249,14 @@ pub(super) fn warnings(
             "the node couldn't check whether it would deliver more",
         ),
     };
-    let first = deal.span().start.max(case.period.start);
-    let last = deal.span().end.min(case.period.end) - 1;
+    let first = ppa.span().start.max(case.period.start);
+    let last = ppa.span().end.min(case.period.end) - 1;
     let remedy = match resealing {
         Resealing::DeliversMoreIfForced(epoch) => format!(
             "Run `gridseal call balancing.sealEpoch epoch={}`, which can also move the shares of pools, and bill again",
             epoch_text::start(epoch, case.time.epoch_ms)
         ),
-        Resealing::DeliversMoreUnderOwner => seal_under_advice(case, &deal.terms.asset, first, last),
+        Resealing::DeliversMoreUnderOwner => seal_under_advice(case, &ppa.terms.asset, first, last),
         _ => seal_advice(case, first, last),
     };
     let message = format!("the PPA {id} has room under its lifetime cap, and {effect}. {remedy}");
@@ -265,14 +265,19 @@ pub(super) fn warnings(
 }
 
 /// The notes that explain a small delivery: the PPA's dates, and a side without energy.
-pub(super) fn notes(case: &Case<'_>, deal: &Deal<'_>, found: &Findings, time: ShowTime<'_>) -> Vec<Cause> {
-    let id = quoted_id(&deal.terms.id);
+pub(super) fn notes(
+    case: &Case<'_>,
+    ppa: &ActivePpa<'_>,
+    found: &Findings,
+    time: ShowTime<'_>,
+) -> Vec<Cause> {
+    let id = quoted_id(&ppa.terms.id);
     let asset = quoted_id(case.asset);
     let mut causes = Vec::new();
 
     for (verb, epoch, order, count) in [
-        ("starts", deal.span().start, "earlier", found.before_start),
-        ("ends", deal.span().end, "later", found.after_end),
+        ("starts", ppa.span().start, "earlier", found.before_start),
+        ("ends", ppa.span().end, "later", found.after_end),
     ] {
         if count > 0 {
             let message = format!(
@@ -284,7 +289,7 @@ pub(super) fn notes(case: &Case<'_>, deal: &Deal<'_>, found: &Findings, time: Sh
     }
 
     if let Some(side) = &found.idle_side
-        && deal.is_active_within(&case.period)
+        && ppa.is_active_within(&case.period)
     {
         let message = format!(
             "the PPA {id} depends on {}, whose meter values in this period are all 0",
@@ -296,7 +301,7 @@ pub(super) fn notes(case: &Case<'_>, deal: &Deal<'_>, found: &Findings, time: Sh
 }
 
 /// Names the first few flawed meters, each with its epochs.
-fn list(deal: &Deal<'_>, flawed: &[&Flawed<'_>], time: ShowTime<'_>) -> String {
+fn list(ppa: &ActivePpa<'_>, flawed: &[&Flawed<'_>], time: ShowTime<'_>) -> String {
     let mut parts = Vec::new();
     for one in flawed.iter().take(MAX_NAMED) {
         let mut name = quoted_id(&one.name);
@@ -306,7 +311,7 @@ fn list(deal: &Deal<'_>, flawed: &[&Flawed<'_>], time: ShowTime<'_>) -> String {
         if !one.labels.is_empty() {
             name += &format!(" (labelled {})", names(one.labels.iter()));
         }
-        if one.side != deal.seller && one.side != deal.buyer {
+        if one.side != ppa.seller && one.side != ppa.buyer {
             name += ", which can affect it through other PPAs,";
         }
         parts.push(format!("{name} {}", during(&one.epochs, time)));

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use ledger::AssetId;
 
+use super::active_ppa::ActivePpa;
 use super::case::Case;
-use super::deal::Deal;
 use super::sides::Sides;
 use super::survey::meters_of;
 use crate::api::reader::Part;
@@ -19,7 +19,7 @@ pub(super) fn idle_sides<'a>(
     sides: &Sides<'_>,
     observations: &Observations,
 ) -> BTreeSet<&'a AssetId> {
-    let mut idle = BTreeSet::from_iter(case.deals.iter().flat_map(Deal::deciding_sides));
+    let mut idle = BTreeSet::from_iter(case.active_ppas.iter().flat_map(ActivePpa::deciding_sides));
 
     // A reseller's energy comes from its PPAs, so its own zeros explain nothing.
     idle.retain(|side| !sides.resellers.contains(*side) && case.may_read(Part::Whole, side));

@@ -12,8 +12,8 @@ use ledger::query::listing::Listing;
 use crate::base::epoch_set::EpochSet;
 
 #[derive(Clone)]
-pub(super) struct Deal<'a> {
-    pub(super) ppa: Ppa<'a>,
+pub(super) struct ActivePpa<'a> {
+    pub(super) stored: Ppa<'a>,
     pub(super) terms: &'a Terms,
     pub(super) seller: &'a AssetId,
     pub(super) buyer: &'a AssetId,
@@ -23,11 +23,11 @@ pub(super) struct Deal<'a> {
     pub(super) active: EpochSet,
 }
 
-impl<'a> Deal<'a> {
+impl<'a> ActivePpa<'a> {
     /// The PPAs with one of these assets on either side, oldest first. Void ones and proposals are never
     /// active, and are left out.
-    pub(super) fn involving(all: &'a Listing<Record>, assets: &BTreeSet<&AssetId>) -> Vec<Deal<'a>> {
-        let mut deals = Vec::new();
+    pub(super) fn involving(all: &'a Listing<Record>, assets: &BTreeSet<&AssetId>) -> Vec<ActivePpa<'a>> {
+        let mut active_ppas = Vec::new();
         for place in 0..all.len() {
             let record = all.at(place);
             let Contract { terms, balanced, .. } = record.as_ref();
@@ -43,9 +43,9 @@ impl<'a> Deal<'a> {
                 Direction::To => (&terms.asset, &terms.partner),
                 Direction::From => (&terms.partner, &terms.asset),
             };
-            let ppa = all.ppa(place);
-            deals.push(Deal {
-                ppa,
+            let stored = all.ppa(place);
+            active_ppas.push(ActivePpa {
+                stored,
                 terms,
                 seller,
                 buyer,
@@ -53,7 +53,7 @@ impl<'a> Deal<'a> {
                 active,
             });
         }
-        deals
+        active_ppas
     }
 
     pub(super) fn other_side(&self, side: &AssetId) -> &'a AssetId {
@@ -103,7 +103,7 @@ impl<'a> Deal<'a> {
         self.cap_has_room_after(self.delivered_wh)
     }
 
-    /// Like [`Deal::cap_has_room`], at a time when it had delivered this energy.
+    /// Like [`ActivePpa::cap_has_room`], at a time when it had delivered this energy.
     pub(super) fn cap_has_room_after(&self, delivered_wh: i128) -> Option<bool> {
         let room_wh = self.terms.energy_total?.wide() - delivered_wh;
         // A delivery below `load_min` is refused, so a smaller rest of the cap is of no use.
