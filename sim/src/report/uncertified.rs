@@ -57,10 +57,10 @@ fn lack_of_signers(topology: &Topology) -> Option<String> {
     topology.voters.iter().find_map(|voters| {
         let reached = |leader: &u64| voters.iter().filter(|node| topology.reaches(*leader, **node)).count();
         let all = voters.len();
-let most = voters.iter().map(reached).max()?;
+let max = voters.iter().map(reached).max()?;
         let needed = quorum(all);
-        (most < needed).then(|| {
-            format!("a certificate needs the signatures of {needed} of the {all} voters, but only {most} could work together")
+        (max < needed).then(|| {
+            format!("a certificate needs the signatures of {needed} of the {all} voters, but only {max} could work together")
         })
     })
 }

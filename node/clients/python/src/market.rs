@@ -36,7 +36,7 @@ pub(crate) struct Market {
 impl Market {
     fn describe(&self, agent: &Agent, ranges: &ObservationRanges) -> Description {
         // No range is empty, so that observations can be scaled by it.
-        let amount = |name: &str, most: i64| (name.to_owned(), 0.0, most.max(1) as f64);
+        let amount = |name: &str, bound: i64| (name.to_owned(), 0.0, bound.max(1) as f64);
         let price = |name: &str| {
             (
                 name.to_owned(),
@@ -81,8 +81,8 @@ impl Market {
             settled.extend(["unserved_wh", "curtailed_wh"].map(str::to_owned));
         }
         if let Some((lowest, highest)) = self.prices {
-            let most = (agent.largest_net + power) as f64;
-            actions.push(("order_wh".to_owned(), -most, most));
+            let bound = (agent.largest_net + power) as f64;
+            actions.push(("order_wh".to_owned(), -bound, bound));
             actions.push(("order_price".to_owned(), currency(lowest), currency(highest)));
         }
         (agent.name.clone(), actions, observed, settled)

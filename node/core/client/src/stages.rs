@@ -46,7 +46,7 @@ impl Limit {
     /// How many epochs to try after so many were refused.
     fn shorten(self, epochs: u64) -> u64 {
         match self {
-            Limit::Archive(most) => most.min(epochs.saturating_sub(1)),
+            Limit::Archive(max) => max.min(epochs.saturating_sub(1)),
             Limit::Budget => epochs / 2,
             Limit::Length => MOST_EPOCHS.min(epochs.saturating_sub(1)),
         }

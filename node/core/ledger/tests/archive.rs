@@ -424,12 +424,12 @@ fn an_epoch_counts_once_in_the_cache_and_not_after_it_is_loaded() {
     }
     certify(&mut cluster);
     let evicted = [1, 2, 3, 4].map(|epoch| evict(&mut cluster, epoch, &epoch.to_string()));
-    let most = 2 * evicted[0].0.rows().len();
+    let max = 2 * evicted[0].0.rows().len();
     let cache = |cluster: &mut Cluster, number: usize| {
         let (archived, files) = &evicted[number];
         cluster
             .ledger
-            .cache_archived(Arc::clone(archived), files, most)
+            .cache_archived(Arc::clone(archived), files, max)
             .len()
     };
     assert_eq!([0, 0, 1].map(|number| cache(&mut cluster, number)), [0, 1, 0]);

@@ -5,15 +5,15 @@ use checkers::oracle::comparison::Payload;
 use ledger::Ledger;
 use loggen::{Log, Rng};
 
-/// Runs up to `most` steps and returns their sizes.
-fn prepare(ledger: &mut Ledger, most: u64) -> Vec<usize> {
+/// Runs up to `max` steps and returns their sizes.
+fn prepare(ledger: &mut Ledger, max: u64) -> Vec<usize> {
     let run = |_| {
         let step = ledger.next_preparation()?;
         let size = step.size();
         step.run();
         Some(size)
     };
-    (0..most).map_while(run).collect()
+    (0..max).map_while(run).collect()
 }
 
 fn act(cluster: &mut Cluster, line: &str) {

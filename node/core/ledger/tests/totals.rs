@@ -3,7 +3,7 @@
 use crate::common::{Cluster, script};
 use ledger::{Applied, Body, Refusal};
 
-const MOST: i64 = 1 << 40;
+const MAX_FIGURE: i64 = 1 << 40;
 
 fn act(cluster: &mut Cluster, line: &str) -> Applied {
     let envelopes = vec![cluster.envelope(script::parse(line).expect("an action"))];
@@ -13,7 +13,7 @@ fn act(cluster: &mut Cluster, line: &str) -> Applied {
 /// A cluster in which a meter has reported the maximum amount `times` times.
 fn reported(times: usize) -> Cluster {
     let mut cluster = Cluster::with_rules(2);
-    let settlements = vec![format!("meter 7 {MOST} co2={MOST}"); times];
+    let settlements = vec![format!("meter 7 {MAX_FIGURE} co2={MAX_FIGURE}"); times];
     act(&mut cluster, &format!("settle {}", settlements.join(",")));
     assert_eq!(cluster.booked.len(), times);
     cluster
@@ -37,7 +37,7 @@ fn if_one_total_is_refused_none_is_booked() {
 fn a_total_is_checked_against_the_preceding_one_in_its_batch() {
     let mut cluster = reported(8_191);
     // Going straight to the second total would be out of range, but each of the two steps is in range.
-    let line = format!("total meter 7 5 co2={MOST}, meter 7 5 co2=-{MOST}");
+    let line = format!("total meter 7 5 co2={MAX_FIGURE}, meter 7 5 co2=-{MAX_FIGURE}");
     let applied = act(&mut cluster, &line);
     assert_eq!(applied.answers[0].outcome.refusal(), None);
     assert_eq!(cluster.booked.len(), 8_193);

@@ -930,7 +930,7 @@ mod tests {
             [2 * (SEAL_BYTES + SEALED_EPOCH_BYTES), 0]
         );
         let waiting = |machine: &Machine| {
-            [1, 2, 3].map(|most| crate::runtime::status::has_uncertified(&machine.ledger.read(), most))
+            [1, 2, 3].map(|max| crate::runtime::status::has_uncertified(&machine.ledger.read(), max))
         };
         assert_eq!(waiting(&machine), [true, true, false]);
         machine.apply(vec![attested(3, 1, &first), attested(4, 2, &first)]);

@@ -116,15 +116,15 @@ impl Recorder {
         self.site.topics().filter(|topic| !self.knows(topic.as_bytes()))
     }
 
-    /// Counts a problem, and logs the first `most` of its kind and register in each period.
+    /// Counts a problem, and logs the first `max` of its kind and register in each period.
     pub(crate) fn problem(
         &mut self,
         kind: &'static str,
         register: Option<usize>,
-        most: u64,
+        max: u64,
         text: impl FnOnce(&Site) -> String,
     ) {
-        self.report.problem(kind, register, most, || text(&self.site));
+        self.report.problem(kind, register, max, || text(&self.site));
     }
 
     pub(crate) fn set_connected(&mut self, is_connected: bool) {

@@ -73,12 +73,12 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    /// Counts a problem, and logs the first `most` of its kind and register in each period.
+    /// Counts a problem, and logs the first `max` of its kind and register in each period.
     pub(crate) fn problem(
         &mut self,
         kind: &'static str,
         register: Option<usize>,
-        most: u64,
+        max: u64,
         text: impl FnOnce() -> String,
     ) {
         *self.problems.entry(kind).or_default() += 1;
@@ -88,8 +88,8 @@ impl Report {
             *count = 0;
         }
         *count += 1;
-        if *count <= most {
-            let rest = if *count == most && most > 1 {
+        if *count <= max {
+            let rest = if *count == max && max > 1 {
                 " (more of these are only counted for up to 15 minutes)"
             } else {
                 ""

@@ -77,8 +77,8 @@ impl StoredRegister {
             .map(|sample| (sample.time_ms, sample.wh.into()));
         let readings: Vec<(i64, i128)> = last.into_iter().chain(window).collect();
         readings.array_windows().all(|[from, to]| {
-            let most = i128::from(self.definition.max_watts) * i128::from(to.0 - from.0) / 3_600_000;
-            (0..=most).contains(&(to.1 - from.1))
+            let max = i128::from(self.definition.max_watts) * i128::from(to.0 - from.0) / 3_600_000;
+            (0..=max).contains(&(to.1 - from.1))
         })
     }
 }

@@ -88,12 +88,12 @@ impl Model {
             .iter()
             .find(|trip| (trip.departs..trip.returns).contains(&(step as u32)))
         {
-            let (least, drain) = if trip.departs as usize == step {
+            let (min, drain) = if trip.departs as usize == step {
                 (trip.least_state, trip.energy)
             } else {
                 (0, 0)
             };
-            return (energy == 0 && state >= least && state >= drain).then_some(state - drain);
+            return (energy == 0 && state >= min && state >= drain).then_some(state - drain);
         }
         let change = if energy >= 0 {
             energy * self.efficiency / M
@@ -246,10 +246,10 @@ fn identical_batteries_meet_the_lower_bound() {
         )
         .unwrap();
         plan.schedules.iter().for_each(|schedule| model.check(schedule));
-        let most = tolerance(steps * count, efficiency) * i128::from(1_000 * M);
+        let max = tolerance(steps * count, efficiency) * i128::from(1_000 * M);
         assert!(
-            (0..=most).contains(&plan.gap()),
-            "case {case}: a gap of {} exceeds {most}",
+            (0..=max).contains(&plan.gap()),
+            "case {case}: a gap of {} exceeds {max}",
             plan.gap()
         );
     }

@@ -109,8 +109,8 @@ fn consumption_that_is_nearly_always_negative_is_a_question_on_its_own_line() {
                 matches!(open_lines(&draft)[..], [line] if line.starts_with(&format!("columns.\"{name}\"")) && line.contains("negative = \"?\"")),
                 "{draft}"
             );
-            let (most, rest) = if has_positive { (USED - 332, 1) } else { (USED, 0) };
-            for (flow, totals) in [("'drawn'", (most, rest)), ("'fed-in'", (rest, most))] {
+            let (bulk, rest) = if has_positive { (USED - 332, 1) } else { (USED, 0) };
+            for (flow, totals) in [("'drawn'", (bulk, rest)), ("'fed-in'", (rest, bulk))] {
                 let layout = answer(&draft, &[(name, flow), ("negative", flow)]);
                 let read = read("a.csv", &file, &layout);
                 assert_eq!(

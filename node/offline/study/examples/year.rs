@@ -30,7 +30,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         println!(
             "{households} households, {} million values, the baseline and a variant: {taken:.2} s, at most {} MiB; {:.0} EUR saved",
             households * QUARTERS / 1_000_000,
-            most_memory()?,
+            peak_memory()?,
             saved as f64 / 1e6
         );
     }
@@ -99,6 +99,6 @@ fn apportion(households: usize) {
 }
 
 /// The most memory that this process had, in MiB.
-fn most_memory() -> Result<u64, Box<dyn std::error::Error>> {
+fn peak_memory() -> Result<u64, Box<dyn std::error::Error>> {
     Ok(platform::peak_rss(std::process::id())? >> 20)
 }

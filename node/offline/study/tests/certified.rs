@@ -365,7 +365,7 @@ fn with_timed_terms(rng: &mut Rng, mut text: String) -> String {
 /// 400 Wh.
 pub fn with_lines(rng: &mut Rng, text: &str) -> String {
     let shared = format!("name = 'b'\nshared = {}\n", rng.chance(60));
-    let [import, export, lane] = [2_000, 2_000, 1_600].map(|most| rng.between(4, most));
+    let [import, export, lane] = [2_000, 2_000, 1_600].map(|max| rng.between(4, max));
     format!(
         "{}[[line]]\nname = 'root'\nimport = '{import} W'\nexport = '{export} W'\nbatteries_first = {}\n\
          [[line]]\nname = 'lane'\nparent = 'root'\nmembers = ['A', 'B']\nimport = '{lane} W'\nexport = '{lane} W'\n",

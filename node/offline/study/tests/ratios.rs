@@ -68,10 +68,10 @@ fn no_agreement_covers_more_than_is_produced_and_needed() {
             let seller = rng.below(4) as usize;
             let (seller, buyer) = (NAMES[seller], NAMES[(seller + 1 + rng.below(3) as usize) % 4]);
             let delivery = ["matched", "as_available", "firm"][rng.below(3) as usize];
-            let most = rng.below(900);
+            let max = rng.below(900);
             let _ = writeln!(
                 text,
-                "[[ppa]]\nseller = '{seller}'\nbuyer = '{buyer}'\nprice = '9 ct'\ndelivery = '{delivery}'\nat_most = '{most} Wh'"
+                "[[ppa]]\nseller = '{seller}'\nbuyer = '{buyer}'\nprice = '9 ct'\ndelivery = '{delivery}'\nat_most = '{max} Wh'"
             );
         }
         if seed % 3 > 0 {

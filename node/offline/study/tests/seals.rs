@@ -52,16 +52,16 @@ fn draw(rng: &mut Rng) -> Drawn {
         let seller = usize::try_from(rng.below(count as u64)).expect("few");
         let buyer = (seller + 1 + usize::try_from(rng.below(count as u64 - 1)).expect("few")) % count;
         let delivery = DELIVERIES[usize::try_from(rng.below(3)).expect("few")];
-        let (price, most) = (rng.below(300_000), rng.below(2_000));
+        let (price, max) = (rng.below(300_000), rng.below(2_000));
         let _ = writeln!(
             described,
-            "[[ppa]]\nseller = 'm_{seller}'\nbuyer = 'm_{buyer}'\nprice = '{} EUR'\nat_most = '{most} Wh'\ndelivery = '{delivery}'",
+            "[[ppa]]\nseller = 'm_{seller}'\nbuyer = 'm_{buyer}'\nprice = '{} EUR'\nat_most = '{max} Wh'\ndelivery = '{delivery}'",
             price as f64 / 1e6
         );
         sellers.push(seller);
         let _ = writeln!(
             script,
-            "contract ppa{number} out{seller}->in{buyer} {most} {delivery} price={price}"
+            "contract ppa{number} out{seller}->in{buyer} {max} {delivery} price={price}"
         );
     }
     let first: Vec<usize> = (0..count).filter(|_| rng.below(3) == 0).collect();

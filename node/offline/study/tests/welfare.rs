@@ -148,9 +148,9 @@ impl Case {
         let own = |member: usize| {
             let mut surplus = -self.loads[member][step as usize];
             let batteries = backtest.batteries(member).into_iter().zip(&self.controls[member]);
-            let decisions = batteries.map(|((_, least, most, _), control)| {
+            let decisions = batteries.map(|((_, min, max, _), control)| {
                 let wanted = surplus;
-                surplus -= wanted.clamp(least, most);
+                surplus -= wanted.clamp(min, max);
                 (*control == "own-use").then_some(wanted)
             });
             (member, decisions.collect())

@@ -254,7 +254,7 @@ impl Cluster {
     pub(super) fn rss(&self) -> Result<u64, Failure> {
         (0..self.running.len())
             .map(|node| platform::rss(self.pid(node)?).map_err(unreadable))
-            .try_fold(0, |most, one| Ok(most.max(one?)))
+            .try_fold(0, |largest, one| Ok(largest.max(one?)))
     }
 
     /// Bytes that the largest node's directory takes on the disk.
@@ -278,11 +278,11 @@ impl Cluster {
     /// The number of archive files of the node that has the most.
     pub(super) fn archive_files(&self) -> Result<u64, Failure> {
         let data = self.path("data");
-        self.specs.iter().try_fold(0, |most, spec| {
+        self.specs.iter().try_fold(0, |largest, spec| {
             let archive = identity::node_dir(&data, spec.id).join("disk").join("archive");
             match std::fs::read_dir(&archive) {
-                Ok(files) => Ok(most.max(files.count() as u64)),
-                Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(most),
+                Ok(files) => Ok(largest.max(files.count() as u64)),
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(largest),
                 Err(error) => Err(Failure::Broken(format!("{}: {error}", archive.display()))),
             }
         })

@@ -59,8 +59,8 @@ impl Throttle {
     pub(super) async fn wait(&self, slice: &Slice) -> Instant {
         // Waiting for seals shifts the schedule. Waiting for a free client doesn't, so it counts as latency.
         let mut ready = None;
-        if let Some((sealed, most)) = &self.ahead {
-            let near = |sealed: &u64| slice.epoch < FIRST_EPOCH + sealed + most;
+        if let Some((sealed, max)) = &self.ahead {
+            let near = |sealed: &u64| slice.epoch < FIRST_EPOCH + sealed + max;
             let mut sealed = sealed.clone();
             if !near(&sealed.borrow()) {
                 let _ = sealed.wait_for(near).await;

@@ -24,8 +24,8 @@ pub(super) struct Chain {
     /// How many of the blocks are certified.
     pub(super) certified: usize,
     /// The fewest signatures under a certified block.
-    pub(super) least: usize,
-    pub(super) most: usize,
+    pub(super) min_signatures: usize,
+    pub(super) max_signatures: usize,
 }
 
 /// Waits until every node has the newest block certified, then compares all blocks of all nodes.
@@ -103,8 +103,8 @@ fn equal(client: &Client, chains: &[Vec<Block>]) -> Result<Chain, Failure> {
         blocks: first.len(),
         seals: first.iter().map(|block| u64::from(block.count)).sum(),
         certified: first.iter().filter(|block| block.certified).count(),
-        least: signatures().min().unwrap_or(0),
-        most: signatures().max().unwrap_or(0),
+        min_signatures: signatures().min().unwrap_or(0),
+        max_signatures: signatures().max().unwrap_or(0),
     })
 }
 
@@ -138,8 +138,8 @@ mod tests {
                 blocks: 3,
                 seals: 9,
                 certified: 2,
-                least: 2,
-                most: 3
+                min_signatures: 2,
+                max_signatures: 3
             }
         );
         let mut other = chain.clone();

@@ -86,8 +86,8 @@ pub(super) async fn run(
         thousands(i128::from(chain.seals)),
         thousands(chain.blocks as i128),
         thousands(chain.certified as i128),
-        chain.least,
-        chain.most,
+        chain.min_signatures,
+        chain.max_signatures,
         client.len()
     );
     outln!(

@@ -13,8 +13,8 @@ impl Seeded {
     }
 
     /// A number in `least..=most`. The bias of the remainder is below 2^-50 at the ranges used here.
-    pub(super) fn between(&mut self, least: u64, most: u64) -> u64 {
-        least + self.0.next_u64() % (most - least + 1)
+    pub(super) fn between(&mut self, min: u64, max: u64) -> u64 {
+        min + self.0.next_u64() % (max - min + 1)
     }
 
     /// `many` different numbers below `below`, in random order.

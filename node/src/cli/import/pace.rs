@@ -26,7 +26,7 @@ pub(super) struct Pace {
     archived: Option<u64>,
     since_look: u64,
     /// A limit above [`MAX_VALUES`], for nodes that keep more in memory before they archive.
-    most: u64,
+    max_values: u64,
 }
 
 impl Pace {
@@ -45,11 +45,11 @@ impl Pace {
             if self.look(archived) {
                 poll = Poll::new(PAUSE, STALL_TIMEOUT);
             }
-            if self.values <= self.most.max(MAX_VALUES) {
+            if self.values <= self.max_values.max(MAX_VALUES) {
                 return Ok(());
             }
             if !poll.again().await {
-                self.most = self.values * 2;
+                self.max_values = self.values * 2;
                 return Ok(());
             }
         }

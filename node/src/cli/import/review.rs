@@ -34,7 +34,7 @@ pub(super) struct Review {
 }
 
 /// Watt-hours that a fuse lets through in a quarter-hour.
-fn most(fuse: u32) -> u64 {
+fn max_wh(fuse: u32) -> u64 {
     u64::from(fuse) * VOLTS * PHASES / QUARTERS_OF_AN_HOUR
 }
 
@@ -53,7 +53,7 @@ impl Review {
     }
 
     pub(super) fn look(&mut self, value: &Value) {
-        if value.drawn.unsigned_abs() > most(self.fuse) {
+        if value.drawn.unsigned_abs() > max_wh(self.fuse) {
             self.too_large += 1;
             if self.spikes.len() < NAMED {
                 self.spikes.push(value.clone());
@@ -144,7 +144,7 @@ impl Review {
                 thousands(spike.drawn.into()),
                 clock.moment(spike.epoch),
                 self.fuse,
-                thousands(most(self.fuse).into()),
+                thousands(max_wh(self.fuse).into()),
             ));
         }
         if self.too_large > self.spikes.len() {

@@ -107,13 +107,13 @@ impl<'a> Sender<'a> {
     ) -> Result<u64, Failure> {
         let mut late = 0;
         let mut unsent = values;
-        let mut most = totals::BATCH;
+        let mut max = totals::BATCH;
         while !changes.is_empty() {
-            let (batch, later) = changes.split_at(batch_length(changes, most));
+            let (batch, later) = changes.split_at(batch_length(changes, max));
             let answer = self.client.call(self.node, &request(window, batch)?).await?;
-            if matches!(answer.code(), "too_many_archived" | "over_budget") && most > 1 {
+            if matches!(answer.code(), "too_many_archived" | "over_budget") && max > 1 {
                 // Nothing was booked: a request may reopen only a limited number of sealed epochs.
-                most = most.min(batch.len()).div_ceil(2);
+                max = max.min(batch.len()).div_ceil(2);
                 continue;
             }
             if let Some(waiting) = answer.pending() {
@@ -159,9 +159,9 @@ fn group_length(entries: &[Entry]) -> usize {
 
 /// How many changes go into the next request. Those of one meter and epoch stay together, so that a
 /// replacement is atomic.
-fn batch_length(changes: &[Change], most: usize) -> usize {
+fn batch_length(changes: &[Change], max: usize) -> usize {
     let ends_cell = |length: &usize| !changes[length - 1].entry.is_same_cell(changes[*length].entry);
-    (most..changes.len()).find(ends_cell).unwrap_or(changes.len())
+    (max..changes.len()).find(ends_cell).unwrap_or(changes.len())
 }
 
 fn request(window: &Window, batch: &[Change]) -> Result<ApiRequest, Failure> {

@@ -292,7 +292,7 @@ async fn is_admin(client: &Client, data: &Path) -> Result<bool, Failure> {
 /// The number of admins who have yet to sign one of the actions.
 fn missing_admins(responses: &[ApiResponse]) -> Result<u32, Failure> {
     let mut pending = responses.iter().filter(|response| response.pending().is_some());
-    pending.try_fold(0, |most, response| {
-        Ok(response.decode::<Pending>()?.missing.admins.max(most))
+    pending.try_fold(0, |largest, response| {
+        Ok(response.decode::<Pending>()?.missing.admins.max(largest))
     })
 }

@@ -116,11 +116,11 @@ impl InputLimit {
 
     fn check_lines(self, path: &Path) -> Result<(), Failure> {
         let mut file = BufReader::new(File::open(path).map_err(at(path))?);
-        let most = self.bytes() / 16;
+        let max = self.bytes() / 16;
         loop {
-            match file.by_ref().take(most + 1).skip_until(b'\n').map_err(at(path))? as u64 {
+            match file.by_ref().take(max + 1).skip_until(b'\n').map_err(at(path))? as u64 {
                 0 => return Ok(()),
-                length if length > most => return Err(exceeded(path, &format!("{most} bytes in a line"))),
+                length if length > max => return Err(exceeded(path, &format!("{max} bytes in a line"))),
                 _ => {}
             }
         }
@@ -189,9 +189,9 @@ fn exceeded(path: &Path, limit: &str) -> Failure {
     ))
 }
 
-/// Allows `most` JSON documents, each with eight times as many values, and `max_containers` objects and
+/// Allows `max` JSON documents, each with eight times as many values, and `max_containers` objects and
 /// arrays. Other text passes.
-fn check_json(path: &Path, text: &str, most: u64, max_containers: u64) -> Result<(), Failure> {
+fn check_json(path: &Path, text: &str, max: u64, max_containers: u64) -> Result<(), Failure> {
     if !text.trim_start().starts_with(['{', '[']) {
         return Ok(());
     }
@@ -218,12 +218,12 @@ fn check_json(path: &Path, text: &str, most: u64, max_containers: u64) -> Result
             ',' => values += 1,
             _ => continue,
         }
-        if documents > most || containers > max_containers || values > 8 * most {
+        if documents > max || containers > max_containers || values > 8 * max {
             return Err(exceeded(
                 path,
                 &format!(
-                    "{most} JSON documents, each with {max_containers} objects and arrays and {} values",
-                    8 * most
+                    "{max} JSON documents, each with {max_containers} objects and arrays and {} values",
+                    8 * max
                 ),
             ));
         }
@@ -327,7 +327,7 @@ mod tests {
                 .collect();
             let text = serde_json::json!([noise, {&noise: []}]).to_string();
             assert_eq!(
-                [2, 3].map(|most| check_json(Path::new(""), &text, most, most).is_ok()),
+                [2, 3].map(|max| check_json(Path::new(""), &text, max, max).is_ok()),
                 [false, true],
                 "{text}"
             );

@@ -37,8 +37,8 @@ impl Limit {
 
     /// Whether a register can advance this far. One step of its resolution says nothing about the power.
     pub(crate) fn allows(self, from: i128, to: i128, within_ms: i64) -> bool {
-        let most = self.max_watts.saturating_mul((within_ms + SLACK_MS).into());
-        let fits = |unit: i128| (to - from - unit) * i128::from(HOUR_MS) <= most;
+        let max = self.max_watts.saturating_mul((within_ms + SLACK_MS).into());
+        let fits = |unit: i128| (to - from - unit) * i128::from(HOUR_MS) <= max;
         let is_coarse = |unit: i128| fits(unit) && from % unit == 0 && to % unit == 0;
         within_ms <= self.longest_gap_ms && (fits(0) || [1_000, 100, 10].into_iter().any(is_coarse))
     }

@@ -27,8 +27,8 @@ impl Throttle {
 
     /// Reserves the next turn for up to `len` bytes. Returns when they may be passed on, and how many.
     pub(crate) fn reserve(&self, now: Instant, len: usize) -> (Instant, usize) {
-        let most = PACKET_BYTES.max(self.bytes_per_second / TURNS_PER_SECOND);
-        let len = most.min(len as u64);
+        let max = PACKET_BYTES.max(self.bytes_per_second / TURNS_PER_SECOND);
+        let len = max.min(len as u64);
         let takes = Duration::from_micros(len * 1_000_000 / self.bytes_per_second);
 
         let mut busy_until = self.busy_until.lock();

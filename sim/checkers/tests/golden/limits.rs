@@ -26,13 +26,13 @@ fn street(roof: (i128, i128), home: (i128, i128)) -> Oracle {
 
 #[test]
 fn a_group_may_pass_up_the_largest_figure_and_no_larger_one() {
-    for (most, more) in [((LARGEST, 0), (1, 0)), ((1, LARGEST), (1, 1))] {
-        let mut good = street(most, (0, 0));
+    for (max, more) in [((LARGEST, 0), (1, 0)), ((1, LARGEST), (1, 1))] {
+        let mut good = street(max, (0, 0));
         good.seal("street", 7).expect("exactly the limit");
         let residual = good.statements.last().expect("booked");
-        assert_eq!((residual.energy, residual.co2), most);
+        assert_eq!((residual.energy, residual.co2), max);
 
-        let mut refused = street(most, more);
+        let mut refused = street(max, more);
         let before = (refused.statements.len(), refused.journal("street", 7));
         let why = refused.seal("street", 7).expect_err("too much");
         assert_eq!(format!("{why:?}"), "\"out_of_range\"");

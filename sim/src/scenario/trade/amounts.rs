@@ -36,8 +36,8 @@ pub(crate) fn read_money(text: &str) -> Option<(i64, u32)> {
 /// allowed values.
 pub(crate) fn read_relation(text: &str) -> (&str, fn(i64) -> RangeInclusive<i64>) {
     match (text.strip_prefix("at least "), text.strip_prefix("at most ")) {
-        (Some(amount), _) => (amount, |least| least..=i64::MAX),
-        (_, Some(amount)) => (amount, |most| i64::MIN..=most),
+        (Some(amount), _) => (amount, |min| min..=i64::MAX),
+        (_, Some(amount)) => (amount, |max| i64::MIN..=max),
         _ => (text, |value| value..=value),
     }
 }

@@ -87,8 +87,8 @@ pub fn set_limits(input: &Input) -> Result<Action, InputError> {
     let reset = params.optional("reset", parse::flag)?.unwrap_or(false);
     let mut limits = BTreeMap::new();
     for &limit in Limit::ALL {
-        let (least, most) = limit.range().into_inner();
-        let value = params.optional(limit.as_str(), whole(least.cast_signed(), most.cast_signed()))?;
+        let (min, max) = limit.range().into_inner();
+        let value = params.optional(limit.as_str(), whole(min.cast_signed(), max.cast_signed()))?;
         limits.extend(value.map(|value| (limit, value.unsigned_abs())));
     }
     if limits.is_empty() && !reset {

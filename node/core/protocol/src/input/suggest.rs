@@ -2,7 +2,7 @@
 
 /// The name with the smallest edit distance, if that distance is within the given limit and less than half
 /// the length.
-pub fn nearest(given: &str, names: impl Iterator<Item = &'static str>, most: usize) -> Option<&'static str> {
+pub fn nearest(given: &str, names: impl Iterator<Item = &'static str>, max: usize) -> Option<&'static str> {
     // No name is this long, so skip the costly comparison.
     if given.len() > 64 {
         return None;
@@ -12,7 +12,7 @@ pub fn nearest(given: &str, names: impl Iterator<Item = &'static str>, most: usi
     let (distance, name) = names
         .map(|name| (levenshtein(&given, &plain(name)), name))
         .min_by_key(|(distance, _)| *distance)?;
-    (distance <= most && 2 * distance < name.len()).then_some(name)
+    (distance <= max && 2 * distance < name.len()).then_some(name)
 }
 
 fn levenshtein(a: &str, b: &str) -> usize {

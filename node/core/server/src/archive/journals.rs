@@ -69,9 +69,9 @@ impl Archive {
             (epochs, ledger.asset_number(&query.asset), bytes)
         };
         if bytes > MAX_BYTES {
-            let most = MAX_BYTES >> 20;
+            let max = MAX_BYTES >> 20;
             let needed = bytes >> 20;
-            let why = format!("a bill may read {most} MiB of the archive, and this one needs {needed}");
+            let why = format!("a bill may read {max} MiB of the archive, and this one needs {needed}");
             return Ok(Err(TooLarge(why)));
         }
 

@@ -328,12 +328,12 @@ impl Archive {
     pub(crate) async fn show(&self, epoch: Epoch) -> Result<(), AttachmentError> {
         let _alone = self.loading.lock().await;
         if let Some((archived, files)) = self.read_epoch(epoch).await? {
-            let most = self.limits.cache_statements;
+            let max = self.limits.cache_statements;
             raft::block_in_place(|| {
                 let gone = self
                     .view
                     .write_cache()
-                    .cache_archived(Arc::new(archived), &files, most);
+                    .cache_archived(Arc::new(archived), &files, max);
                 drop(gone);
             });
         }

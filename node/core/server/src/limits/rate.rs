@@ -46,10 +46,10 @@ impl Rate {
             return None;
         }
         let is_limited = ledger.is_limited(key, &envelope.action);
-        let limit = |limit, least| {
+        let limit = |limit, min| {
             ledger
                 .limit(Some(key), limit)
-                .max(if is_limited { 1 } else { least })
+                .max(if is_limited { 1 } else { min })
         };
         Some(Rate {
             requests: limit(Limit::RequestsPerSecond, ADMIN_RATE.requests),
@@ -291,7 +291,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn writes_in_flight_count_against_the_limit_until_they_finish() {
-        for (rate, bytes, most) in [
+        for (rate, bytes, max) in [
             (SLOW, 1, 20),
             (ADMIN_RATE, 1, OPEN_REQUESTS),
             (ADMIN_RATE, 1 << 20, 2),
@@ -300,7 +300,7 @@ mod tests {
             let mut open: Vec<_> = (0..2_000)
                 .flat_map(|_| limiter.admit(KEY, rate, bytes, START))
                 .collect();
-            assert_eq!(open.len(), most);
+            assert_eq!(open.len(), max);
             open.pop();
             assert_eq!(wait(&limiter, rate, bytes), 0);
         }

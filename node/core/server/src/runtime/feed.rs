@@ -92,7 +92,7 @@ pub(crate) struct ActorResults {
 #[derive(Debug)]
 pub(crate) struct Backlog {
     /// The maximum size of the queued entries, in bytes.
-    most: u64,
+    max_bytes: u64,
     messages: AtomicU64,
     bytes: AtomicU64,
     /// Whether the consumer has stopped.
@@ -108,7 +108,7 @@ impl Backlog {
     /// startup may exceed its capacity.
     pub(crate) fn new(body_bytes: usize) -> Arc<Self> {
         Arc::new(Backlog {
-            most: MAX_BYTES.min(REQUESTS.saturating_mul(body_bytes as u64)),
+            max_bytes: MAX_BYTES.min(REQUESTS.saturating_mul(body_bytes as u64)),
             messages: AtomicU64::new(0),
             bytes: AtomicU64::new(0),
             over: AtomicBool::new(false),
@@ -160,7 +160,7 @@ impl Backlog {
     }
 
     fn is_full(&self) -> bool {
-        self.bytes.load(Ordering::Acquire) > self.most && !self.over.load(Ordering::Acquire)
+        self.bytes.load(Ordering::Acquire) > self.max_bytes && !self.over.load(Ordering::Acquire)
     }
 
     /// Returns a future that waits for capacity for more entries, or `None` if there is capacity now.
@@ -193,13 +193,13 @@ mod tests {
 
     #[test]
     fn the_backlog_limit_grows_with_the_request_size_up_to_a_maximum() {
-        for (body_bytes, most) in [
+        for (body_bytes, max_bytes) in [
             (1 << 10, 8 << 10),
             (8 << 20, MAX_BYTES),
             (64 << 20, MAX_BYTES),
             (usize::MAX, MAX_BYTES),
         ] {
-            assert_eq!(Backlog::new(body_bytes).most, most, "{body_bytes}");
+            assert_eq!(Backlog::new(body_bytes).max_bytes, max_bytes, "{body_bytes}");
         }
     }
 

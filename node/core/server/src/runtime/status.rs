@@ -80,13 +80,13 @@ impl BlockSummary {
     }
 }
 
-/// Whether at least `most` seals await their certificates.
-pub(crate) fn has_uncertified(ledger: &Ledger, most: u64) -> bool {
+/// Whether at least `max` seals await their certificates.
+pub(crate) fn has_uncertified(ledger: &Ledger, max: u64) -> bool {
     let first = ledger.certified().map_or(0, |index| index.saturating_add(1));
     let mut seals = 0;
     ledger.blocks(first, usize::MAX).any(|block| {
         seals += u64::from(block.header.count);
-        seals >= most
+        seals >= max
     })
 }
 

@@ -70,11 +70,11 @@ fn a_file_that_exceeds_a_gap_leaves_nothing_to_estimate() {
 
 #[test]
 fn neither_a_week_nor_a_flood_makes_the_state_large() {
-    for (interval_ms, most) in [(MINUTE, 6_000), (1, 24_000)] {
+    for (interval_ms, max) in [(MINUTE, 6_000), (1, 24_000)] {
         let series: Vec<_> = (0..=7 * 1_440).map(|n| (n * interval_ms, n)).collect();
         let mut rig = Rig::with(&series);
         assert_eq!(rig.sum(), 7 * 1_440);
-        assert!(rig.site.snapshot().len() < most);
+        assert!(rig.site.snapshot().len() < max);
     }
 }
 

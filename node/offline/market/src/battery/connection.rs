@@ -36,7 +36,7 @@ impl<'a> Connection<'a> {
         }
         let efficiency = fleets.iter().map(|fleet| fleet.battery.efficiency).min()?;
         let dearest =
-            (prices.buy.iter().chain(prices.sell)).fold(MIN_PRICE, |most, price| most.max(price.abs()));
+            (prices.buy.iter().chain(prices.sell)).fold(MIN_PRICE, |largest, price| largest.max(price.abs()));
         let rounded = fleets
             .iter()
             .filter(|fleet| fleet.count > 1 && fleet.battery.efficiency < ONE);

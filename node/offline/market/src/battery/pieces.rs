@@ -92,40 +92,46 @@ impl Pieces {
         self.tree.insert(piece);
     }
 
-    /// Removes up to `most` Wh of the cheapest piece, and returns the part removed.
+    /// Removes up to `max_wh` Wh of the cheapest piece, and returns the part removed.
     #[inline(always)]
-    pub(super) fn take_cheapest(&mut self, most: i64) -> Option<Piece> {
+    pub(super) fn take_cheapest(&mut self, max_wh: i64) -> Option<Piece> {
         if self.listed == 0 {
-            return self.tree.pop_first().map(|piece| self.return_excess(piece, most));
+            return self
+                .tree
+                .pop_first()
+                .map(|piece| self.return_excess(piece, max_wh));
         }
         let piece = *self.at(0);
-        if piece.length > most {
-            return Some(split(self.at(0), most));
+        if piece.length > max_wh {
+            return Some(split(self.at(0), max_wh));
         }
         self.first = (self.first + 1) % MAX_LISTED;
         self.listed -= 1;
         Some(piece)
     }
 
-    /// Removes up to `most` Wh of the dearest piece, and returns the part removed.
+    /// Removes up to `max_wh` Wh of the dearest piece, and returns the part removed.
     #[inline(always)]
-    pub(super) fn take_dearest(&mut self, most: i64) -> Option<Piece> {
+    pub(super) fn take_dearest(&mut self, max_wh: i64) -> Option<Piece> {
         let Some(last) = self.listed.checked_sub(1) else {
-            return self.tree.pop_last().map(|piece| self.return_excess(piece, most));
+            return self
+                .tree
+                .pop_last()
+                .map(|piece| self.return_excess(piece, max_wh));
         };
-        if self.at(last).length > most {
-            return Some(split(self.at(last), most));
+        if self.at(last).length > max_wh {
+            return Some(split(self.at(last), max_wh));
         }
         self.listed = last;
         Some(*self.at(last))
     }
 
     #[cold]
-    fn return_excess(&mut self, mut piece: Piece, most: i64) -> Piece {
-        if piece.length <= most {
+    fn return_excess(&mut self, mut piece: Piece, max_wh: i64) -> Piece {
+        if piece.length <= max_wh {
             return piece;
         }
-        let part = split(&mut piece, most);
+        let part = split(&mut piece, max_wh);
         self.tree.insert(piece);
         part
     }

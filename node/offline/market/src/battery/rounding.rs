@@ -8,8 +8,8 @@ impl Battery {
     /// Returns `schedule`, adjusted where only rounding keeps the battery from following it. Any other
     /// violation is an error.
     ///
-    /// `most` is the real power limit in Wh per step, rounded up.
-    pub fn fit(&self, schedule: &[i32], most: i64) -> Result<Vec<i32>, Error> {
+    /// `max_wh` is the real power limit in Wh per step, rounded up.
+    pub fn fit(&self, schedule: &[i32], max_wh: i64) -> Result<Vec<i32>, Error> {
         match self.states(schedule) {
             Ok(_) => return Ok(schedule.to_vec()),
             // A flexible load has no losses to round.
@@ -17,7 +17,7 @@ impl Battery {
             Err(_) => {}
         }
 
-        self.check_exactly(schedule, most)?;
+        self.check_exactly(schedule, max_wh)?;
         let mut operation = self.start();
         let follow = |&wanted: &i32| {
             let unchanged = self.checked_step(operation.step(), operation.state(), wanted.into());
@@ -32,7 +32,7 @@ impl Battery {
     }
 
     /// Checks a schedule without rounding the losses.
-    fn check_exactly(&self, schedule: &[i32], most: i64) -> Result<(), Error> {
+    fn check_exactly(&self, schedule: &[i32], max_wh: i64) -> Result<(), Error> {
         let efficiency = self.efficiency as f64 / ONE as f64;
         // The schedule's running total is within half a Wh of the plan. Each change of direction can move
         // that much between charging and discharging.
@@ -55,7 +55,7 @@ impl Battery {
                     state -= drain as f64;
                     continue;
                 }
-                _ if energy.abs() > most => Violation::Power {
+                _ if energy.abs() > max_wh => Violation::Power {
                     energy,
                     power: self.power,
                 },

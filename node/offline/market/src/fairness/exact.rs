@@ -25,10 +25,10 @@ impl Game {
     /// At once, beyond [`MAX_EXACT_MEMBERS`] or [`MAX_EXACT_WORK`].
     pub fn exact(&self, threads: usize) -> Result<Analysis, Error> {
         let members = self.loads.len();
-        let most =
+        let max =
             MAX_EXACT_MEMBERS.min((MAX_EXACT_WORK / self.weighted_steps().max(1) as u64).ilog2() as usize);
-        if members > most {
-            return Err(Error::TooManyForExact { members, most });
+        if members > max {
+            return Err(Error::TooManyForExact { members, most: max });
         }
         let bits = members.min(COLUMN_BITS);
         let (narrow, wide): (Vec<usize>, Vec<usize>) =

@@ -26,10 +26,10 @@ impl Game {
     /// At once, for fewer than 2 samples or beyond [`MAX_SAMPLED_MEMBERS`] or [`MAX_SAMPLED_WORK`].
     pub fn sample(&self, samples: u64, seed: u64, threads: usize) -> Result<Analysis, Error> {
         let members = self.loads.len();
-        let most =
+        let max =
             MAX_SAMPLED_MEMBERS.min(MAX_SAMPLED_WORK / self.weighted_steps().max(1) as u64) / members as u64;
-        if !(2..=most).contains(&samples) {
-            return Err(Error::Samples { most });
+        if !(2..=max).contains(&samples) {
+            return Err(Error::Samples { most: max });
         }
         let mut totals = vec![0; self.savings.len()];
         for loads in &self.loads {

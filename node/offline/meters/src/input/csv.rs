@@ -325,7 +325,7 @@ fn separator(start: &[u8]) -> u8 {
         let whole = &lines[..lines.len() - 1];
         commas > 0 && count(lines[0], mark) == 0 && whole.iter().all(|line| count(line, b',') == commas)
     };
-    let most = |mark: &u8| {
+    let is_in_most_lines = |mark: &u8| {
         lines
             .iter()
             .filter(|line| line.contains(mark) && (!line.contains(&b'"') || count(line, *mark) > 0))
@@ -334,5 +334,8 @@ fn separator(start: &[u8]) -> u8 {
             > lines.len()
             && !is_text(*mark)
     };
-    [b';', b'\t', b'|'].into_iter().find(most).unwrap_or(b',')
+    [b';', b'\t', b'|']
+        .into_iter()
+        .find(is_in_most_lines)
+        .unwrap_or(b',')
 }

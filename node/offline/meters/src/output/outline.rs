@@ -61,8 +61,8 @@ impl Total {
     }
 
     fn widen(&mut self, (low, high): (f64, f64)) {
-        let (least, most) = self.range.unwrap_or((low, high));
-        self.range = Some((least.min(low), most.max(high)));
+        let (min, max) = self.range.unwrap_or((low, high));
+        self.range = Some((min.min(low), max.max(high)));
     }
 
     /// The watt-hours that a sum of its numbers stands for.
@@ -78,26 +78,26 @@ impl Total {
 
     /// In both directions together.
     pub(crate) fn watt_hours(&self) -> Option<f64> {
-        let (least, most) = self.range.unwrap_or_default();
+        let (min, max) = self.range.unwrap_or_default();
         self.energy(if self.is_counter {
-            most - least
+            max - min
         } else {
             self.sums[0] + self.sums[1]
         })
     }
 
     pub(crate) fn describe(&self) -> String {
-        let (least, most) = self.range.unwrap_or_default();
+        let (min, max) = self.range.unwrap_or_default();
         let [positive, negative] = self.sums;
-        let range = format!("numbers from {least} to {most}");
+        let range = format!("numbers from {min} to {max}");
         let figure = match (self.watt_hours(), self.energy(negative)) {
-            (Some(energy), _) if self.is_counter && least < 0.0 => {
+            (Some(energy), _) if self.is_counter && min < 0.0 => {
                 format!("{} as a counter, in {range}", kilowatt_hours(energy))
             }
             (Some(energy), _) if self.is_counter => format!("{} as a counter", kilowatt_hours(energy)),
-            (Some(energy), Some(below)) if least < 0.0 => {
+            (Some(energy), Some(below)) if min < 0.0 => {
                 let [above, below] = [energy - below, -below].map(kilowatt_hours);
-                if most > 0.0 {
+                if max > 0.0 {
                     format!("{above} and {below}, in {range}")
                 } else {
                     format!("{below}, in {range}")

@@ -58,9 +58,9 @@ pub struct ManifestEntry {
     certified: Certified,
 }
 
-fn too_large(what: &str, most: usize) -> Error {
+fn too_large(what: &str, max: usize) -> Error {
     let message =
-        format!("this would take more than {most} {what}; certify a shorter period or fewer variants");
+        format!("this would take more than {max} {what}; certify a shorter period or fewer variants");
     CommunityError::new(message).into()
 }
 

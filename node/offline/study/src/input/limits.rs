@@ -121,8 +121,8 @@ pub(crate) fn check_span(epochs: &Range<u64>, members: usize, clock: &Clock) -> 
     let limit = if quarters > YEARS * 366 * 96 {
         format!("a study covers at most {YEARS} years")
     } else if quarters.saturating_mul(members as u64) > VALUES {
-        let most = VALUES / 1_000_000;
-        format!("{members} members × {quarters} quarter-hours exceed the limit of {most} million")
+        let max = VALUES / 1_000_000;
+        format!("{members} members × {quarters} quarter-hours exceed the limit of {max} million")
     } else {
         return Ok(());
     };

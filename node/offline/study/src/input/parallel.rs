@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// after an error.
 pub(super) fn try_map<T: Send, E: Send>(
     count: usize,
-    most_threads: usize,
+    max_threads: usize,
     job: impl Fn(usize) -> Result<T, E> + Sync,
 ) -> Result<Vec<T>, E> {
     let next = AtomicUsize::new(0);
@@ -25,7 +25,7 @@ pub(super) fn try_map<T: Send, E: Send>(
     };
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let mut results = std::thread::scope(|scope| {
-        let helpers: Vec<_> = (1..cores.min(most_threads).min(count))
+        let helpers: Vec<_> = (1..cores.min(max_threads).min(count))
             .map(|_| scope.spawn(work))
             .collect();
         let mut results = work();

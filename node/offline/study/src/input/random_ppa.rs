@@ -50,9 +50,9 @@ impl Model {
             return Err(CommunityError::about("random_ppa", message));
         }
         let mut state = random.seed;
-        let mut below = |most: u64| {
+        let mut below = |bound: u64| {
             state = allocation::splitmix64(state);
-            state % most.max(1)
+            state % bound.max(1)
         };
         let range = random
             .price_to

@@ -187,12 +187,12 @@ async fn timed(program: &Path, dir: &Path, line: &str) -> Result<(f64, Vec<u8>),
 }
 
 fn largest_proof(folder: &Path) -> io::Result<u64> {
-    fs::read_dir(folder)?.try_fold(0, |most: u64, entry| {
+    fs::read_dir(folder)?.try_fold(0, |largest: u64, entry| {
         let entry = entry?;
         if entry.file_name().to_string_lossy().ends_with(".proof.json") {
-            Ok(most.max(entry.metadata()?.len()))
+            Ok(largest.max(entry.metadata()?.len()))
         } else {
-            Ok(most)
+            Ok(largest)
         }
     })
 }

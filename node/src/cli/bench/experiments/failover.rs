@@ -125,11 +125,11 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let text = format!("{ms:?} ms");
     ms.sort_unstable();
     let median = ms[ms.len() / 2];
-    let most = ms[ms.len() - 1];
+    let max = ms[ms.len() - 1];
     Ok(Finding {
-        json: json!({"rounds": ROUNDS, "median_ms": median, "most_ms": most, "compared": checked.compared}),
+        json: json!({"rounds": ROUNDS, "median_ms": median, "most_ms": max, "compared": checked.compared}),
         text: format!(
-            "first write after kill -9 of the leader: median {median} ms, max {most} ms of {text}; {} of {} settlements compared",
+            "first write after kill -9 of the leader: median {median} ms, max {max} ms of {text}; {} of {} settlements compared",
             checked.compared, checked.of
         ),
     })

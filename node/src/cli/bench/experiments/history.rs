@@ -112,20 +112,20 @@ pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Fail
     cluster.agreed().await?;
     drop(cluster);
     let p50 = reads.at(0.5);
-    let most = reads.at(1.0);
-    let [ack_p50, ack_p99, ack_p999, ack_most] = fast_acks;
-    let [even_p50, even_p99, even_p999, even_most] = even_acks;
+    let max = reads.at(1.0);
+    let [ack_p50, ack_p99, ack_p999, ack_max] = fast_acks;
+    let [even_p50, even_p99, even_p999, even_max] = even_acks;
     let ms = |micros: [u64; 4]| {
-        let [p50, p99, p999, most] = micros.map(|micros| micros as f64 / 1_000.0);
-        format!("{p50:.1} / {p99:.1} / {p999:.1} / {most:.1} ms")
+        let [p50, p99, p999, max] = micros.map(|micros| micros as f64 / 1_000.0);
+        format!("{p50:.1} / {p99:.1} / {p999:.1} / {max:.1} ms")
     };
     Ok(Finding {
         json: json!({"settlements": sent.settlements(), "epochs_sealed": seals.epochs.len(), "looks": looks,
             "elections": elections, "restart_s": restart.as_secs_f64(), "rss_after_restart_bytes": rss, "peak_rss_after_restart_bytes": peak,
-            "ack_p50_us": ack_p50, "ack_p99_us": ack_p99, "ack_p999_us": ack_p999, "ack_most_us": ack_most,
+            "ack_p50_us": ack_p50, "ack_p99_us": ack_p99, "ack_p999_us": ack_p999, "ack_most_us": ack_max,
             "even_rate": even_rate.round(), "even_ack_p50_us": even_p50, "even_ack_p99_us": even_p99,
-            "even_ack_p999_us": even_p999, "even_ack_most_us": even_most,
-            "old_read_p50_us": p50, "old_read_most_us": most, "compared": checked.compared}),
+            "even_ack_p999_us": even_p999, "even_ack_most_us": even_max,
+            "old_read_p50_us": p50, "old_read_most_us": max, "compared": checked.compared}),
         text: format!(
             "{} settlements, {} epochs sealed; at {} a second acknowledged in {} (p50 / p99 / p99.9 / max), at a fixed rate of {} in {}; \
              {elections} elections; ready {:.1} s after kill -9 of all, then {} MiB resident; a balance of \
@@ -139,7 +139,7 @@ pub(super) async fn run(setup: &Setup, settlements: u64) -> Result<Finding, Fail
             restart.as_secs_f64(),
             rss >> 20,
             p50 as f64 / 1_000.0,
-            most as f64 / 1_000.0,
+            max as f64 / 1_000.0,
             thousands(checked.compared.into())
         ),
     })

@@ -31,20 +31,20 @@ pub(super) async fn run(setup: &Setup) -> Result<Finding, Failure> {
     let mut load = Load::start(LoadSpec::packed(&cluster, &population, BATCH, CLIENTS).await?);
     reach(&mut load, BEFORE).await?;
     let first = load.acknowledged();
-    let least = cluster.rss()?;
+    let rss_before = cluster.rss()?;
     reach(&mut load, UNTIL).await?;
     let sent = load.stop().await?;
     cluster.agreed().await?;
     let settled = sent.settlements() - first;
-    let most = cluster.rss()?;
+    let rss_after = cluster.rss()?;
     drop(cluster);
-    let each = most.saturating_sub(least) as f64 / settled.max(1) as f64;
+    let each = rss_after.saturating_sub(rss_before) as f64 / settled.max(1) as f64;
     Ok(Finding {
-        json: json!({"settlements": settled, "rss_bytes": most, "bytes_each": each.round()}),
+        json: json!({"settlements": settled, "rss_bytes": rss_after, "bytes_each": each.round()}),
         text: format!(
             "{each:.0} bytes of resident memory for each of {} open settlements ({} MiB)",
             thousands(settled.into()),
-            most >> 20
+            rss_after >> 20
         ),
     })
 }

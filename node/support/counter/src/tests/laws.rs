@@ -126,9 +126,9 @@ fn nothing_but_glitches_take_bounded_memory_and_time() {
         (readings[0].value, readings[count].value) = (5_000, 9_000);
         let live = Live::of(MAX_WATTS, &readings);
         assert!(
-            live.most.0 < 2_000 && live.most.1 < 20_000,
+            live.peak.0 < 2_000 && live.peak.1 < 20_000,
             "{kind}: {:?}",
-            live.most
+            live.peak
         );
         // The last kind counts between its jumps, so it can't be told from a meter with many faults.
         assert!(kind == 3 || live.energy() == 4_000, "{kind}: {}", live.energy());

@@ -51,7 +51,7 @@ struct Live {
     /// The energy up to the time of the last settled reading.
     settled: (i128, i64),
     /// The most readings that it has kept, and the most steps that an explanation has taken.
-    most: (usize, usize),
+    peak: (usize, usize),
 }
 
 impl Live {
@@ -59,16 +59,16 @@ impl Live {
         let mut live = Live {
             history: History::new(Some(max_watts)),
             settled: (0, i64::MIN),
-            most: (0, 0),
+            peak: (0, 0),
         };
         for batch in readings.chunks(64) {
             for reading in batch {
                 assert_eq!(live.history.push(*reading), Ok(true));
             }
             let explanation = live.history.explain();
-            live.most = (
-                live.most.0.max(live.history.kept()),
-                live.most.1.max(explanation.steps),
+            live.peak = (
+                live.peak.0.max(live.history.kept()),
+                live.peak.1.max(explanation.steps),
             );
             live.history.settle();
             live.history.thin(batch[batch.len() / 2].time_ms, EPOCH_MS);

@@ -24,9 +24,9 @@ impl CacheQueue {
         }
     }
 
-    /// Removes the oldest entry if there are more than `most` statements. The newest always stays.
-    pub(crate) fn pop_beyond(&mut self, most: usize) -> Option<Epoch> {
-        if self.epochs.len() < 2 || self.statements <= most {
+    /// Removes the oldest entry if there are more than `max` statements. The newest always stays.
+    pub(crate) fn pop_beyond(&mut self, max: usize) -> Option<Epoch> {
+        if self.epochs.len() < 2 || self.statements <= max {
             return None;
         }
         self.remove_at(0)

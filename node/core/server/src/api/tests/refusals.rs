@@ -264,13 +264,13 @@ fn refused_seals_book_nothing() {
 #[test]
 fn the_bounds_of_a_settlement_are_accepted() {
     let client = Client::new();
-    let most = 1i64 << 40;
-    assert_eq!(client.settle("m", 1, most)["statement"]["energy"], most);
-    let least =
-        json!({ "meterId": "x".repeat(128), "epoch": 0, "consumption": -most, "label": "l", "co2eq": -most });
+    let max = 1i64 << 40;
+    assert_eq!(client.settle("m", 1, max)["statement"]["energy"], max);
+    let min =
+        json!({ "meterId": "x".repeat(128), "epoch": 0, "consumption": -max, "label": "l", "co2eq": -max });
     assert_eq!(
-        client.done("balancing.addSettlement", least)["statement"]["energy"],
-        most
+        client.done("balancing.addSettlement", min)["statement"]["energy"],
+        max
     );
 }
 

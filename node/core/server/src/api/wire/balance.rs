@@ -69,9 +69,9 @@ impl Balance {
         self.statements.len
     }
 
-    /// Omits the lists if they are longer than `most`, and notes the omission.
-    pub(crate) fn shorten(&mut self, most: usize) {
-        if self.len() > most {
+    /// Omits the lists if they are longer than `max`, and notes the omission.
+    pub(crate) fn shorten(&mut self, max: usize) {
+        if self.len() > max {
             self.fields.insert("omitted".to_owned(), self.len().into());
         }
     }

@@ -393,8 +393,8 @@ pub fn terms_in_words(terms: &Terms) -> String {
         parts.push(format!("a share of {}", millionths(share.into())));
     }
     parts.extend((terms.load_min.get() != 0).then(|| format!("no booking below {} Wh", terms.load_min)));
-    parts.extend(terms.load_max.map(|most| format!("at most {most} Wh per epoch")));
-    parts.extend(terms.energy_total.map(|most| format!("at most {most} Wh in all")));
+    parts.extend(terms.load_max.map(|max| format!("at most {max} Wh per epoch")));
+    parts.extend(terms.energy_total.map(|max| format!("at most {max} Wh in all")));
     parts.extend(terms.valid_from.map(|first| format!("from epoch {first}")));
     parts.push(terms.valid_until.map_or_else(
         || "without an end".to_owned(),

@@ -219,12 +219,12 @@ impl Located<'_> {
         let t = table.get_ref();
         let check = |key, rule| self.check(table, "timing", key, rule);
         check("heartbeat_ms", Rule::between(t.heartbeat_ms, 5, 60_000))?;
-        let least = 2 * t.heartbeat_ms;
+        let min = 2 * t.heartbeat_ms;
         check(
             "election_min_ms",
             Rule {
-                holds: (least..=600_000).contains(&t.election_min_ms),
-                expected: format!("at least two heartbeats ({least} ms) and at most 600000 ms"),
+                holds: (min..=600_000).contains(&t.election_min_ms),
+                expected: format!("at least two heartbeats ({min} ms) and at most 600000 ms"),
                 found: t.election_min_ms,
             },
         )?;
@@ -267,9 +267,9 @@ impl Located<'_> {
 
     fn limits(&self, table: &Spanned<Limits>) -> Result<(), ConfigError> {
         let limits = table.get_ref();
-        let check = |key, value, most| {
+        let check = |key, value, max| {
             let value = u64::try_from(value).unwrap_or(u64::MAX);
-            self.check(table, "limits", key, Rule::between(value, 1, most))
+            self.check(table, "limits", key, Rule::between(value, 1, max))
         };
         check("body_bytes", limits.body_bytes, 64 << 20)?;
         check("batch", limits.batch, 1_000_000)?;
@@ -372,10 +372,10 @@ struct Rule {
 }
 
 impl Rule {
-    fn between(found: u64, least: u64, most: u64) -> Self {
+    fn between(found: u64, min: u64, max: u64) -> Self {
         Self {
-            holds: (least..=most).contains(&found),
-            expected: format!("{least} to {most}"),
+            holds: (min..=max).contains(&found),
+            expected: format!("{min} to {max}"),
             found,
         }
     }

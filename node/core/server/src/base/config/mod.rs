@@ -232,7 +232,7 @@ impl Archiving {
     /// Whether archiving should stop yielding to other work: memory usage is a quarter of the way from the
     /// retention target to the maximum.
     pub(crate) fn is_late(&self, held: MemoryUsage) -> bool {
-        let late = |keep: usize, most: usize| keep + most.saturating_sub(keep) / 4;
+        let late = |keep: usize, max: usize| keep + max.saturating_sub(keep) / 4;
         held.exceeds(
             late(self.keep_seals, self.most_seals),
             late(self.keep_statements, self.most_statements),
@@ -247,10 +247,10 @@ impl Archiving {
     /// Whether late values must be corrected before more epochs are loaded for them. The limit is at least
     /// the default retention target, which fits on any machine.
     pub(crate) fn is_full_of_late(&self, held: MemoryUsage) -> bool {
-        let least = Self::default();
+        let min = Self::default();
         held.exceeds(
-            self.most_seals.max(least.keep_seals),
-            self.most_statements.max(least.keep_statements),
+            self.most_seals.max(min.keep_seals),
+            self.most_statements.max(min.keep_statements),
         )
     }
 }

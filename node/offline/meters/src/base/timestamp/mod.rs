@@ -60,13 +60,8 @@ struct Scanner<'a> {
 }
 
 impl Scanner<'_> {
-    fn digits(&mut self, most: usize) -> Option<(i64, usize)> {
-        let length = self
-            .rest
-            .bytes()
-            .take(most)
-            .take_while(u8::is_ascii_digit)
-            .count();
+    fn digits(&mut self, max: usize) -> Option<(i64, usize)> {
+        let length = self.rest.bytes().take(max).take_while(u8::is_ascii_digit).count();
         let number = self.rest.get(..length)?.parse().ok()?;
         self.rest = &self.rest[length..];
         Some((number, length))

@@ -33,10 +33,10 @@ impl Cell<'_> {
         (number.fract() == 0.0 && number.abs() < EXACT).then_some(number as i64)
     }
 
-    pub(crate) fn watt_hours(self, least: i64, most: i64) -> Result<i64, String> {
+    pub(crate) fn watt_hours(self, min: i64, max: i64) -> Result<i64, String> {
         self.whole()
-            .filter(|number| (least..=most).contains(number))
-            .ok_or_else(|| format!("{self} is invalid; expected whole watt-hours from {least} to {most}"))
+            .filter(|number| (min..=max).contains(number))
+            .ok_or_else(|| format!("{self} is invalid; expected whole watt-hours from {min} to {max}"))
     }
 
     /// Returns millionths of the currency per kWh.

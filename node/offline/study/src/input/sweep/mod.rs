@@ -230,9 +230,9 @@ fn expand(range: &Table) -> Result<Vec<Value>, String> {
     }
     let steps = ((to - from) / step + 1e-9).floor();
     if steps >= limits::VARIANTS as f64 {
-        let most = limits::VARIANTS;
+        let max = limits::VARIANTS;
         return Err(format!(
-            "the range has more than {most} values; a study has at most {most} variants"
+            "the range has more than {max} values; a study has at most {max} variants"
         ));
     }
     // No value has more decimals than `from` and `step` were written with; further ones are floating-point

@@ -69,13 +69,13 @@ impl Case {
             loads.push(rng.between(-size, size));
             for _ in 0..rng.pick(&[0, 0, 1, 1, 2]) {
                 // A least charge above 0 is that of a car before a trip.
-                let least = rng.between(-size, size / 3);
-                let most = rng.between(least.max(0), size);
-                ranges.push([least, most]);
+                let min = rng.between(-size, size / 3);
+                let max = rng.between(min.max(0), size);
+                ranges.push([min, max]);
                 batteries.push(Battery {
                     member,
                     is_shared: rng.chance(40),
-                    energy: rng.between(least, most),
+                    energy: rng.between(min, max),
                 });
             }
         }
@@ -254,8 +254,8 @@ fn no_line_exceeds_its_limits_and_every_line_and_battery_balances() {
             assert!((-line.export..=line.import).contains(flow), "seed {seed}");
             assert_eq!(*flow, case.flow(index, &solution.meters), "seed {seed}");
         }
-        for (battery, [least, most]) in solution.batteries.iter().zip(&case.ranges) {
-            assert!((*least..=*most).contains(&battery.energy), "seed {seed}");
+        for (battery, [min, max]) in solution.batteries.iter().zip(&case.ranges) {
+            assert!((*min..=*max).contains(&battery.energy), "seed {seed}");
         }
     }
 }

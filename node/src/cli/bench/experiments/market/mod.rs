@@ -138,11 +138,11 @@ async fn time_gates(setup: &Setup, members: u64, orders_each: u64, rounds: u64) 
     }
     cluster.agreed().await?;
     let orders = members * orders_each;
-    let [p50, most] = [0.5, 1.0].map(|share| times.at(share) / 1_000);
+    let [p50, max] = [0.5, 1.0].map(|share| times.at(share) / 1_000);
     Ok(Finding {
-        json: json!({"members": members, "orders": orders, "compared": rounds, "certified_p50_ms": p50, "certified_most_ms": most}),
+        json: json!({"members": members, "orders": orders, "compared": rounds, "certified_p50_ms": p50, "certified_most_ms": max}),
         text: format!(
-            "{} orders of {} members are certified on all nodes {p50} / {most} ms after the gate (p50 / max of {rounds})",
+            "{} orders of {} members are certified on all nodes {p50} / {max} ms after the gate (p50 / max of {rounds})",
             thousands(orders.into()),
             thousands(members.into())
         ),

@@ -87,9 +87,9 @@ fn a_key_that_holds_many_responses_open_blocks_only_itself() {
         client.router.clone().oneshot(request).await.expect("infallible")
     };
     paused_runtime().block_on(async {
-        for (path, most) in [("/api/events", 256), ("/api/asset/find", 16)] {
+        for (path, max) in [("/api/events", 256), ("/api/asset/find", 16)] {
             let mut open = Vec::new();
-            for _ in 0..most {
+            for _ in 0..max {
                 open.push(get(path, &reader).await);
             }
             assert_eq!(get(path, &reader).await.status(), 429);
