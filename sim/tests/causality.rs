@@ -1,4 +1,4 @@
-//! A fault changes nothing before it strikes.
+//! A fault changes nothing before it is injected.
 
 use sim::faults::syntax::names;
 

@@ -35,7 +35,7 @@ fn an_expectation_that_was_not_checked_fails_the_scenario() {
 }
 
 #[test]
-fn faults_that_never_struck_are_reported_and_one_node_agrees_with_nobody() {
+fn missed_faults_are_reported_and_one_node_agrees_with_nobody() {
     let scenario = folder_with(
         "nodes = 1\nduration = '1s'\nexpect = ['every node shows the same', 'no acknowledged write is lost']\n\
          fault = [{ at = '1ms', do = 'isolate-leader' }, { at = '500ms', do = 'crash-at-change' },\n\

@@ -8,7 +8,7 @@ fn report(keys: &str, code: i32) -> String {
 }
 
 #[test]
-fn only_the_limits_and_dishonest_nodes_without_an_effect_never_struck() {
+fn only_the_limits_and_dishonest_nodes_without_an_effect_are_missed_faults() {
     let text = report(
         "corrupt = [{ node = 2, from_entry = 0, what = 'forged-balance' }, { node = 3, from_entry = 0, what = 'withholds' }]
         fault = [
@@ -36,7 +36,7 @@ fn only_the_limits_and_dishonest_nodes_without_an_effect_never_struck() {
 }
 
 #[test]
-fn a_deaf_or_mute_leader_has_no_link_that_never_struck() {
+fn a_deaf_or_mute_leader_has_no_missed_link() {
     for word in ["deaf", "mute"] {
         let keys = format!("fault = [{{ at = '1200ms', do = '{word}', node = 'leader', for = '300ms' }}]");
         let text = report(&keys, 0);

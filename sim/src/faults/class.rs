@@ -8,7 +8,7 @@ use std::ops::RangeInclusive;
 use super::Plan;
 use crate::support::rng::{PerMillion, Rng};
 
-/// Which nodes a plan's faults may strike, and when.
+/// Which nodes a plan's faults may affect, and when.
 #[derive(Clone, Copy)]
 pub(super) struct Bounds {
     /// The number of founders. Their ids count from 1.
@@ -75,15 +75,15 @@ impl Class {
     }
 }
 
-/// When and where a class that strikes only once does so.
-pub(super) struct Strike {
+/// When and where a class with a single fault injects it.
+pub(super) struct Injection {
     pub(super) at: u64,
     pub(super) node: u64,
     /// The class's stream, for drawing the details.
     pub(super) rng: Rng,
 }
 
-impl Strike {
+impl Injection {
     /// Draws a time in `span_ms` and a founder. Returns them for `percent` of the seeds.
     pub(super) fn draw(
         seed: u64,
@@ -96,6 +96,6 @@ impl Strike {
         let at = rng.within(span_ms);
         let node = rng.within(1..=nodes);
         let is_enabled = rng.chance(PerMillion::percent(percent));
-        is_enabled.then_some(Strike { at, node, rng })
+        is_enabled.then_some(Injection { at, node, rng })
     }
 }

@@ -1,6 +1,6 @@
 //! Generates faults of a node that half works: it loses large packets, or its disk stays slow.
 
-use super::class::Strike;
+use super::class::Injection;
 use super::{Fault, LineProperty, Plan, sites};
 use crate::support::rng::PerMillion;
 
@@ -14,17 +14,17 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
         return;
     }
 
-    let draw = |class| Strike::draw(seed, class, 20, start_ms..=end_ms - 1, nodes);
-    if let Some(strike) = draw("small MTUs") {
-        small_mtu(plan, strike, end_ms);
+    let draw = |class| Injection::draw(seed, class, 20, start_ms..=end_ms - 1, nodes);
+    if let Some(injection) = draw("small MTUs") {
+        small_mtu(plan, injection, end_ms);
     }
-    if let Some(strike) = draw("lasting slow disks") {
-        lasting_slow_disks(plan, strike, nodes);
+    if let Some(injection) = draw("lasting slow disks") {
+        lasting_slow_disks(plan, injection, nodes);
     }
 }
 
-fn small_mtu(plan: &mut Plan, strike: Strike, end_ms: u64) {
-    let Strike { at, node, mut rng } = strike;
+fn small_mtu(plan: &mut Plan, injection: Injection, end_ms: u64) {
+    let Injection { at, node, mut rng } = injection;
     let until = (at + rng.within(5_000..=40_000)).min(end_ms);
 
     // The fault matters most on the leader.
@@ -38,8 +38,8 @@ fn small_mtu(plan: &mut Plan, strike: Strike, end_ms: u64) {
 }
 
 /// Slows down the disks of some consecutive nodes. [`Plan::finish`] ends that.
-fn lasting_slow_disks(plan: &mut Plan, strike: Strike, nodes: u64) {
-    let Strike { at, node, mut rng } = strike;
+fn lasting_slow_disks(plan: &mut Plan, injection: Injection, nodes: u64) {
+    let Injection { at, node, mut rng } = injection;
     for offset in 0..rng.within(1..=nodes) {
         let slow_node = 1 + (node + offset) % nodes;
         let latency_ms = rng.within(400..=1_000);

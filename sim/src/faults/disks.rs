@@ -1,6 +1,6 @@
 //! Generates hung disks, failed directory syncs and zeroed log ends.
 
-use super::class::Strike;
+use super::class::Injection;
 use super::{Fault, FileKind, Plan, sites};
 use crate::support::rng::PerMillion;
 
@@ -14,24 +14,24 @@ pub(super) fn add_to(plan: &mut Plan, seed: u64, nodes: u64, end_ms: u64) {
         return;
     }
 
-    let draw = |class, percent| Strike::draw(seed, class, percent, start_ms..=end_ms - NEEDED_MS, nodes);
-    if let Some(strike) = draw("hung disks", 20) {
-        hung_disk(plan, strike, end_ms);
+    let draw = |class, percent| Injection::draw(seed, class, percent, start_ms..=end_ms - NEEDED_MS, nodes);
+    if let Some(injection) = draw("hung disks", 20) {
+        hung_disk(plan, injection, end_ms);
     }
-    if let Some(strike) = draw("failed directory syncs", 20) {
-        failed_directory_sync(plan, strike);
+    if let Some(injection) = draw("failed directory syncs", 20) {
+        failed_directory_sync(plan, injection);
     }
 
     // This may disable the node permanently, and the cluster tolerates only one such loss.
-    if let Some(strike) = draw("zeroed logs", 10)
+    if let Some(injection) = draw("zeroed logs", 10)
         && plan.at_risk().is_empty()
     {
-        plan.add(strike.at, Fault::ZeroLogEnd(strike.node));
+        plan.add(injection.at, Fault::ZeroLogEnd(injection.node));
     }
 }
 
-fn hung_disk(plan: &mut Plan, strike: Strike, end_ms: u64) {
-    let Strike { at, node, mut rng } = strike;
+fn hung_disk(plan: &mut Plan, injection: Injection, end_ms: u64) {
+    let Injection { at, node, mut rng } = injection;
     let until = (at + rng.within(4_000..=18_000)).min(end_ms);
 
     // The fault matters most on the leader.
@@ -44,8 +44,8 @@ fn hung_disk(plan: &mut Plan, strike: Strike, end_ms: u64) {
 }
 
 /// Fails the next sync of a directory, and adds a step that makes the node sync it.
-fn failed_directory_sync(plan: &mut Plan, strike: Strike) {
-    let Strike { at, node, mut rng } = strike;
+fn failed_directory_sync(plan: &mut Plan, injection: Injection) {
+    let Injection { at, node, mut rng } = injection;
     let (file, trigger) = match rng.below(4) {
         0 => (FileKind::Log, Fault::Snapshot(node)),
         1 => (FileKind::Signed, Fault::Restart(node)),

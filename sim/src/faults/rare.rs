@@ -343,7 +343,7 @@ fn cornered_leader(plan: &mut Plan, rng: &mut Rng, bounds: Bounds) {
 struct Series {
     /// Builds the fault from its duration.
     fault: fn(u64) -> Fault,
-    /// When it first strikes.
+    /// When it is first injected.
     first_ms: RangeInclusive<u64>,
     times: RangeInclusive<u64>,
     lasts_ms: RangeInclusive<u64>,

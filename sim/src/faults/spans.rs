@@ -80,8 +80,8 @@ impl Timeline {
         })
     }
 
-    /// The planned faults that struck, in the order in which they began. Admin commands and the final checks'
-    /// faults are left out.
+    /// The planned faults that took effect, in the order in which they began. Admin commands and the final
+    /// checks' faults are left out.
     pub(crate) fn spans(&self) -> Vec<Span> {
         let mut spans: Vec<Span> = Vec::new();
         for (lasts, fault) in self.periods() {

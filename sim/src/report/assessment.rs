@@ -66,8 +66,8 @@ pub(crate) struct Assessment<'a> {
     pub(crate) ok: bool,
 }
 
-/// `deaf` and `mute` on the leader plan a link with every node, because any may lead. If all others struck,
-/// the skipped one was no link.
+/// `deaf` and `mute` on the leader plan a link with every node, because any may lead. If all others were
+/// injected, the skipped one was no link.
 fn is_leaders_own_link(report: &Report, nodes: u64, due_ms: u64, skipped: &Fault) -> bool {
     let is_alike = |fault: &Fault| {
         matches!(
@@ -82,9 +82,9 @@ fn is_leaders_own_link(report: &Report, nodes: u64, due_ms: u64, skipped: &Fault
         .events
         .iter()
         .filter(|event| event.at_ms == due_ms);
-    let struck =
+    let injected =
         events.filter(|event| matches!(&event.what, EventKind::Resolved(fault, _) if is_alike(fault)));
-    let links = struck.count() as u64;
+    let links = injected.count() as u64;
     links > 0 && links + 1 >= nodes
 }
 

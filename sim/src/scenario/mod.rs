@@ -293,7 +293,7 @@ impl RunSpec {
         wrong.collect()
     }
 
-    /// The dishonest nodes, except those that stay honest until their fault `wrong` strikes.
+    /// The dishonest nodes, except those that stay honest until their fault `wrong` is injected.
     pub(crate) fn corrupt_from_start(&self) -> BTreeMap<u64, ByzantineConfig> {
         let wrong = self.wrong_from_ms();
         let mut corrupt = self.corrupt.clone();

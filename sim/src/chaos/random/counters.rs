@@ -4,10 +4,10 @@ use crate::faults::timeline::EventKind;
 use crate::faults::{Fault, LineProperty};
 use crate::outcome::Report;
 
-/// Counts the faults that struck or found no target, and adds the states that were reached.
+/// Counts the faults that were injected or found no target, and adds the states that were reached.
 pub(super) fn add_to(report: &mut Report) {
-    let struck = report.timeline.spans().into_iter().flat_map(|span| span.faults);
-    let mut names = Vec::from_iter(struck.filter_map(|fault| of_link(&fault).or(of_node(&fault))));
+    let injected = report.timeline.spans().into_iter().flat_map(|span| span.faults);
+    let mut names = Vec::from_iter(injected.filter_map(|fault| of_link(&fault).or(of_node(&fault))));
 
     // A `fail-sync` that was injected but found no sync has a counter of its own.
     let was_injected = |due_ms: u64, fault: &Fault| {

@@ -28,7 +28,7 @@ const SLOW_SYNC_MS: u64 = 110;
 struct Active {
     fault: Fault,
     since_ms: u64,
-    /// A `fail-sync` without it has struck, and its node must exit.
+    /// A `fail-sync` without it has taken effect, and its node must exit.
     strace: Option<Strace>,
 }
 
@@ -99,7 +99,7 @@ impl DiskFaults {
             disks::free(&self.layout, node)?;
             self.lacks_space_until_ms.insert(node, now_ms + DISK_FULL_EXIT_MS);
         }
-        Ok(Effect::Struck)
+        Ok(Effect::Injected)
     }
 
     /// A node whose sync has failed still gets its full time to exit.

@@ -13,7 +13,7 @@ use crate::support::rng::Rng;
 
 /// The mean delay of a simulated `slow-link` without `by`.
 const SLOW_LINK_MS: u64 = 175;
-/// A reset lets up to this many queued bytes pass, so that it can strike within a frame.
+/// A reset lets up to this many queued bytes pass, so that it can occur within a frame.
 const MAX_BYTES_BEFORE_RESET: usize = 300;
 
 /// The direction from one node to another.
@@ -71,7 +71,7 @@ impl Links {
             _ if step.is_ending() => return Ok(Effect::Needless),
             _ => return self.cut(step, step).await,
         }
-        Ok(Effect::Struck)
+        Ok(Effect::Injected)
     }
 
     fn bypasses_proxy(&self, step: &Fault) -> bool {
@@ -119,7 +119,7 @@ impl Links {
         }
 
         self.cuts.push((fault.clone(), blocked));
-        Ok(Effect::Struck)
+        Ok(Effect::Injected)
     }
 
     /// Ends the oldest such partition or refusal.
@@ -138,7 +138,7 @@ impl Links {
         if let Some(namespaces) = &self.namespaces {
             namespaces.mend(&blocked).await?;
         }
-        Ok(Effect::Struck)
+        Ok(Effect::Injected)
     }
 
     async fn heal(&mut self) -> io::Result<()> {

@@ -101,7 +101,7 @@ impl Processes {
 
     /// Performs a step, or returns `None` if it is one of the network.
     pub(super) async fn apply(&mut self, step: &Fault, now_ms: u64) -> io::Result<Option<Effect>> {
-        let mut effect = Effect::Struck;
+        let mut effect = Effect::Injected;
         match *step {
             _ if self.disk_faults.conflicts_with(step) => {
                 effect = Effect::Missed("the node's disk had another fault")
@@ -141,7 +141,7 @@ impl Processes {
         };
 
         self.disk_faults.begin(fault, node, pid, now_ms).await?;
-        Ok(Effect::Struck)
+        Ok(Effect::Injected)
     }
 
     fn take_down(&mut self, node: u64, loses_power: bool) {

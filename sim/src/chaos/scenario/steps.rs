@@ -100,7 +100,7 @@ impl Steps {
         };
 
         match self.apply(&fault).await? {
-            Effect::Struck => {
+            Effect::Injected => {
                 self.schedule_end(step, &fault);
                 self.log.record(fault.to_string());
                 self.note(EventKind::Fault(fault));
@@ -111,7 +111,8 @@ impl Steps {
         Ok(())
     }
 
-    /// Puts the leader's id into a step that names it. Returns `None` if the step must wait, or can't strike.
+    /// Puts the leader's id into a step that names it. Returns `None` if the step must wait, or has no
+    /// target.
     fn resolve(&mut self, step: &Fault) -> Option<Fault> {
         let Fault::OnLeader(fault, _) = step else {
             return Some(step.clone());
@@ -167,7 +168,7 @@ impl Steps {
                 Ok(Effect::Missed("the node was down"))
             }
             // The admin sends it, and reports if it fails.
-            Fault::Transfer(_) => Ok(Effect::Struck),
+            Fault::Transfer(_) => Ok(Effect::Injected),
             _ => match self.processes.apply(step, self.now_ms).await? {
                 Some(effect) => Ok(effect),
                 None => self.links.apply(step).await,

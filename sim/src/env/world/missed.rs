@@ -5,12 +5,12 @@ use crate::env::host::Host;
 use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, LineProperty};
 
-/// A fault that strikes only when a node does something.
+/// A fault that takes effect only when a node does something.
 pub(super) struct Armed {
     due_ms: u64,
     fault: Fault,
-    /// [`World::strikes`] when it was armed.
-    strikes: u64,
+    /// [`World::trigger_count`] when it was armed.
+    trigger_count: u64,
 }
 
 impl World {
@@ -32,8 +32,8 @@ impl World {
         }
     }
 
-    /// Call this just before a fault is applied. Records it if it has no target, and tracks it if it strikes
-    /// only later.
+    /// Call this just before a fault is applied. Records it if it has no target, and tracks it if it takes
+    /// effect only later.
     pub(super) fn track(&mut self, fault: &Fault) {
         let needs_leader = matches!(
             fault,
@@ -65,30 +65,30 @@ impl World {
                 self.miss(fault, "the disk held no data");
             }
             _ => {
-                let armed = self.strikes(fault).map(|(strikes, _)| Armed {
+                let armed = self.trigger_count(fault).map(|(trigger_count, _)| Armed {
                     due_ms: self.now_ms(),
                     fault: fault.clone(),
-                    strikes,
+                    trigger_count,
                 });
                 self.armed.extend(armed);
             }
         }
     }
 
-    /// Records the armed faults that have not struck. Call it when the fault phase or the run ends.
+    /// Records the armed faults that have not been triggered. Call it when the fault phase or the run ends.
     pub(crate) fn miss_armed(&mut self) {
         for armed in std::mem::take(&mut self.armed) {
-            if let Some((strikes, why)) = self.strikes(&armed.fault)
-                && strikes == armed.strikes
+            if let Some((trigger_count, why)) = self.trigger_count(&armed.fault)
+                && trigger_count == armed.trigger_count
             {
                 note(armed.due_ms, &armed.fault, why);
             }
         }
     }
 
-    /// For a fault that waits for a trigger: how often faults of its kind have struck its target, and what it
-    /// means if none has.
-    fn strikes(&self, fault: &Fault) -> Option<(u64, &'static str)> {
+    /// For a fault that waits for a trigger: how often faults of its kind were triggered on its target, and
+    /// what it means if none has.
+    fn trigger_count(&self, fault: &Fault) -> Option<(u64, &'static str)> {
         if *fault == Fault::CrashAtChange {
             let crashes = self
                 .cut_short

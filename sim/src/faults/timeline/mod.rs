@@ -415,7 +415,7 @@ pub(crate) fn add(at_ms: u64, who: Origin, what: EventKind) {
     });
 }
 
-/// The nodes that [`Fault::Wrong`] has struck so far.
+/// The nodes that [`Fault::Wrong`] has affected so far.
 pub(crate) fn wrong_nodes() -> BTreeSet<u64> {
     WRONG.with_borrow(Clone::clone)
 }

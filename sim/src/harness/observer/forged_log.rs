@@ -17,7 +17,7 @@ impl Observer {
     /// difference between two nodes that are not `forgers`, if this step has shown one.
     pub(crate) fn look_at_forged_log(&mut self, world: &World, forgers: &BTreeSet<u64>) -> Option<Violation> {
         let at_ms = world.now_ms();
-        self.excuse_struck_nodes(world);
+        self.excuse_affected_nodes(world);
         let shared = Arc::clone(&self.cluster_view);
         let mut view = shared.lock();
 

@@ -3,8 +3,8 @@
 //!
 //! - The observer only reads the world and the nodes. It draws no random numbers and injects no faults, but
 //!   it tells the clients which nodes have halted.
-//! - The cheap checks run after each step in which a node worked or a fault struck. The expensive ones, which
-//!   make a *full check*, run when [`changes`] says that they are due.
+//! - The cheap checks run after each step in which a node worked or a fault was injected. The expensive ones,
+//!   which make a *full check*, run when [`changes`] says that they are due.
 //! - An *excused* node has a disk that a fault has already damaged. It need not recover, but it must stop
 //!   instead of serving damaged data.
 //! - Progress is demanded only of a majority that is able to make it; see [`progress`], [`lasting`] and
@@ -214,7 +214,7 @@ impl Observer {
         }
 
         // Excuse first, so that the checks below don't blame a node for the damage that it has just suffered.
-        self.excuse_struck_nodes(world);
+        self.excuse_affected_nodes(world);
         self.check_disks(world, full_check);
         self.check_stops(world);
         if full_check {

@@ -1,4 +1,4 @@
-//! Excuses a node once its fault has struck, and counts the voters that are still sound.
+//! Excuses a node once its fault has taken effect, and counts the voters that are still sound.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -61,7 +61,7 @@ impl Observer {
 
     /// Excuses the nodes whose disks have just been damaged, and distrusts those that have just been made to
     /// compute wrongly.
-    pub(super) fn excuse_struck_nodes(&mut self, world: &World) {
+    pub(super) fn excuse_affected_nodes(&mut self, world: &World) {
         for &node in world.damaged_nodes() {
             if self.excused.insert(node) {
                 self.watch.excuse(node);

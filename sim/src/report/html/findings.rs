@@ -6,7 +6,7 @@ use crate::report::related;
 use crate::report::text::{findings, trade_findings};
 use crate::report::verdict::Verdict;
 
-/// The violations, each with the events that concern it, and the faults that never struck.
+/// The violations, each with the events that concern it, and the faults that never took effect.
 pub(super) fn problems(assessment: &Assessment) -> String {
     let report = assessment.report;
     let violations = report.violations.iter().map(|violation| {

@@ -148,7 +148,7 @@ fn guarantees(assessment: &Assessment) -> Vec<String> {
     lines
 }
 
-/// Describes a fault that never struck.
+/// Describes a fault that never took effect.
 pub(crate) fn missed(missed: &Missed, moments: &Moments) -> String {
     let target = match &missed.nodes[..] {
         [] => String::new(),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use checkers::wording::counted;
 
-use super::outage::steps_that_struck;
+use super::outage::injected_steps;
 use super::{Bounds, Measured, Measurement, describe_step, last_ms, unfinished};
 use crate::faults::timeline::{Event, EventKind};
 use crate::report::availability::Wait;
@@ -31,7 +31,7 @@ pub(in crate::report) fn certificates(
 
     // A fault that stops all sealing leaves only the seals from before it, which say nothing about it.
     let mut inconclusive = None;
-    let steps = steps_that_struck(events, faults_end_ms);
+    let steps = injected_steps(events, faults_end_ms);
     if let Some((fault_ms, ..)) = steps.iter().rfind(|(.., is_fault)| *is_fault)
         && waits.iter().all(|wait| wait.from_ms + wait.ms < *fault_ms)
     {

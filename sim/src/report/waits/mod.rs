@@ -19,7 +19,7 @@ use checkers::wording::list;
 pub(super) use self::catch_up::catch_up;
 pub(super) use self::certificates::{block_waits, certificates, certified_index};
 pub(super) use self::leader::leader;
-use self::outage::steps_that_struck;
+use self::outage::injected_steps;
 pub(super) use self::responses::responses;
 pub(super) use self::writes::writes;
 use crate::faults::moments::Moments;
@@ -132,7 +132,7 @@ fn last_ms(events: &[Event]) -> u64 {
 
 /// Names the fault steps at one time.
 fn describe_step(events: &[Event], at_ms: u64) -> String {
-    let steps = steps_that_struck(events, at_ms + 1);
+    let steps = injected_steps(events, at_ms + 1);
     let causes = steps
         .iter()
         .filter(|(step_ms, ..)| *step_ms == at_ms)

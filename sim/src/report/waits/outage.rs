@@ -110,14 +110,14 @@ pub(in crate::report) fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
 }
 
 pub(in crate::report) fn has_fault_before(events: &[Event], until_ms: u64) -> bool {
-    steps_that_struck(events, until_ms)
+    injected_steps(events, until_ms)
         .iter()
         .any(|(.., is_fault)| *is_fault)
 }
 
 /// The fault steps and process exits before `until_ms` that had an effect: each one's time, description, and
 /// whether it begins a fault.
-pub(in crate::report) fn steps_that_struck(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)> {
+pub(in crate::report) fn injected_steps(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)> {
     let missed = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
         EventKind::Missed { due_ms, fault, .. } => Some((*due_ms, fault)),
         _ => None,
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_never_struck_is_no_step() {
+    fn a_missed_fault_is_no_step() {
         let (due_ms, fault, who) = (1_000, Fault::CrashAtChange, Origin::World);
         let injected = EventKind::Fault(fault.clone());
         let events = [
@@ -210,8 +210,8 @@ mod tests {
             ),
         ];
         let events = events.map(|(at_ms, what)| Event { at_ms, who, what });
-        assert_eq!(steps_that_struck(&events[..1], 9_000).len(), 1);
-        assert_eq!(steps_that_struck(&events, 9_000), []);
+        assert_eq!(injected_steps(&events[..1], 9_000).len(), 1);
+        assert_eq!(injected_steps(&events, 9_000), []);
     }
 
     fn waits(fault_ms: u64) -> Vec<(u64, u64, bool)> {
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn the_start_counts_if_a_fault_struck_during_it() {
+    fn the_start_counts_if_a_fault_was_injected_during_it() {
         assert_eq!(waits(89)[0], (10, 80, false));
     }
 }

@@ -1,6 +1,6 @@
 //! The outage: the longest wait for the cluster to confirm any write.
 
-use super::outage::{has_fault_before, has_test_writes, outages, steps_that_struck, tick_waits};
+use super::outage::{has_fault_before, has_test_writes, injected_steps, outages, tick_waits};
 use super::sidelined::{self, Sidelined};
 use super::{Bounds, End, Measured, Measurement, describe_step, last_ms, unfinished};
 use crate::faults::timeline::{AttemptResult, Event};
@@ -27,7 +27,7 @@ pub(in crate::report) fn writes(events: &[Event], faults_end_ms: u64) -> Measure
     let follows_fault = has_fault_before(events, waits.measured_until_ms.min(faults_end_ms));
 
     // An outage begins with the last confirmation, which may come just before the step that causes it.
-    let steps = steps_that_struck(events, faults_end_ms.min(wait.from_ms + wait.min_ms + 1));
+    let steps = injected_steps(events, faults_end_ms.min(wait.from_ms + wait.min_ms + 1));
     let steps_ms = steps.iter().map(|(at_ms, ..)| *at_ms);
     let detail = match steps_ms.min_by_key(|at_ms| at_ms.abs_diff(wait.from_ms)) {
         Some(nearest_ms) => format!("that was after {}", describe_step(events, nearest_ms)),

@@ -23,7 +23,7 @@ pub(super) struct Run {
     outage: Option<Wait>,
     elections: u64,
     peer_bytes: u64,
-    never_struck: usize,
+    missed_faults: usize,
     pub(super) unmet: Vec<String>,
     pub(super) notes: Vec<String>,
 }
@@ -58,7 +58,7 @@ impl Run {
             outage,
             elections: case.availability.elections,
             peer_bytes,
-            never_struck: case.never_struck.len(),
+            missed_faults: case.never_struck.len(),
             unmet: case.unmet,
             notes,
         })
@@ -142,7 +142,7 @@ impl Sample<'_> {
             row.extend([
                 cell("seed", run.seed),
                 cell("unmet", run.unmet.len()),
-                cell("never_struck", run.never_struck),
+                cell("never_struck", run.missed_faults),
             ]);
             row.extend(latency_cells(&run.latency));
             row.extend([

@@ -1,10 +1,11 @@
 //! `sim exhaust --steps`: follows one seal in a run without faults, and repeats the run with each fault at
 //! each step of that seal.
 //!
-//! A fault changes nothing before it strikes, so the first run tells what every node has done at that moment.
+//! A fault changes nothing before it is injected, so the first run tells what every node has done at that
+//! moment.
 
 mod page;
-mod strike;
+mod step_fault;
 mod table;
 mod text;
 
@@ -13,7 +14,7 @@ use std::path::Path;
 
 use server::outln;
 
-use self::strike::{Strike, fault_ms};
+use self::step_fault::{StepFault, fault_ms};
 use self::table::{Cell, Failure, Row, Seal, Table};
 use super::Arguments;
 use super::scenario::Template;
@@ -111,8 +112,8 @@ impl Runner<'_> {
         format!("{}-voters-no-fault.toml", self.calm.nodes)
     }
 
-    fn file_name(&self, at_ms: u64, strike: Strike) -> String {
-        format!("{}-voters-{}-at-{at_ms}ms.toml", self.calm.nodes, strike.name())
+    fn file_name(&self, at_ms: u64, fault: StepFault) -> String {
+        format!("{}-voters-{}-at-{at_ms}ms.toml", self.calm.nodes, fault.name())
     }
 
     fn replay(&self, case: &RunSpec, name: &str, choice: SealChoice) -> io::Result<CaseOutcome> {
@@ -142,18 +143,16 @@ impl Runner<'_> {
     }
 
     fn run_cells(&self, seal: &FollowedSeal) -> io::Result<Vec<Row>> {
-        let strikes = Strike::all(self.calm.nodes);
+        let faults = StepFault::all(self.calm.nodes);
         let steps_ms = seal.steps_ms();
         let places = steps_ms
             .iter()
-            .flat_map(|at_ms| strikes.iter().map(|strike| (*at_ms, *strike)));
+            .flat_map(|at_ms| faults.iter().map(|fault| (*at_ms, *fault)));
         let places = Vec::from_iter(places);
-        let names = places
-            .iter()
-            .map(|(at_ms, strike)| self.file_name(*at_ms, *strike));
+        let names = places.iter().map(|(at_ms, fault)| self.file_name(*at_ms, *fault));
         self.args.check_outputs(&self.calm, names)?;
 
-        let run_cell = |(at_ms, strike)| self.run_cell(seal, at_ms, strike);
+        let run_cell = |(at_ms, fault)| self.run_cell(seal, at_ms, fault);
         let cells = self
             .args
             .run_all(places, "runs", run_cell, |cell| cell.failure.is_some())?;
@@ -163,18 +162,18 @@ impl Runner<'_> {
         for at_ms in steps_ms {
             rows.push(Row {
                 at_ms,
-                cells: cells.by_ref().take(strikes.len()).collect(),
+                cells: cells.by_ref().take(faults.len()).collect(),
             });
         }
         Ok(rows)
     }
 
-    fn run_cell(&self, calm_seal: &FollowedSeal, at_ms: u64, strike: Strike) -> io::Result<Cell> {
-        let name = self.file_name(at_ms, strike);
-        let case = strike.scenario(&self.calm, at_ms);
+    fn run_cell(&self, calm_seal: &FollowedSeal, at_ms: u64, fault: StepFault) -> io::Result<Cell> {
+        let name = self.file_name(at_ms, fault);
+        let case = fault.scenario(&self.calm, at_ms);
         let outcome = self.replay(&case, &name, SealChoice::Epoch(calm_seal.epoch))?;
 
-        let mut cell = Cell::new(strike, calm_seal, &outcome);
+        let mut cell = Cell::new(fault, calm_seal, &outcome);
         let why = outcome
             .failure()
             .or_else(|| cell.lack_of_evidence().map(str::to_owned));

@@ -1,6 +1,6 @@
 //! Shows the table of `--steps` on a page without scripts or external resources.
 
-use super::strike::Strike;
+use super::step_fault::StepFault;
 use super::table::{Cell, DONE_HEADING, EXPLANATION, MAX_NODES_IN_ONE_TABLE, Seal, Table, describe};
 use crate::report::html::escaped;
 use crate::search::exhaust::page::head;
@@ -71,9 +71,9 @@ fn groups(seal: &Seal, nodes: u64, delayed_ms: u64) -> Vec<Group> {
         rows: seal.rows.iter().map(|row| done_cells(row.at_ms)).collect(),
     }];
 
-    for faults in Strike::all(nodes).chunk_by(|a, b| a.kind() == b.kind()) {
+    for faults in StepFault::all(nodes).chunk_by(|a, b| a.kind() == b.kind()) {
         let cells = |results: &[Cell]| {
-            let own = results.iter().filter(|result| faults.contains(&result.strike));
+            let own = results.iter().filter(|result| faults.contains(&result.fault));
             String::from_iter(own.map(|result| cell(result, delayed_ms)))
         };
         groups.push(Group {
@@ -122,12 +122,12 @@ fn done_cell(seal: &Seal, node: u64, at_ms: u64) -> String {
 fn cell(cell: &Cell, delayed_ms: u64) -> String {
     let (class, title) = match &cell.failure {
         Some(failure) => ("failed", escaped(&failure.why)),
-        None if cell.certificate_ms > Some(delayed_ms) => ("delayed", cell.strike.name()),
-        None => ("quick", cell.strike.name()),
+        None if cell.certificate_ms > Some(delayed_ms) => ("delayed", cell.fault.name()),
+        None => ("quick", cell.fault.name()),
     };
     format!(
         "<td class=\"{class} {}\" title=\"{title}\">{}</td>",
-        first(cell.strike.node()),
+        first(cell.fault.node()),
         cell.text()
     )
 }

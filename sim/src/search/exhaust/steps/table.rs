@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use checkers::wording::{counted, list};
 use serde_json::{Value, json};
 
-use super::strike::{Strike, fault_ms};
+use super::step_fault::{StepFault, fault_ms};
 use crate::faults::duration::duration;
 use crate::outcome::followed_seal::{FollowedSeal, Stage};
 use crate::search::child::CaseOutcome;
@@ -65,7 +65,7 @@ pub(super) struct Failure {
 
 /// The result of one fault at one step.
 pub(super) struct Cell {
-    pub(super) strike: Strike,
+    pub(super) fault: StepFault,
     /// `None` if that was not checked.
     nodes_agree: Option<bool>,
     /// From the first request to the epoch's first certificate.
@@ -77,19 +77,19 @@ pub(super) struct Cell {
 }
 
 impl Cell {
-    pub(super) fn new(strike: Strike, calm_seal: &FollowedSeal, outcome: &CaseOutcome) -> Self {
+    pub(super) fn new(fault: StepFault, calm_seal: &FollowedSeal, outcome: &CaseOutcome) -> Self {
         let seal = outcome.followed_seal.as_ref();
         let certified_ms = seal.and_then(|seal| seal.certified_ms().min());
 
         // The final checks of a `thorough` scenario restart other nodes too.
         let restarts = seal.into_iter().flat_map(|seal| &seal.last_entry_at_restart);
-        let struck =
-            restarts.filter(|(node, _)| strike == Strike::Blackout || strike == Strike::PowerCut(**node));
+        let affected =
+            restarts.filter(|(node, _)| fault == StepFault::Blackout || fault == StepFault::PowerCut(**node));
         Cell {
-            strike,
+            fault,
             nodes_agree: outcome.nodes_agree,
             certificate_ms: certified_ms.map(|at_ms| at_ms.saturating_sub(calm_seal.requested_ms)),
-            entry_at_restart: struck
+            entry_at_restart: affected
                 .map(|(node, last)| (*node, *last >= calm_seal.block))
                 .collect(),
             trace: outcome.outcome.trace.clone(),
@@ -118,7 +118,7 @@ impl Cell {
     fn to_json(&self) -> Value {
         let failure = self.failure.as_ref();
         json!({
-            "fault": self.strike.name(),
+            "fault": self.fault.name(),
             "ok": failure.is_none(),
             "why": failure.map(|failure| &failure.why),
             "file": failure.map(|failure| failure.file.display().to_string()),
@@ -132,7 +132,7 @@ impl Cell {
 
 pub(super) struct Row {
     pub(super) at_ms: u64,
-    /// In the order of [`Strike::all`].
+    /// In the order of [`StepFault::all`].
     pub(super) cells: Vec<Cell>,
 }
 

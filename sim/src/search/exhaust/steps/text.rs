@@ -1,6 +1,6 @@
 //! Prints the table of `--steps` for a terminal.
 
-use super::strike::Strike;
+use super::step_fault::StepFault;
 use super::table::{DONE_HEADING, EXPLANATION, MAX_NODES_IN_ONE_TABLE, Seal, Table, describe};
 use crate::support::program;
 
@@ -91,11 +91,11 @@ fn columns(seal: &Seal, nodes: u64) -> Vec<Column> {
         });
     }
 
-    for (position, strike) in Strike::all(nodes).into_iter().enumerate() {
+    for (position, fault) in StepFault::all(nodes).into_iter().enumerate() {
         let cells = seal.rows.iter().map(|row| row.cells[position].text());
         columns.push(Column {
-            group: strike.kind(),
-            texts: [seal.heading(strike.node())].into_iter().chain(cells).collect(),
+            group: fault.kind(),
+            texts: [seal.heading(fault.node())].into_iter().chain(cells).collect(),
             is_numeric: false,
         });
     }

@@ -8,7 +8,7 @@ const FAULT_MS: u64 = 2_000;
 
 /// A column of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Strike {
+pub(super) enum StepFault {
     CutOff(u64),
     /// The node also loses its unsynced data.
     PowerCut(u64),
@@ -20,44 +20,44 @@ pub(super) fn fault_ms(case: &RunSpec) -> u64 {
     FAULT_MS + case.grace_ms()
 }
 
-impl Strike {
-    pub(super) fn all(nodes: u64) -> Vec<Strike> {
-        let cuts = (1..=nodes).map(Strike::CutOff);
-        let power_cuts = (1..=nodes).map(Strike::PowerCut);
-        cuts.chain(power_cuts).chain([Strike::Blackout]).collect()
+impl StepFault {
+    pub(super) fn all(nodes: u64) -> Vec<StepFault> {
+        let cuts = (1..=nodes).map(StepFault::CutOff);
+        let power_cuts = (1..=nodes).map(StepFault::PowerCut);
+        cuts.chain(power_cuts).chain([StepFault::Blackout]).collect()
     }
 
-    /// The node that it strikes, or `None` for all.
+    /// The node that it affects, or `None` for all.
     pub(super) fn node(self) -> Option<u64> {
         match self {
-            Strike::CutOff(node) | Strike::PowerCut(node) => Some(node),
-            Strike::Blackout => None,
+            StepFault::CutOff(node) | StepFault::PowerCut(node) => Some(node),
+            StepFault::Blackout => None,
         }
     }
 
     /// The heading above all columns of its kind.
     pub(super) fn kind(self) -> &'static str {
         match self {
-            Strike::CutOff(_) => "cut off",
-            Strike::PowerCut(_) | Strike::Blackout => "loses power",
+            StepFault::CutOff(_) => "cut off",
+            StepFault::PowerCut(_) | StepFault::Blackout => "loses power",
         }
     }
 
     /// Its name in JSON and in file names.
     pub(super) fn name(self) -> String {
         match self {
-            Strike::CutOff(node) => format!("cut-off-{node}"),
-            Strike::PowerCut(node) => format!("power-cut-{node}"),
-            Strike::Blackout => "power-cut-all".to_owned(),
+            StepFault::CutOff(node) => format!("cut-off-{node}"),
+            StepFault::PowerCut(node) => format!("power-cut-{node}"),
+            StepFault::Blackout => "power-cut-all".to_owned(),
         }
     }
 
     fn faults(self, nodes: u64) -> Vec<Fault> {
         let power_cut = |node| Fault::power_cut(node, Loss::Everything);
         match self {
-            Strike::CutOff(node) => vec![Fault::Partition([node].into())],
-            Strike::PowerCut(node) => vec![power_cut(node)],
-            Strike::Blackout => (1..=nodes).map(power_cut).collect(),
+            StepFault::CutOff(node) => vec![Fault::Partition([node].into())],
+            StepFault::PowerCut(node) => vec![power_cut(node)],
+            StepFault::Blackout => (1..=nodes).map(power_cut).collect(),
         }
     }
 
@@ -86,10 +86,10 @@ mod tests {
     #[test]
     fn every_fault_is_written_as_a_scenario_that_reads_back_the_same() {
         let calm = RunSpec::parse("s.toml", include_str!("../../../../scenarios/lesson.toml")).unwrap();
-        let strikes = Strike::all(calm.nodes);
-        assert_eq!(strikes.len(), 7);
-        for strike in strikes {
-            let case = strike.scenario(&calm, 2_503);
+        let faults = StepFault::all(calm.nodes);
+        assert_eq!(faults.len(), 7);
+        for fault in faults {
+            let case = fault.scenario(&calm, 2_503);
             assert_eq!(RunSpec::parse("failed.toml", &case.to_toml()), Ok(case));
         }
     }
