@@ -31,8 +31,9 @@ fn gate_faults_on_the_leader_wait_for_one_and_end_on_the_same_node() {
         { at = '5s', do = 'empty-disk', node = 'leader' },
     ]";
     let report = run("replay", scenario, 0);
-    let story: Vec<(u64, String)> = serde_json::from_value(report["story"].clone()).expect("the story");
-    let leaders: Vec<(u64, &str)> = story
+    let fault_log: Vec<(u64, String)> =
+        serde_json::from_value(report["story"].clone()).expect("the fault log");
+    let leaders: Vec<(u64, &str)> = fault_log
         .iter()
         .filter_map(|(at_ms, what)| Some((*at_ms, what.strip_prefix("the leader is ")?)))
         .collect();
@@ -43,14 +44,14 @@ fn gate_faults_on_the_leader_wait_for_one_and_end_on_the_same_node() {
         (5_000, _),
     ] = leaders[..]
     else {
-        panic!("{story:?}")
+        panic!("{fault_log:?}")
     };
     assert_ne!(first, second);
     for step in [
         (4_000, format!("{first} is started")),
         (elected_ms + 100, format!("{second} runs at normal speed again")),
     ] {
-        assert!(story.contains(&step), "{step:?} in {story:?}");
+        assert!(fault_log.contains(&step), "{step:?} in {fault_log:?}");
     }
 }
 

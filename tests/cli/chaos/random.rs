@@ -11,8 +11,8 @@ use super::{chaos, folder_with, simulator, wrap_node};
 
 /// The pauses of a report, which name their node and length.
 fn pauses(report: &Value) -> Vec<&str> {
-    let story = report["story"].as_array().expect("a list");
-    story
+    let fault_log = report["story"].as_array().expect("a list");
+    fault_log
         .iter()
         .filter_map(|line| line[1].as_str())
         .filter(|line| line.contains("pauses"))

@@ -60,8 +60,11 @@ fn root_a_failed_sync_stops_its_node() {
     let result = run("fault = [{ at = '1s', do = 'fail-sync', node = 2 }]");
     assert_eq!(result["report"]["counts"]["failed syncs"], 1);
 
-    let story = result["report"]["story"].to_string();
-    assert!(story.contains("n2 stopped after a failed sync"), "{story}");
+    let fault_log = result["report"]["story"].to_string();
+    assert!(
+        fault_log.contains("n2 stopped after a failed sync"),
+        "{fault_log}"
+    );
 }
 
 #[test]

@@ -71,7 +71,7 @@ pub struct World {
     /// See [`World::cut_short`].
     cut_short: Vec<Box<str>>,
     new_key: Rc<dyn Fn(u64)>,
-    story: Vec<(u64, String)>,
+    fault_log: Vec<(u64, String)>,
     stops: Vec<Stop>,
     /// Decides which archive files are damaged, and how.
     archive_rng: Rng,
@@ -187,7 +187,7 @@ impl World {
             clean_shutdowns: 0,
             cut_short: Vec::new(),
             new_key,
-            story: Vec::new(),
+            fault_log: Vec::new(),
             stops: Vec::new(),
             time: time.clone(),
             net: net.clone(),
@@ -269,7 +269,7 @@ impl World {
 
     /// The injected faults and process exits so far, as text with their times.
     pub fn story(&self) -> &[(u64, String)] {
-        &self.story
+        &self.fault_log
     }
 
     /// The processes that exited on their own, in order.
@@ -484,7 +484,7 @@ impl World {
         let now = self.time.now_ms();
         trace::enter(now, Origin::World);
         trace::record(format_args!("{what}"));
-        self.story.push((now, what));
+        self.fault_log.push((now, what));
     }
 
     fn ips(&self, include: impl Fn(u64) -> bool) -> Vec<IpAddr> {

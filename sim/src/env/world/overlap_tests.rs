@@ -264,7 +264,7 @@ impl Stage {
         let shift_ms = left.0.remove(&Effect::Clock).unwrap_or(0);
         world.nodes()[0].clock().jump(-shift_ms.cast_signed());
         assert_eq!(left, Effects::default(), "after {faults:?}");
-        world.story.clear();
+        world.fault_log.clear();
         let mut recorded = timeline::end();
         // Without processes, nothing ever runs into these.
         recorded.events.retain(|event| {

@@ -15,7 +15,7 @@ pub(super) struct Changes {
     /// By position in [`World::nodes`]: the number of syncs that its disk has begun.
     syncs: Vec<u64>,
     /// The number of faults and exits in [`World::story`].
-    story_len: usize,
+    fault_log_len: usize,
     /// When the last change was seen.
     changed_ms: u64,
     /// When the expensive checks last ran.
@@ -25,9 +25,9 @@ pub(super) struct Changes {
 impl Changes {
     /// Looks for faults and syncs in the last step. Returns whether there was a fault, or a node ran a task.
     pub(super) fn look(&mut self, world: &World) -> bool {
-        let story_len = world.story().len();
-        let mut has_changed = story_len != self.story_len;
-        self.story_len = story_len;
+        let fault_log_len = world.story().len();
+        let mut has_changed = fault_log_len != self.fault_log_len;
+        self.fault_log_len = fault_log_len;
 
         let mut has_worked = false;
         self.syncs.resize(world.nodes().len(), 0);

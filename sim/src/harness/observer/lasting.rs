@@ -35,7 +35,7 @@ pub(super) struct LastingWatch {
     /// When the next sample is due.
     next_ms: u64,
     /// The number of faults and exits in [`World::story`].
-    story_len: usize,
+    fault_log_len: usize,
     /// The sum of the nodes' boot numbers.
     boots: u64,
     leader: Option<u64>,
@@ -71,8 +71,8 @@ impl Observer {
     /// Checks the promises of progress until the faults end. The recovery checker takes over then.
     pub(super) fn check_lasting(&mut self, world: &World, view: &ClusterView) {
         let now = world.now_ms();
-        let has_fault = world.story().len() != self.lasting.story_len;
-        self.lasting.story_len = world.story().len();
+        let has_fault = world.story().len() != self.lasting.fault_log_len;
+        self.lasting.fault_log_len = world.story().len();
         if now >= world.quiet_from_ms() || (now < self.lasting.next_ms && !has_fault) {
             return;
         }

@@ -73,8 +73,8 @@ impl RunReport {
         }
         if !report.ok {
             out += "\nInjected faults\n";
-            let story = report.story.iter();
-            out.extend(story.map(|(at_ms, what)| format!("{:>11}  {what}\n", seconds(*at_ms))));
+            let fault_log = report.story.iter();
+            out.extend(fault_log.map(|(at_ms, what)| format!("{:>11}  {what}\n", seconds(*at_ms))));
             out += "\nEnd of the trace\n";
             let last = &report.recent[report.recent.len().saturating_sub(TRACE_LINES)..];
             out.extend(last.iter().map(|line| format!("{line}\n")));

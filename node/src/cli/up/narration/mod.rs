@@ -1,10 +1,10 @@
 //! Prints what a running cluster does: its seals, elections, faults and alarms.
 //!
-//! This file reads the nodes, as `status` and `break` do, and [`Story`] decides what to say. The nodes are
-//! polled, so a state that lasts less than [`POLL`] may go unreported.
+//! This file reads the nodes, as `status` and `break` do, and [`ChangeTracker`] decides what to say. The
+//! nodes are polled, so a state that lasts less than [`POLL`] may go unreported.
 
 mod blocks;
-mod story;
+mod change_tracker;
 #[cfg(test)]
 mod tests;
 
@@ -21,7 +21,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout};
 
 use self::blocks::{Batch, Copies};
-use self::story::Story;
+use self::change_tracker::ChangeTracker;
 use crate::cli::fault_controller::{FaultController, Imminent};
 use crate::cli::text;
 use server::base::config::Cluster;
@@ -40,7 +40,7 @@ pub(super) struct Narrator {
     ids: Vec<u64>,
     faults: FaultController,
     imminent: mpsc::Receiver<Imminent>,
-    story: Story,
+    tracker: ChangeTracker,
 }
 
 impl Narrator {
@@ -51,11 +51,11 @@ impl Narrator {
             ids: cluster.nodes.iter().map(|node| node.id).collect(),
             faults: faults.clone(),
             imminent: faults.observe(),
-            story: Story::new(data),
+            tracker: ChangeTracker::new(data),
         };
 
         let (statuses, _) = narrator.statuses().await;
-        narrator.story.begin(&statuses, Instant::now());
+        narrator.tracker.begin(&statuses, Instant::now());
         narrator
     }
 
@@ -76,15 +76,15 @@ impl Narrator {
 
     /// Reads the nodes, and prints what has changed. `is_urgent` reports blocks without the usual pauses.
     async fn look(&mut self, is_urgent: bool) {
-        print(self.story.faults(self.faults.in_force()));
+        print(self.tracker.faults(self.faults.in_force()));
 
         let (statuses, silent) = self.statuses().await;
-        print(self.story.nodes(&statuses, &silent, Instant::now()));
+        print(self.tracker.nodes(&statuses, &silent, Instant::now()));
 
         self.compare(&statuses, is_urgent).await;
-        if let Some(batch) = self.story.next_batch(&statuses, Instant::now(), is_urgent) {
+        if let Some(batch) = self.tracker.next_batch(&statuses, Instant::now(), is_urgent) {
             let batch = self.with_earlier_blocks(batch).await;
-            self.story.follow(batch);
+            self.tracker.follow(batch);
             self.compare(&statuses, is_urgent).await;
         }
     }
@@ -107,11 +107,11 @@ impl Narrator {
 
     async fn compare(&mut self, statuses: &[Status], is_urgent: bool) {
         let mut copies = Copies::new();
-        if let Some(index) = self.story.followed_block() {
+        if let Some(index) = self.tracker.followed_block() {
             let reads = statuses.iter().map(|status| self.copy(status, index));
             copies.extend(join_all(reads).await.into_iter().flatten());
         }
-        print(self.story.blocks(statuses, &copies, Instant::now(), is_urgent));
+        print(self.tracker.blocks(statuses, &copies, Instant::now(), is_urgent));
     }
 
     /// A node's version of a block. On an idle cluster, its status has that already.
@@ -126,7 +126,7 @@ impl Narrator {
     /// Adds the blocks since the last report. If they can't be read, the report covers only the newest.
     async fn with_earlier_blocks(&self, batch: Batch) -> Batch {
         let mut extended = batch.clone();
-        let mut from = self.story.followed_block().map_or(0, |index| index + 1);
+        let mut from = self.tracker.followed_block().map_or(0, |index| index + 1);
         while from < batch.newest.index {
             let page = self.list(batch.source, from, PAGE).await.unwrap_or_default();
             let Some(last) = page.last() else {

@@ -6,15 +6,15 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::blocks::Copies;
-use super::story::Story;
+use super::change_tracker::ChangeTracker;
 use crate::cli::fault_wording::Faults;
 use crate::cli::support::leader::example_status;
 use server::fault_injection::FaultKind;
 
-/// Three nodes whose statuses a test sets, and a story that watches them.
+/// Three nodes whose statuses a test sets, and a tracker that watches them.
 struct Scene {
     statuses: Vec<Status>,
-    story: Story,
+    tracker: ChangeTracker,
     now: Instant,
 }
 
@@ -41,9 +41,13 @@ impl Scene {
     fn new() -> Scene {
         let statuses = vec![at(1, 5), at(2, 5), at(3, 5)];
         let now = Instant::now();
-        let mut story = Story::new(Path::new("data"));
-        story.begin(&statuses, now);
-        Scene { statuses, story, now }
+        let mut tracker = ChangeTracker::new(Path::new("data"));
+        tracker.begin(&statuses, now);
+        Scene {
+            statuses,
+            tracker,
+            now,
+        }
     }
 
     fn reach(&mut self, blocks: [u64; 3]) {
@@ -56,7 +60,7 @@ impl Scene {
             .state
             .nodes
             .extend(fault.map(|(node, kind)| (node, [kind].into())));
-        self.story.faults(faults)
+        self.tracker.faults(faults)
     }
 
     /// Lets a second pass, and returns the news.
@@ -64,9 +68,9 @@ impl Scene {
         self.now += Duration::from_secs(1);
         let silent =
             Vec::from_iter((1..=3).filter(|node| self.statuses.iter().all(|status| status.node != *node)));
-        let mut lines = self.story.nodes(&self.statuses, &silent, self.now);
-        if let Some(batch) = self.story.next_batch(&self.statuses, self.now, false) {
-            self.story.follow(batch);
+        let mut lines = self.tracker.nodes(&self.statuses, &silent, self.now);
+        if let Some(batch) = self.tracker.next_batch(&self.statuses, self.now, false) {
+            self.tracker.follow(batch);
         }
 
         let newest = self
@@ -74,9 +78,9 @@ impl Scene {
             .iter()
             .filter_map(|status| Some((status.node, status.newest_block.clone()?)));
         let copies: Copies = newest
-            .filter(|(_, block)| Some(block.index) == self.story.followed_block())
+            .filter(|(_, block)| Some(block.index) == self.tracker.followed_block())
             .collect();
-        lines.extend(self.story.blocks(&self.statuses, &copies, self.now, false));
+        lines.extend(self.tracker.blocks(&self.statuses, &copies, self.now, false));
         lines
     }
 

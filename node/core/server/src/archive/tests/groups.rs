@@ -407,7 +407,7 @@ async fn files_pass_their_check_only_with_the_epochs_that_the_ledger_recorded() 
 
 #[test]
 fn a_file_with_wrong_names_is_refused_although_the_node_reads_only_the_numbers() {
-    let mut ledger = super::story().ledger;
+    let mut ledger = super::sample_history().ledger;
     let lent = super::lent(&ledger, 7);
     // The numbers are right, but the names of assets and contracts are missing.
     let mut names = super::format::Names::meet(std::slice::from_ref(&lent));

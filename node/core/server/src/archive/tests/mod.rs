@@ -166,7 +166,7 @@ fn seal(at: u64) -> Action {
 }
 
 /// An epoch with every kind of statement, a corrected seal, and blocks shared with other epochs.
-fn story() -> Solo {
+fn sample_history() -> Solo {
     let mut solo = Solo::new();
     let rule = |name: &str, to: &str| Action::UpsertAsset {
         asset: asset(name),
@@ -218,7 +218,7 @@ fn lent(ledger: &Ledger, at: u64) -> ledger::state::archive::ArchivedEpoch {
 
 #[test]
 fn an_epoch_round_trips_through_its_archive_files() {
-    let Solo { mut ledger, .. } = story();
+    let Solo { mut ledger, .. } = sample_history();
     let whole = ledger.snapshot();
     assert_eq!(ledger.evictable(&EAGER), Some(epoch(7)));
     let out = lent(&ledger, 7);
@@ -272,7 +272,7 @@ fn long(figure: impl TryInto<i64>) -> Field {
 
 #[test]
 fn the_parquet_columns_have_the_ledgers_names_and_figures() {
-    let Solo { ledger, .. } = story();
+    let Solo { ledger, .. } = sample_history();
     let all = |id: &str| {
         let journal = ledger.journal(&asset(id), epoch(7)).expect("a journal");
         journal.statements
@@ -393,7 +393,7 @@ fn reversed_energy_does_not_count_as_delivered_in_the_files() {
 
 #[test]
 fn files_of_another_kind_or_epoch_are_refused() {
-    let Solo { ledger, .. } = story();
+    let Solo { ledger, .. } = sample_history();
     let (out, cluster, bounds) = (lent(&ledger, 7), ledger.cluster(), ledger.bounds());
     let encoded =
         format::encode(&out, None, cluster, &named(&out, &RwLock::new(ledger))).expect("it can be encoded");
@@ -454,12 +454,12 @@ fn place() -> tempfile::TempDir {
     directory
 }
 
-/// An archive to which all epochs of `story` have been written.
+/// An archive to which all epochs of `sample_history` have been written.
 async fn archived(
     directory: &std::path::Path,
 ) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::ApplyEvent>) {
     let (_ready_at, ready) = watch::channel(Some(0));
-    let (archive, feed) = archive_of(story().ledger, directory);
+    let (archive, feed) = archive_of(sample_history().ledger, directory);
     archive.archive_all(&ready).await.expect("a disk");
     (archive, feed)
 }
@@ -474,7 +474,7 @@ fn applied(archive: &Archive, ledger: &mut Ledger) -> bool {
 #[tokio::test]
 async fn a_value_for_a_new_epoch_triggers_archiving_without_a_new_seal() {
     let directory = tempfile::tempdir().expect("a directory");
-    let mut solo = story();
+    let mut solo = sample_history();
     let (mut archive, _feed) = archive_of(Ledger::new(), directory.path());
     archive.limits = Archiving {
         after_epochs: 1,
@@ -493,7 +493,7 @@ async fn a_value_for_a_new_epoch_triggers_archiving_without_a_new_seal() {
 async fn an_epoch_that_was_loaded_but_not_changed_is_evicted_again() {
     let directory = place();
     let (_ready_at, ready) = watch::channel(Some(0));
-    let (archive, _feed) = archive_of(story().ledger, directory.path());
+    let (archive, _feed) = archive_of(sample_history().ledger, directory.path());
     let is_due = || applied(&archive, &mut archive.ledger.write());
     archive.archive_all(&ready).await.expect("a disk");
     assert_eq!(archive.status().epochs, 2);
@@ -529,7 +529,7 @@ async fn an_entry_that_needs_a_damaged_epoch_is_not_applied() {
 async fn entries_wait_until_the_archiver_has_freed_enough_memory() {
     let directory = place();
     let (_ready_at, ready) = watch::channel(Some(0));
-    let (archive, _feed) = archive_of(story().ledger, directory.path());
+    let (archive, _feed) = archive_of(sample_history().ledger, directory.path());
     assert!(FULL.is_full(archive.ledger.read().memory_usage()));
     archive.applied(&mut archive.ledger.write(), true);
     assert!(archive.room().is_none(), "nobody is there to make room");
@@ -556,7 +556,7 @@ fn entries_do_not_wait_for_an_archiver_that_has_failed() {
     let directory = tempfile::tempdir().expect("a directory");
     // The directory `archive` is missing, so the archiver's first write fails.
     let (_ready_at, ready) = watch::channel(Some(0));
-    let (archive, _feed) = archive_of(story().ledger, directory.path());
+    let (archive, _feed) = archive_of(sample_history().ledger, directory.path());
     archive.applied(&mut archive.ledger.write(), true);
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
@@ -582,7 +582,7 @@ fn entries_do_not_wait_for_an_archiver_that_has_failed() {
 #[test]
 fn archiving_has_low_priority_until_it_lags_or_during_startup_until_memory_is_full() {
     let directory = tempfile::tempdir().expect("a directory");
-    let (mut archive, _feed) = archive_of(story().ledger, directory.path());
+    let (mut archive, _feed) = archive_of(sample_history().ledger, directory.path());
     let MemoryUsage { seals, .. } = archive.ledger.read().memory_usage();
     let (ready, starting) = (watch::channel(Some(0)).1, watch::channel(None).1);
     let mut pace = |most_seals, ready| {

@@ -17,8 +17,8 @@ use ledger::log::envelope::LIFETIME_MS;
 use ledger::{Action, Outcome, Refusal, Timestamp};
 
 use self::three_nodes::{
-    Held, Three, act, asked, certified, edge, epoch, has_begun, key, on_local_set, reached, settle, stop,
-    story, upsert, within,
+    Held, Three, act, asked, certified, edge, epoch, has_begun, key, on_local_set, reached, sample_actions,
+    settle, stop, upsert, within,
 };
 use crate::fault_injection::byzantine::{self, ByzantineConfig, Misbehaviour};
 use crate::gateway::{Backend as _, RequestError, sign_envelope};
@@ -45,7 +45,7 @@ async fn three_nodes_certify_what_their_actors_recomputed() {
             three.start(2, None).await,
             three.start(3, None).await,
         ];
-        for (action, node) in story(7).into_iter().zip(nodes.iter().cycle()) {
+        for (action, node) in sample_actions(7).into_iter().zip(nodes.iter().cycle()) {
             let receipt = act(node, action).await;
             assert!(receipt.now >= three.genesis.created, "{:?}", receipt.now);
         }
@@ -76,7 +76,7 @@ async fn health_status_and_metrics_respond_while_the_ledger_is_locked() {
     on_local_set(async {
         let three = Three::new("");
         let nodes = [three.start(1, None).await, three.start(2, None).await];
-        for action in story(7) {
+        for action in sample_actions(7) {
             act(&nodes[0], action).await;
         }
         wait_for_readyz(&nodes[0]).await;
@@ -443,7 +443,7 @@ async fn a_restarted_cluster_resumes_from_its_logs_and_snapshots() {
                 three.start(2, None).await,
                 three.start(3, None).await,
             ];
-            for (action, node) in story(round).into_iter().zip(nodes.iter().cycle()) {
+            for (action, node) in sample_actions(round).into_iter().zip(nodes.iter().cycle()) {
                 act(node, action).await;
             }
             blocks += 2;
@@ -536,7 +536,7 @@ async fn a_node_whose_signer_panics_becomes_unready_and_gives_up_leadership() {
             three.start(3, None).await,
         ];
         wait_for_readyz(&nodes[0]).await;
-        for action in story(7) {
+        for action in sample_actions(7) {
             act(&nodes[1], action).await;
         }
         let mut alarmed = nodes[0].gateway().alarms().watch();
@@ -573,7 +573,7 @@ async fn one_nodes_signatures_of_wrong_headers_are_ignored_and_raise_no_alarm() 
         });
         // Until node 3 starts, a certificate needs the signature of the faulty node 2.
         let (one, two) = (three.start(1, None).await, three.start(2, lies).await);
-        for action in (7..10).flat_map(story) {
+        for action in (7..10).flat_map(sample_actions) {
             act(&one, action).await;
         }
         let nodes = [one, two, three.start(3, None).await];
@@ -604,7 +604,7 @@ async fn a_restarted_node_signs_a_recorded_block_again_if_the_log_lacks_its_sign
         let (one, two) = (three.start(1, None).await, three.start(2, lies).await);
         let newest = || one.gateway().ledger().read().head().cloned().expect("a block");
         for at in 7.. {
-            for action in story(at) {
+            for action in sample_actions(at) {
                 act(&one, action).await;
             }
             // For some blocks the faulty node signs the right header too. Continue until the newest block
@@ -634,7 +634,7 @@ async fn assert_stops_signing(what: Misbehaviour) {
             three.start(2, Some(ByzantineConfig { from: 0, what })).await,
             three.start(3, None).await,
         ];
-        for action in story(7) {
+        for action in sample_actions(7) {
             let receipt = act(&nodes[0], action).await;
             assert!(!matches!(receipt.outcome, Outcome::Refused { .. }));
         }

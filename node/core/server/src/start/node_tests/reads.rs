@@ -5,7 +5,8 @@ use std::time::Duration;
 use ledger::Action;
 
 use super::three_nodes::{
-    Three, act, asked, certified, edge, epoch, on_local_set, reached, settle, stop, story, upsert, within,
+    Three, act, asked, certified, edge, epoch, on_local_set, reached, sample_actions, settle, stop, upsert,
+    within,
 };
 use crate::gateway::Backend as _;
 use crate::start::Node;
@@ -129,7 +130,7 @@ async fn queries_get_the_same_answers_from_the_ledgers_read_only_copy() {
     on_local_set(async {
         let three = Three::new("");
         let nodes = [three.start(1, None).await, three.start(2, None).await];
-        for action in story(7) {
+        for action in sample_actions(7) {
             act(&nodes[0], action).await;
         }
         certified(&nodes[0], 2).await;

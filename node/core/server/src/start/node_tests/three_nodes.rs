@@ -290,7 +290,7 @@ fn contract(id: &str, owner: &str, partner: &str, energy: i64, delivery: Deliver
 
 /// The actions of a small community in one epoch. Members become groups of their own only after they were
 /// settled.
-pub(super) fn story(at: u64) -> Vec<Action> {
+pub(super) fn sample_actions(at: u64) -> Vec<Action> {
     vec![
         upsert("seller", Some("grid"), Some("grid")),
         upsert("buyer", Some("grid"), Some("grid")),

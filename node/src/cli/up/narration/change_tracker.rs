@@ -28,7 +28,7 @@ enum Trouble {
 }
 
 #[derive(Default)]
-pub(super) struct Story {
+pub(super) struct ChangeTracker {
     data: PathBuf,
     faults: Faults,
     /// The newest term that had a leader, and that leader.
@@ -73,11 +73,11 @@ fn of_members(statuses: &[Status]) -> Vec<Status> {
         .collect()
 }
 
-impl Story {
-    pub(super) fn new(data: &Path) -> Story {
-        Story {
+impl ChangeTracker {
+    pub(super) fn new(data: &Path) -> ChangeTracker {
+        ChangeTracker {
             data: data.to_owned(),
-            ..Story::default()
+            ..ChangeTracker::default()
         }
     }
 
@@ -208,12 +208,12 @@ impl Story {
         })
     }
 
-    /// The block whose copies [`Story::blocks`] needs.
+    /// The block whose copies [`ChangeTracker::blocks`] needs.
     pub(super) fn followed_block(&self) -> Option<u64> {
         self.batch.as_ref().map(|batch| batch.newest.index)
     }
 
-    /// The next blocks to [follow](Story::follow), if it is time for them.
+    /// The next blocks to [follow](ChangeTracker::follow), if it is time for them.
     pub(super) fn next_batch(&self, statuses: &[Status], now: Instant, is_urgent: bool) -> Option<Batch> {
         let is_due = is_urgent || self.next_summary.is_none_or(|due| due <= now);
         if self.is_batch_unreported || !is_due {
