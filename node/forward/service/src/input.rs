@@ -132,7 +132,7 @@ impl Input {
         let is_ignored = is_stale && arrival == Arrival::Retained;
         if is_stale {
             report.problem("old_first_reading", Some(self.register), 1, || {
-                let fate = if is_ignored {
+                let consequence = if is_ignored {
                     "It is a retained message, and is ignored"
                 } else {
                     "The energy since then will be booked into past epochs; check the device's clock"
@@ -140,7 +140,7 @@ impl Input {
                 let name = self.name();
                 let days = age_ms / DAY_MS;
                 format!(
-                    "{name}: its first reading is {days} day(s) old, from {}. {fate}",
+                    "{name}: its first reading is {days} day(s) old, from {}. {consequence}",
                     show(time_ms)
                 )
             });

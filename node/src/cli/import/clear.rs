@@ -115,12 +115,12 @@ impl Request<'_> {
         let whole = Window::of_zeros(self.meter, self.period.range());
         let lookup = Lookup::new(client, &whole).await?;
         let plan = self.plan(&lookup, &whole).await?;
-        for ((label, fate), sum) in &plan.sums {
+        for ((label, disposition), sum) in &plan.sums {
             let energy = thousands(sum.energy);
             text::note(&format!(
                 "label {label:?}, {} ({energy} Wh): {}",
                 values(sum.count),
-                fate.describe()
+                disposition.describe()
             ));
         }
 
@@ -173,8 +173,9 @@ impl Request<'_> {
         ] {
             let Some(epoch) = epoch else { continue };
             let stored = lookup.read_journal(&tidy(self.meter), epoch).await?;
-            let remains =
-                |total: &Total| !stored.is_cleared(total) && Fate::of(total, self.conflicts) == Fate::Cleared;
+            let remains = |total: &Total| {
+                !stored.is_cleared(total) && Disposition::of(total, self.conflicts) == Disposition::Cleared
+            };
             if stored.totals.iter().any(remains) {
                 text::note(&format!(
                     "note: the meter also has values right {side} this period. If they are wrong too, clear a longer one"
@@ -185,9 +186,9 @@ impl Request<'_> {
     }
 
     async fn report(&self, client: &Client, plan: &Plan<'_>, sealed: u64) -> Result<(), Failure> {
-        let cleared = plan.count(|fate| fate == Fate::Cleared);
+        let cleared = plan.count(|disposition| disposition == Disposition::Cleared);
         if self.json {
-            let kept = plan.count(|fate| fate != Fate::Cleared);
+            let kept = plan.count(|disposition| disposition != Disposition::Cleared);
             return call::print(
                 &json!({"cleared": cleared, "kept": kept, "sealedEpochs": sealed}),
                 true,
@@ -224,7 +225,7 @@ fn values(count: u64) -> String {
 
 /// Whether a total is cleared, or why it is kept.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Fate {
+enum Disposition {
     Cleared,
     KeptByOption,
     Reading,
@@ -232,7 +233,7 @@ enum Fate {
     PerhapsForwarded,
 }
 
-impl Fate {
+impl Disposition {
     fn of(total: &Total, conflicts: &Conflicts) -> Self {
         if conflicts.keep_label.contains(&total.label) {
             Self::KeptByOption
@@ -272,8 +273,8 @@ struct Plan<'w> {
     changes: Vec<Change<'w>>,
     /// The epochs with cleared totals, including those that an interrupted run has cleared but not sealed.
     epochs: Vec<u64>,
-    /// By label and fate, without the totals that were cleared before.
-    sums: BTreeMap<(String, Fate), Sum>,
+    /// By label and disposition, without the totals that were cleared before.
+    sums: BTreeMap<(String, Disposition), Sum>,
 }
 
 impl<'w> Plan<'w> {
@@ -288,12 +289,12 @@ impl<'w> Plan<'w> {
         let start = self.changes.len();
         let mut estimates = stored.estimates.clone();
         for total in stored.totals.iter().filter(|total| !stored.is_cleared(total)) {
-            let fate = Fate::of(total, conflicts);
-            let sum = self.sums.entry((total.label.clone(), fate)).or_default();
+            let disposition = Disposition::of(total, conflicts);
+            let sum = self.sums.entry((total.label.clone(), disposition)).or_default();
             sum.count += 1;
             sum.energy += i128::from(total.drawn).abs();
 
-            if fate == Fate::Cleared {
+            if disposition == Disposition::Cleared {
                 self.changes.push(zero(&total.label, total.drawn));
                 estimates.add(&total.label, -total.drawn);
                 self.changes
@@ -310,8 +311,11 @@ impl<'w> Plan<'w> {
         }
     }
 
-    fn count(&self, is_wanted: impl Fn(Fate) -> bool) -> u64 {
-        let sums = self.sums.iter().filter(|((_, fate), _)| is_wanted(*fate));
+    fn count(&self, is_wanted: impl Fn(Disposition) -> bool) -> u64 {
+        let sums = self
+            .sums
+            .iter()
+            .filter(|((_, disposition), _)| is_wanted(*disposition));
         sums.map(|(_, sum)| sum.count).sum()
     }
 }

@@ -131,14 +131,14 @@ impl<'a> Shares<'a> {
                     {
                         let [from, until, next] =
                             [part.first, part.last + 1, epoch].map(|epoch| files.clock.moment(epoch));
-                        let fate = if part.excess > 0 {
+                        let consequence = if part.excess > 0 {
                             "be billed twice"
                         } else {
                             "not be billed"
                         };
                         return Err(Failure::Usage(format!(
                             "from {from} to {until}, the files have another sum than the register readings of meter {meter}. If these \
-                             were spread over a gap that includes {next}, {} Wh would {fate}; {undone}. Import the whole gap in one \
+                             were spread over a gap that includes {next}, {} Wh would {consequence}; {undone}. Import the whole gap in one \
                              command or, if the readings are wrong, add --override-readings",
                             part.excess.unsigned_abs()
                         )));
