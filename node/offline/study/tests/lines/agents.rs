@@ -27,7 +27,7 @@ fn step(backtest: &mut Backtest, wanted: Option<i64>) -> u64 {
 }
 
 #[test]
-fn a_decision_is_a_wish_that_counts_as_clipped_if_the_lines_change_it() {
+fn a_decision_is_a_request_that_counts_as_clipped_if_the_lines_change_it() {
     let mut run = backtest(village(MARKET), 2);
     for (wanted, charged, clipped, cuts) in [
         (1_000, 1_000, false, [[0, 200], [0, 0], [0, 0]]),
@@ -187,11 +187,11 @@ fn a_line_that_cannot_fill_changes_no_charge_no_bill_and_no_welfare() {
         let mut runs = ["", lines]
             .map(|lines| backtest(crate::certified::run(&format!("{text}{lines}"), &files).0, steps));
         for _ in 0..steps {
-            let wishes = [(); 2].map(|()| rng.chance(25).then(|| rng.between(-1_200, 1_200)));
+            let requests = [(); 2].map(|()| rng.chance(25).then(|| rng.between(-1_200, 1_200)));
             let [without, with] = runs.each_mut().map(|run| {
                 run.clear(&[]).expect("cleared");
                 let epoch = run
-                    .deliver(&Decisions::from([(0, wishes.to_vec())]))
+                    .deliver(&Decisions::from([(0, requests.to_vec())]))
                     .expect("delivered");
                 format!("{:?}", run.rows(epoch))
             });

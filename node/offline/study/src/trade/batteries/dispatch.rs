@@ -7,7 +7,7 @@ use std::sync::Arc;
 use meters::Clock;
 
 use super::cuts::{Cuts, curtailed_wh, unserved_wh};
-use super::kind::{Kind, Step, Wish};
+use super::kind::{Kind, Step, Strategy};
 use super::{Plan, Unit, loads, trips};
 use crate::CommunityError;
 use crate::details::Details;
@@ -50,9 +50,9 @@ struct Place {
     of_member: usize,
 }
 
-/// The step that a unit wishes to take from its charge.
+/// The step that a unit requests to take from its charge.
 #[derive(Clone, Copy)]
-struct Wished {
+struct Request {
     stored_before_wh: i64,
     step: Step,
 }
@@ -86,7 +86,7 @@ pub(in crate::trade) struct Dispatcher {
     /// In the setup's `order`.
     batteries: Vec<lines::Battery>,
     /// By unit.
-    wishes: Vec<Wished>,
+    requests: Vec<Request>,
     /// By step of the latest call, and unit. The first row has the states before the call.
     /// Going through every unit's own schedule in every step would miss the cache each time.
     table: Vec<Entry>,
@@ -173,7 +173,7 @@ impl Dispatcher {
             solver: Solver::default(),
             loads: Vec::new(),
             batteries: Vec::new(),
-            wishes: Vec::new(),
+            requests: Vec::new(),
             table: Vec::new(),
             flows: Vec::new(),
         }
@@ -187,9 +187,9 @@ impl Dispatcher {
         }
 
         let Setup { unlimited, kinds, .. } = &*self.setup;
-        let target = |unit: &Unit| match (&kinds[unit.block].wish, unlimited.step(epoch).checked_sub(1)) {
-            (Wish::Planned, Some(last)) => unit.states[last].into(),
-            (Wish::Planned, None) => kinds[unit.block].initial,
+        let target = |unit: &Unit| match (&kinds[unit.block].strategy, unlimited.step(epoch).checked_sub(1)) {
+            (Strategy::Planned, Some(last)) => unit.states[last].into(),
+            (Strategy::Planned, None) => kinds[unit.block].initial,
             _ => 0,
         };
         unlimited.units.iter().map(target).collect()
@@ -209,9 +209,9 @@ impl Dispatcher {
         self.loads.extend(row.iter().zip(&setup.scales).map(load));
     }
 
-    /// Finds what the batteries wish for. `previous` and `current` are rows of the table, and `current` has
+    /// Finds what the batteries request. `previous` and `current` are rows of the table, and `current` has
     /// the planned energy.
-    fn collect_wishes(
+    fn collect_requests(
         &mut self,
         setup: &Setup,
         step: usize,
@@ -221,11 +221,11 @@ impl Dispatcher {
     ) {
         let Self {
             loads,
-            wishes,
+            requests,
             targets,
             ..
         } = self;
-        wishes.clear();
+        requests.clear();
 
         let mut owner = None;
         let mut net = 0;
@@ -245,29 +245,32 @@ impl Dispatcher {
             let kind = setup.kind(index);
             let state = previous[index].stored_wh.into();
             let planned = current[index].energy_wh.into();
-            let wish = match (decision(unit.member, setup.places[index].of_member), &kind.wish) {
-                (Some(wanted), Wish::Planned) => {
+            let requested = match (
+                decision(unit.member, setup.places[index].of_member),
+                &kind.strategy,
+            ) {
+                (Some(wanted), Strategy::Planned) => {
                     // The target follows an agent's decision, so that the battery does not undo it later.
                     targets[index] = Step::nearest(&kind.battery, step, targets[index], wanted).stored_wh;
                     Step::nearest(&kind.battery, step, state, wanted)
                 }
                 (Some(wanted), _) => Step::nearest(&kind.battery, step, state, wanted),
-                (None, Wish::Balance(battery)) => Step::nearest(battery, step, state, -net),
-                (None, Wish::FullPower | Wish::AsMetered) => {
+                (None, Strategy::Balance(battery)) => Step::nearest(battery, step, state, -net),
+                (None, Strategy::FullPower | Strategy::AsMetered) => {
                     Step::nearest(&kind.battery, step, state, i64::MAX)
                 }
-                (None, Wish::Schedule) => kind.follow(step, state, planned),
-                (None, Wish::Planned) => kind.make_up(step, state, planned, &mut targets[index]),
+                (None, Strategy::Schedule) => kind.follow(step, state, planned),
+                (None, Strategy::Planned) => kind.make_up(step, state, planned, &mut targets[index]),
             };
-            net += wish.energy_wh;
-            wishes.push(Wished {
+            net += requested.energy_wh;
+            requests.push(Request {
                 stored_before_wh: state,
-                step: wish,
+                step: requested,
             });
         }
     }
 
-    /// Keeps the wishes within the lines' limits, and enters the results in the table's `current` row.
+    /// Keeps the requests within the lines' limits, and enters the results in the table's `current` row.
     fn apply_limits(
         &mut self,
         setup: &Setup,
@@ -280,7 +283,7 @@ impl Dispatcher {
             solver,
             loads,
             batteries,
-            wishes,
+            requests,
             flows,
             ..
         } = self;
@@ -288,21 +291,23 @@ impl Dispatcher {
         batteries.extend(setup.order.iter().map(|&unit| lines::Battery {
             member: setup.unlimited.units[unit].member,
             is_shared: setup.kind(unit).is_shared,
-            energy: wishes[unit].step.energy_wh,
+            energy: requests[unit].step.energy_wh,
         }));
 
         if let Some(tree) = &setup.tree {
             solver.step(tree, epoch, loads, batteries, |place| {
                 let unit = setup.order[place];
-                let Kind { battery, wish, .. } = setup.kind(unit);
+                let Kind {
+                    battery, strategy, ..
+                } = setup.kind(unit);
                 let is_decided =
                     || decision(setup.unlimited.units[unit].member, setup.places[unit].of_member).is_some();
-                let lowest = match wish {
-                    Wish::AsMetered if !is_decided() => battery.demand(step),
+                let lowest = match strategy {
+                    Strategy::AsMetered if !is_decided() => battery.demand(step),
                     _ => i64::MIN,
                 };
 
-                let state = wishes[unit].stored_before_wh;
+                let state = requests[unit].stored_before_wh;
                 ChargeRange {
                     min_wh: Step::nearest(battery, step, state, lowest).energy_wh,
                     max_wh: Step::nearest(battery, step, state, i64::MAX).energy_wh,
@@ -310,15 +315,15 @@ impl Dispatcher {
             });
         }
 
-        for (index, (entry, wished)) in current.iter_mut().zip(&*wishes).enumerate() {
+        for (index, (entry, request)) in current.iter_mut().zip(&*requests).enumerate() {
             let energy_wh = batteries[setup.places[index].in_order].energy;
-            let stored_wh = if energy_wh == wished.step.energy_wh {
-                wished.step.stored_wh
+            let stored_wh = if energy_wh == request.step.energy_wh {
+                request.step.stored_wh
             } else {
                 // The battery takes exactly this energy. Rounding it would lead to the same state, but
                 // overload the line.
                 let battery = &setup.kind(index).battery;
-                Step::nearest(battery, step, wished.stored_before_wh, energy_wh).stored_wh
+                Step::nearest(battery, step, request.stored_before_wh, energy_wh).stored_wh
             };
             *entry = Entry {
                 energy_wh: energy_wh as i32,
@@ -428,7 +433,7 @@ impl Plan {
         for (offset, (epoch, row)) in (first..).zip(rows).enumerate() {
             let (previous, current) = table[offset * width..(offset + 2) * width].split_at_mut(width);
             dispatcher.read_loads(setup, row);
-            dispatcher.collect_wishes(setup, start + offset, previous, current, &decision);
+            dispatcher.collect_requests(setup, start + offset, previous, current, &decision);
             dispatcher.apply_limits(setup, start + offset, epoch, current, &decision);
             if let Some(limited) = &mut self.limited {
                 limited.cuts.set(start + offset, &dispatcher.solver.cuts);
@@ -502,8 +507,12 @@ impl Plan {
         details.lines = setup.tree.as_ref().map(|tree| cuts.results(tree, flows));
 
         let pairs = self.units.iter().zip(&setup.unlimited.units);
-        let scheduled =
-            pairs.filter(|(unit, _)| matches!(setup.kinds[unit.block].wish, Wish::Schedule | Wish::Planned));
+        let scheduled = pairs.filter(|(unit, _)| {
+            matches!(
+                setup.kinds[unit.block].strategy,
+                Strategy::Schedule | Strategy::Planned
+            )
+        });
         let steps = scheduled.flat_map(|(unit, planned)| unit.schedule.iter().zip(&planned.schedule));
         let departed: u64 = steps
             .map(|(own, planned)| u64::from(own.abs_diff(*planned)))
@@ -520,7 +529,7 @@ impl Plan {
             let mut steps = (self.first..).zip(&unit.schedule);
             kind.has_demand
                 && unit.demand.is_none()
-                && matches!(kind.wish, Wish::Balance(_))
+                && matches!(kind.strategy, Strategy::Balance(_))
                 && steps.any(|(epoch, energy)| *energy > 0 && self.signed_cut(epoch, unit.member) > 0)
         };
         if self.units.iter().any(charges_too_late) {

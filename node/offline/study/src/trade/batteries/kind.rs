@@ -1,4 +1,4 @@
-//! What a battery wishes to do in a step, before the lines act (docs/guides/lines.md, "Other features").
+//! What a battery requests in a step, before the lines act (docs/guides/lines.md, "Other features").
 
 use market::battery::Battery;
 
@@ -24,8 +24,8 @@ impl Step {
     }
 }
 
-/// What a battery wishes for if no agent decides.
-pub(super) enum Wish {
+/// What a battery requests if no agent decides.
+pub(super) enum Strategy {
     /// `own-use`, as this battery would do it. A car's also aims at the charge that it should end the study
     /// with.
     Balance(Battery),
@@ -44,7 +44,7 @@ pub(super) struct Kind {
     pub(super) battery: Battery,
     /// The watt-hours stored when the study begins.
     pub(super) initial: i64,
-    pub(super) wish: Wish,
+    pub(super) strategy: Strategy,
     /// Whether it also serves its neighbours when a line is full.
     pub(super) is_shared: bool,
     /// Whether it is a car or a flexible load.
@@ -58,15 +58,15 @@ impl Kind {
         battery: impl Fn(EndCharge) -> Result<Battery, CommunityError>,
     ) -> Result<Self, CommunityError> {
         Ok(Self {
-            // The charge at the end of the study is only a wish: no trip needs it, so it is never unserved.
+            // The charge at the end of the study is only a target: no trip needs it, so it is never unserved.
             battery: battery(EndCharge::Any)?,
             initial: block.initial_charge(),
-            wish: match block.control {
-                Control::OwnUse => Wish::Balance(battery(EndCharge::AsInBaseline)?),
-                Control::OnArrival if block.serves.is_some() => Wish::AsMetered,
-                Control::OnArrival => Wish::FullPower,
-                Control::Schedule(_) => Wish::Schedule,
-                Control::OwnBill | Control::Community => Wish::Planned,
+            strategy: match block.control {
+                Control::OwnUse => Strategy::Balance(battery(EndCharge::AsInBaseline)?),
+                Control::OnArrival if block.serves.is_some() => Strategy::AsMetered,
+                Control::OnArrival => Strategy::FullPower,
+                Control::Schedule(_) => Strategy::Schedule,
+                Control::OwnBill | Control::Community => Strategy::Planned,
             },
             is_shared: block.shared,
             has_demand: !block.is_stationary(),

@@ -27,7 +27,7 @@ pub(super) struct Portion {
 
 impl Level {
     /// The level at which nobody gives way.
-    pub(super) const WISHES: Self = Self::start_of(CHARGE_LESS);
+    pub(super) const REQUESTED: Self = Self::start_of(CHARGE_LESS);
 
     pub(super) const fn start_of(stage: usize) -> Self {
         Self {

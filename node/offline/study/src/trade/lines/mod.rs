@@ -2,7 +2,7 @@
 //! function.
 //!
 //! The six stages in which members give way lie on one axis, from curtailing everything to serving nothing,
-//! and what the members wish for is in the middle. A point on it is a [`Level`]. A line's flow falls as the
+//! and what the members request is in the middle. A point on it is a [`Level`]. A line's flow falls as the
 //! level rises, and is linear between the levels at which a stage ends or a lower line becomes full. So each
 //! line has a range of levels that it can carry, and takes the one that is nearest to its parent's. Levels
 //! are exact fractions. Only the last pass rounds, and it moves no member and no line by a whole watt-hour,
@@ -28,7 +28,7 @@ pub(super) struct Battery {
     pub(super) member: usize,
     /// Whether it also gives way beyond the point at which its owner's meter shows zero.
     pub(super) is_shared: bool,
-    /// The watt-hours that it charges, or discharges if negative: its wish before the step, and its
+    /// The watt-hours that it charges, or discharges if negative: its request before the step, and its
     /// assignment afterwards.
     pub(super) energy: i64,
 }
@@ -65,7 +65,7 @@ impl LineState {
         all: [0; STAGES + 1],
         lowest: Level::start_of(CURTAIL),
         highest: Level::end_of(SHED_LOAD),
-        level: Level::WISHES,
+        level: Level::REQUESTED,
         inherits: false,
         room: 0,
         passed: 0,
@@ -95,7 +95,7 @@ pub(super) struct Solver {
     /// By line: the watt-hours towards the members, or away from them if negative.
     pub(super) flows: Vec<i64>,
     /// By member: its unserved watt-hours, or its curtailed ones if negative. Empty if the lines carry all
-    /// wishes.
+    /// requests.
     pub(super) cuts: Vec<i64>,
     /// By member: what its meter shows.
     meters: Vec<i64>,
@@ -146,7 +146,7 @@ impl Solver {
         self.cuts.resize(loads.len(), 0);
         for (index, line) in tree.lines.iter().enumerate() {
             let level = self.lines[index].level;
-            if level != Level::WISHES {
+            if level != Level::REQUESTED {
                 self.apportion(tree, index, epoch);
                 for member in &line.members {
                     self.give_way(*member, level.stage, batteries);
@@ -177,12 +177,12 @@ impl Solver {
         self.battery_rooms.clear();
         for (index, battery) in batteries.iter().enumerate() {
             let ChargeRange { min_wh, max_wh } = range(index);
-            let wish = battery.energy;
+            let requested = battery.energy;
             let mut rooms = [0; STAGES];
-            rooms[CHARGE_MORE] = (max_wh - wish.max(0)).max(0);
-            rooms[DISCHARGE_LESS] = (-wish).max(0);
-            rooms[CHARGE_LESS] = (wish - min_wh.max(0)).max(0);
-            rooms[DISCHARGE_MORE] = (wish.min(0) - min_wh).max(0);
+            rooms[CHARGE_MORE] = (max_wh - requested.max(0)).max(0);
+            rooms[DISCHARGE_LESS] = (-requested).max(0);
+            rooms[CHARGE_LESS] = (requested - min_wh.max(0)).max(0);
+            rooms[DISCHARGE_MORE] = (requested.min(0) - min_wh).max(0);
             self.battery_rooms.push(rooms);
         }
     }
@@ -232,19 +232,19 @@ impl Solver {
         self.lines.resize(tree.lines.len(), LineState::EMPTY);
         self.pieces.resize(tree.lines.len(), Linear::default());
         for (index, line) in tree.lines.iter().enumerate().rev() {
-            let mut wished = 0;
+            let mut requested = 0;
             let mut rooms = [0; STAGES];
             for &member in &line.members {
-                wished += self.meters[member];
+                requested += self.meters[member];
                 for (sum, room) in rooms.iter_mut().zip(self.members[member].rooms) {
                     *sum += room;
                 }
             }
 
-            // The wishes lie at the start of `CHARGE_LESS`, so the axis begins higher by the rooms before
+            // The requests lie at the start of `CHARGE_LESS`, so the axis begins higher by the rooms before
             // that.
             let state = &mut self.lines[index];
-            state.own[CURTAIL] = wished + rooms[..CHARGE_LESS].iter().sum::<i64>();
+            state.own[CURTAIL] = requested + rooms[..CHARGE_LESS].iter().sum::<i64>();
             for (stage, room) in rooms.into_iter().enumerate() {
                 state.own[stage + 1] = state.own[stage] - room;
             }
@@ -339,7 +339,7 @@ impl Solver {
     fn choose_levels(&mut self, tree: &Tree) {
         // With `batteries_first`, batteries give way until the root imports nothing, but no load is cut for
         // it.
-        let mut above_root = Level::WISHES;
+        let mut above_root = Level::REQUESTED;
         if tree.batteries_first && self.lines[ROOT].all[CHARGE_LESS] > 0 {
             above_root = self.search(tree, ROOT, 0).min(Level::end_of(DISCHARGE_MORE));
         }
@@ -408,7 +408,7 @@ impl Solver {
         }
     }
 
-    /// Takes a member from its wishes through the stages up to `last`.
+    /// Takes a member from its requests through the stages up to `last`.
     fn give_way(&mut self, member: usize, last: usize, batteries: &mut [Battery]) {
         let own = &self.members[member];
 

@@ -149,12 +149,12 @@ impl Case {
         for stage in [0.0, 1.0] {
             let (mut room, own) = (0.0, self.batteries.iter().zip(&self.ranges));
             for (battery, range) in own.filter(|(battery, _)| battery.member == member) {
-                let [wish, limit] =
+                let [requested, limit] =
                     [battery.energy, range[usize::from(level < 0.0)]].map(|wh| sign * wh as f64);
                 let can = if stage == 0.0 {
-                    wish - limit.max(0.0)
+                    requested - limit.max(0.0)
                 } else {
-                    wish.min(0.0) - limit
+                    requested.min(0.0) - limit
                 };
                 room += if battery.is_shared {
                     can
@@ -264,10 +264,10 @@ fn no_line_exceeds_its_limits_and_every_line_and_battery_balances() {
 fn nothing_changes_unless_a_limit_binds() {
     for seed in 0..CASES {
         let mut case = Case::draw(seed);
-        let wishes = case.meters(&case.batteries);
+        let requests = case.meters(&case.batteries);
         case.tree.batteries_first = false;
         for index in 0..case.tree.lines.len() {
-            let (flow, line) = (case.flow(index, &wishes), &mut case.tree.lines[index]);
+            let (flow, line) = (case.flow(index, &requests), &mut case.tree.lines[index]);
             (line.import, line.export) = (line.import.max(flow), line.export.max(-flow));
         }
         let solution = case.solve();
@@ -276,7 +276,7 @@ fn nothing_changes_unless_a_limit_binds() {
             batteries.all(|(after, before)| after.energy == before.energy),
             "seed {seed}"
         );
-        assert_eq!(solution.meters, wishes, "seed {seed}");
+        assert_eq!(solution.meters, requests, "seed {seed}");
     }
 }
 
