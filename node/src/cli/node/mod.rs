@@ -241,16 +241,16 @@ impl Node {
             Box::pin(std::future::pending())
         };
         if self.breakable && development {
-            let (known, suffered, ends) = ParentChannel::at_standard_input(self.id).map_err(|error| {
+            let (known, faults, ends) = ParentChannel::at_standard_input(self.id).map_err(|error| {
                 Failure::Usage(format!("--breakable: standard input is not a socket: {error}"))
             })?;
             seams.disk = Arc::new(SlowDisk {
                 inner: FileDisk::new(directory.clone()),
-                suffered: suffered.clone(),
+                suffered: faults.clone(),
             });
             seams.network = Arc::new(CutNetwork {
                 inner: network,
-                suffered,
+                suffered: faults,
                 clients: clients.clone().unwrap_or_default(),
                 peers,
             });

@@ -23,11 +23,11 @@ pub struct SlowDisk<D> {
 
 struct SlowFile {
     inner: Arc<dyn DiskFile>,
-    suffered: ActiveFaults,
+    faults: ActiveFaults,
 }
 
-async fn delay(suffered: &ActiveFaults) {
-    if suffered.is_slow() {
+async fn delay(faults: &ActiveFaults) {
+    if faults.is_slow() {
         sleep(DELAY).await;
     }
 }
@@ -40,8 +40,8 @@ impl<D: Disk> Disk for SlowDisk<D> {
     fn open<'a>(&'a self, path: &'a str, create: bool) -> BoxFuture<'a, io::Result<Arc<dyn DiskFile>>> {
         Box::pin(async move {
             let inner = self.inner.open(path, create).await?;
-            let suffered = self.suffered.clone();
-            Ok(Arc::new(SlowFile { inner, suffered }) as Arc<dyn DiskFile>)
+            let faults = self.suffered.clone();
+            Ok(Arc::new(SlowFile { inner, faults }) as Arc<dyn DiskFile>)
         })
     }
 
@@ -93,14 +93,14 @@ impl DiskFile for SlowFile {
 
     fn sync(&self) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(async move {
-            delay(&self.suffered).await;
+            delay(&self.faults).await;
             self.inner.sync().await
         })
     }
 
     fn write_and_sync(&self, offset: u64, data: Bytes) -> BoxFuture<'_, io::Result<()>> {
         Box::pin(async move {
-            delay(&self.suffered).await;
+            delay(&self.faults).await;
             self.inner.write_and_sync(offset, data).await
         })
     }

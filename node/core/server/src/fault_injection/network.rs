@@ -42,22 +42,22 @@ impl<N: Network> Network for CutNetwork<N> {
             if addr == self.clients {
                 return Ok(inner);
             }
-            let suffered = self.suffered.clone();
-            Ok(Box::new(CutListener { inner, suffered }) as Box<dyn Listener>)
+            let faults = self.suffered.clone();
+            Ok(Box::new(CutListener { inner, faults }) as Box<dyn Listener>)
         })
     }
 }
 
 struct CutListener {
     inner: Box<dyn Listener>,
-    suffered: ActiveFaults,
+    faults: ActiveFaults,
 }
 
 impl Listener for CutListener {
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(BoxStream, String)>> {
         Box::pin(async move {
             let (stream, from) = self.inner.accept().await?;
-            let stream = CutStream::new(stream, self.suffered.clone(), None);
+            let stream = CutStream::new(stream, self.faults.clone(), None);
             Ok((Box::new(stream) as BoxStream, from))
         })
     }
@@ -69,7 +69,7 @@ impl Listener for CutListener {
 
 struct CutStream {
     inner: BoxStream,
-    suffered: ActiveFaults,
+    faults: ActiveFaults,
     /// The node at the other end, if known.
     other: Option<NodeId>,
     /// While the link is cut, the futures that resolve when it reopens: one for reads and one for writes.
@@ -79,10 +79,10 @@ struct CutStream {
 }
 
 impl CutStream {
-    fn new(inner: BoxStream, suffered: ActiveFaults, other: Option<NodeId>) -> Self {
+    fn new(inner: BoxStream, faults: ActiveFaults, other: Option<NodeId>) -> Self {
         CutStream {
             inner,
-            suffered,
+            faults,
             other,
             deaf: None,
             mute: None,
@@ -96,8 +96,8 @@ impl CutStream {
             Direction::In => &mut self.deaf,
             Direction::Out => &mut self.mute,
         };
-        if waiting.is_none() && !self.suffered.is_open(way, self.other) {
-            *waiting = Some(Box::pin(self.suffered.clone().open(way, self.other)));
+        if waiting.is_none() && !self.faults.is_open(way, self.other) {
+            *waiting = Some(Box::pin(self.faults.clone().open(way, self.other)));
         }
         if let Some(open) = waiting {
             ready!(open.as_mut().poll(cx));
@@ -115,7 +115,7 @@ impl AsyncRead for CutStream {
     ) -> Poll<io::Result<()>> {
         ready!(self.poll_open(Direction::In, cx));
         let this = &mut *self;
-        let delay = this.suffered.delay(this.other);
+        let delay = this.faults.delay(this.other);
         this.delayed.poll_read(Pin::new(&mut this.inner), delay, cx, buf)
     }
 }
@@ -153,7 +153,7 @@ mod tests {
         Duration::from_millis(if completes { 60_000 } else { 50 })
     }
 
-    fn suffers(harm: FaultKind) -> FaultState {
+    fn state_with(harm: FaultKind) -> FaultState {
         FaultState {
             nodes: [(1, [harm].into())].into(),
             ..FaultState::default()
@@ -187,9 +187,9 @@ mod tests {
         let mut byte = [0];
         for (broken, hears, says) in [
             (FaultState::default(), true, true),
-            (suffers(FaultKind::Deaf), false, true),
-            (suffers(FaultKind::Mute), true, false),
-            (suffers(FaultKind::Cut), false, false),
+            (state_with(FaultKind::Deaf), false, true),
+            (state_with(FaultKind::Mute), true, false),
+            (state_with(FaultKind::Cut), false, false),
             (links(&[(2, 1)]), false, true),
             (links(&[(1, 2)]), true, false),
             (links(&[(1, 2), (2, 1)]), false, false),
@@ -230,7 +230,7 @@ mod tests {
         let mut listener = network.listen("127.0.0.1:0").await.expect("a free port");
         let mut other = TcpNetwork.dial(&listener.local_addr()).await.expect("it listens");
         let (mut node, _) = listener.accept().await.expect("it was dialled");
-        breaking.send_replace(suffers(FaultKind::Cut));
+        breaking.send_replace(state_with(FaultKind::Cut));
         other.write_all(&[1]).await.expect("sent");
         let mut byte = [0];
         assert!(timeout(limit(false), node.read_exact(&mut byte)).await.is_err());

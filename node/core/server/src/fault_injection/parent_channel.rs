@@ -77,7 +77,7 @@ impl ParentChannel {
         socket.local_addr()?;
         socket.set_nonblocking(true)?;
         let (read, out) = UnixStream::from_std(socket)?.into_split();
-        let (suffer, broken) = watch::channel(FaultState::default());
+        let (set_broken, broken) = watch::channel(FaultState::default());
         let (answer, answers) = mpsc::channel(1);
         let faults = ActiveFaults {
             node,
@@ -95,7 +95,7 @@ impl ParentChannel {
         Ok((
             parent,
             faults.clone(),
-            listen(read, suffer, faults, answer, changed, set_stopping),
+            listen(read, set_broken, faults, answer, changed, set_stopping),
         ))
     }
 
@@ -156,7 +156,7 @@ pub fn json_line(what: &impl Serialize) -> Vec<u8> {
 /// Receives the parent's messages until it exits.
 async fn listen(
     read: OwnedReadHalf,
-    suffer: watch::Sender<FaultState>,
+    set_broken: watch::Sender<FaultState>,
     faults: ActiveFaults,
     answer: mpsc::Sender<ParentMessage>,
     changed: watch::Sender<Option<Instant>>,
@@ -166,10 +166,10 @@ async fn listen(
     while let Ok(Some(line)) = lines.next_line().await {
         match serde_json::from_str(&line) {
             Ok(ParentMessage::Suffer(broken)) => {
-                if *suffer.borrow() != broken {
+                if *set_broken.borrow() != broken {
                     changed.send_replace(Some(Instant::now()));
                 }
-                suffer.send_replace(broken);
+                set_broken.send_replace(broken);
             }
             Ok(ParentMessage::Delays(delays)) => {
                 if *faults.delays.lock() != delays {
