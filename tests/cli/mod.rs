@@ -20,7 +20,7 @@ mod fault_injection;
 mod first_steps;
 mod five_nodes;
 mod help_examples;
-mod invoice_desk;
+mod invoice_mistakes;
 mod invoices;
 mod live;
 mod log;

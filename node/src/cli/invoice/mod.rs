@@ -24,7 +24,7 @@ use self::draft::{Draft, Order, VatSource};
 use self::fitness::invalid;
 use self::history::{Claim, Page};
 use self::letterhead::Letterheads;
-use self::omissions::Desk;
+use self::omissions::NewInvoice;
 use super::support::client;
 use super::support::input_limit::InputLimit;
 use super::support::local_nodes::at;
@@ -163,7 +163,7 @@ impl Command {
 
         let mut pages = found.others.clone();
         pages.push(new);
-        let desk = Desk {
+        let new_invoice = NewInvoice {
             proof: &proof,
             proof_file,
             claim: &claim,
@@ -171,7 +171,7 @@ impl Command {
             pages: &pages,
             limit: self.limit,
         };
-        for warning in desk.warnings() {
+        for warning in new_invoice.warnings() {
             warn(&warning);
         }
 

@@ -15,7 +15,7 @@ const DRAFT_ADVICE: &str = "Unless you sent an invoice for it, delete that draft
                             and replace this invoice with --force before you send it";
 
 /// An invoice that has just been made, and the other pages in its folders.
-pub(super) struct Desk<'a> {
+pub(super) struct NewInvoice<'a> {
     pub(super) proof: &'a Proof,
     pub(super) proof_file: &'a Path,
     pub(super) claim: &'a Claim,
@@ -37,7 +37,7 @@ struct Omission {
     is_draft: bool,
 }
 
-impl Desk<'_> {
+impl NewInvoice<'_> {
     pub(super) fn warnings(&self) -> Vec<String> {
         let buyer = &self.claim.supply.buyer;
         let gap = History::of(self.older_pages(), buyer)

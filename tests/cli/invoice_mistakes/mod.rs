@@ -1,4 +1,4 @@
-//! A seller's invoices add up despite slips at its desk. [`slips`] has single cases, and [`year`] generates
+//! A seller's invoices add up despite its mistakes. [`slips`] has single cases, and [`year`] generates
 //! whole years.
 
 mod slips;
@@ -24,19 +24,19 @@ fn days(month: usize) -> Range<u64> {
 }
 
 /// The seller `roof`, which keeps its proofs and pages in the folder `sent`.
-struct Desk {
+struct Fixture {
     cluster: Cluster,
 }
 
-impl Desk {
-    fn new() -> Desk {
+impl Fixture {
+    fn new() -> Fixture {
         let plan = Plan {
             epoch_ms: DAY_MS,
             ..Plan::nodes(1)
         };
         let cluster = plan.start();
         fs::create_dir(cluster.path("sent")).expect("a folder");
-        Desk { cluster }
+        Fixture { cluster }
     }
 
     /// The price is in millionths per kWh.

@@ -11,7 +11,7 @@ use rand_xoshiro::Xoshiro256PlusPlus;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::Value;
 
-use super::{Desk, MONTH_STARTS, bill_command, days, warnings};
+use super::{Fixture, MONTH_STARTS, bill_command, days, warnings};
 
 const BUYERS: [&str; 3] = ["ann", "ben", "cyd"];
 
@@ -68,7 +68,7 @@ struct Written {
 }
 
 struct Seller {
-    desk: Desk,
+    fixture: Fixture,
     random: Xoshiro256PlusPlus,
     is_careless: bool,
     month: usize,
@@ -87,12 +87,12 @@ struct Seller {
 
 impl Seller {
     fn new(seed: u64, is_careless: bool) -> Seller {
-        let desk = Desk::new();
-        desk.add_ppa("ann", 140_000, MONTH_STARTS[0]..MONTH_STARTS[12]);
-        desk.add_ppa("ben", 173_333, MONTH_STARTS[0]..MONTH_STARTS[12]);
-        desk.add_ppa("cyd", 200_000, days(3).start..days(9).end);
+        let fixture = Fixture::new();
+        fixture.add_ppa("ann", 140_000, MONTH_STARTS[0]..MONTH_STARTS[12]);
+        fixture.add_ppa("ben", 173_333, MONTH_STARTS[0]..MONTH_STARTS[12]);
+        fixture.add_ppa("cyd", 200_000, days(3).start..days(9).end);
         Seller {
-            desk,
+            fixture,
             random: Xoshiro256PlusPlus::seed_from_u64(seed),
             is_careless,
             month: 0,
@@ -128,7 +128,7 @@ impl Seller {
 
     /// The test's output has all commands, and is shown if it fails.
     fn run(&self, line: &str) -> (i32, String, String) {
-        let (code, out, said) = self.desk.run(line);
+        let (code, out, said) = self.fixture.run(line);
         println!("$ {line}\n{said}");
 
         let is_expected =
@@ -140,7 +140,7 @@ impl Seller {
     fn play_month(&mut self, month: usize) {
         self.month = month;
         let note = format!("Rate of {}", vat_percent(month));
-        self.desk
+        self.fixture
             .write_letterhead(&format!("{month}.toml"), vat_percent(month), &note);
 
         let ann_wh = if self.one_in(4) { 0 } else { self.some_wh() };
@@ -150,8 +150,8 @@ impl Seller {
             ("ben", self.some_wh()),
             ("cyd", self.some_wh()),
         ];
-        self.desk.book(days(month), &values);
-        self.desk.seal(days(month));
+        self.fixture.book(days(month), &values);
+        self.fixture.seal(days(month));
         for earlier in [month - 1, self.below(month)] {
             if earlier > 0 && self.one_in(2) {
                 self.correct(earlier);
@@ -179,7 +179,7 @@ impl Seller {
         for buyer in BUYERS {
             if is_customer(buyer, month) && self.one_in(2) {
                 let drawn_wh = self.some_wh();
-                self.desk.correct(buyer, month, drawn_wh);
+                self.fixture.correct(buyer, month, drawn_wh);
             }
         }
     }
@@ -188,12 +188,12 @@ impl Seller {
     fn leave_draft(&mut self, name: &str) {
         let day = days(self.month).start;
         let drawn_wh = self.some_wh();
-        self.desk.book(day..day + 1, &[("ben", drawn_wh)]);
+        self.fixture.book(day..day + 1, &[("ben", drawn_wh)]);
         self.run(&bill_command(self.month, name).replace(" --wait --complete", ""));
 
         let call = self.call(&format!("sent/{name}.proof.json"), "ben");
         assert_eq!(self.run(&call.line()).0, 1);
-        self.desk.seal(day..day + 1);
+        self.fixture.seal(day..day + 1);
     }
 
     /// Bills this month, and the corrections that the command asks for. Returns the name that the bill got.
@@ -215,7 +215,7 @@ impl Seller {
             }
             if let Some(draft) = between(&said, "warning: ", " wasn't final") {
                 self.followed.insert("delete a draft");
-                self.desk.remove(draft);
+                self.fixture.remove(draft);
                 force = " --force";
                 continue;
             }
@@ -352,7 +352,7 @@ impl Seller {
             .to_owned();
         let if_sent = between(said, "If it was sent, ", ". If it wasn't").expect("advice");
 
-        // Only a buyer's latest page, from the proof at hand, can still lie on the desk.
+        // Only a buyer's latest page, from the proof at hand, can still be unsent.
         let latest = self.pages.iter().rposition(|page| page.call.buyer == call.buyer);
         let unsent = latest.filter(|place| {
             let old = &self.pages[*place].call;
@@ -363,7 +363,7 @@ impl Seller {
         {
             if said.contains("delete it") && self.one_in(2) {
                 self.followed.insert("delete a page");
-                self.desk.remove(&file);
+                self.fixture.remove(&file);
                 self.pages.remove(place);
             } else {
                 self.followed.insert("replace a page");
@@ -389,7 +389,7 @@ impl Seller {
     }
 
     fn check_sums(&self) {
-        let entries = fs::read_dir(self.desk.cluster.path("sent")).expect("the folder");
+        let entries = fs::read_dir(self.fixture.cluster.path("sent")).expect("the folder");
         let files = entries.map(|entry| entry.expect("an entry").path());
         let is_page = |name: &str| {
             name.strip_suffix(".html")
@@ -440,7 +440,7 @@ impl Seller {
             }
 
             let own = format!("bill {buyer} --from 2021-01-01 --to 2021-12-31 --wait --format json");
-            let own: Value = self.desk.run(&own).1.parse().expect("JSON");
+            let own: Value = self.fixture.run(&own).1.parse().expect("JSON");
             assert_eq!(energy_millionths, units(&own["due"]), "{buyer}");
 
             fee_months.sort_unstable();
