@@ -11,9 +11,9 @@ use sim::scenario::Case;
 /// The simulator that was built with the tests.
 const SIM: &str = env!("CARGO_BIN_EXE_sim");
 
-/// The virtual seconds of a quick run, and of one that is long enough to end with frozen faults.
+/// The virtual seconds of a quick run, and of one that is long enough to end with a steady phase.
 const QUICK: &str = "4";
-const FROZEN: &str = "10";
+const WITH_STEADY_PHASE: &str = "10";
 
 /// Runs a seed with the simulator binary `sim` and returns the digest of its trace.
 fn trace(sim: &str, command: &str, seed: u64, virtual_s: &str) -> String {
@@ -59,7 +59,7 @@ fn the_optimised_simulator_matches_this_build_and_repeats_many_seeds() {
         &*std::env::var("GRIDSEAL_SIM_BINARY").expect("GRIDSEAL_SIM_BINARY names the optimised simulator");
     compare([SIM, optimised], 1, 1, QUICK);
     compare([optimised, optimised], 24, 12, QUICK);
-    compare([optimised, optimised], 0, 3, FROZEN);
+    compare([optimised, optimised], 0, 3, WITH_STEADY_PHASE);
 }
 
 #[test]

@@ -116,7 +116,7 @@ impl RunArgs {
             case.steps = plan.steps;
         }
         if !self.seed.calm {
-            case = case.with_frozen_phase();
+            case = case.with_steady_phase();
         }
         Ok(case)
     }

@@ -35,7 +35,7 @@ pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
         }
     }
 
-    // Each fault ends before the last millisecond, so that all voters are healthy in a frozen phase.
+    // Each fault ends before the last millisecond, so that all voters are healthy in a steady phase.
     let draw_end = |rng: &mut Rng, at: u64| (at + rng.within(1..=3_000)).min(bounds.last_ms);
 
     // Homes that start well before their server found the cluster without it.

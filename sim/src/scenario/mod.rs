@@ -10,7 +10,6 @@
 pub mod examples;
 pub mod expect;
 mod forger;
-mod frozen;
 mod mix;
 pub(crate) mod parameters;
 pub(crate) mod program_spec;
@@ -18,6 +17,7 @@ mod read;
 mod released;
 pub(crate) mod settings;
 mod star;
+mod steady_phase;
 pub(crate) mod timing;
 pub(crate) mod trade;
 #[cfg(test)]

@@ -74,7 +74,7 @@ impl ShrinkArgs {
                         RunSpec::of_seed(seed, nodes, self.virtual_s * 1_000)
                     }
                 }
-                .with_frozen_phase())
+                .with_steady_phase())
             }
         }
     }

@@ -218,8 +218,8 @@ impl Admin {
         }
     }
 
-    /// Once the faults have ended or are frozen, endorses the voters whenever a node's status asks for it.
-    /// Until then no checkpoint is certified, so a node that needs a snapshot may be unable to catch up.
+    /// Once the faults have ended or no longer change, endorses the voters whenever a node's status asks for
+    /// it. Until then no checkpoint is certified, so a node that needs a snapshot may be unable to catch up.
     pub(super) async fn endorse_on_request(&mut self) -> Infallible {
         let remaining_ms = self.load.busy_until_ms().saturating_sub(self.time.now_ms());
         tokio::time::sleep(Duration::from_millis(remaining_ms)).await;

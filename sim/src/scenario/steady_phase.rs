@@ -11,7 +11,7 @@ use crate::support::rng::{PerMillion, Rng};
 
 /// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were
 /// under way.
-const FROZEN_MS: u64 = 55_000;
+const STEADY_MS: u64 = 55_000;
 /// A shorter case is meant to be quick, and would spend most of its time in the phase, so it gets none.
 const MIN_DURATION_MS: u64 = 10_000;
 /// The share of seeds that keep all of their faults. Together, these mostly leave a cluster to which nothing
@@ -27,10 +27,10 @@ const CUTS_LINKS: PerMillion = PerMillion::percent(50);
 const HAS_TUNNEL: PerMillion = PerMillion::percent(40);
 
 impl RunSpec {
-    /// Keeps faults that are in force at the end for [`FROZEN_MS`] more, with probes in place of the other
+    /// Keeps faults that are in force at the end for [`STEADY_MS`] more, with probes in place of the other
     /// clients. Most seeds keep only those of one node and the slow disks, so that the promises of progress
     /// apply.
-    pub(crate) fn with_frozen_phase(mut self) -> RunSpec {
+    pub(crate) fn with_steady_phase(mut self) -> RunSpec {
         let from_ms = self.duration_ms;
         if from_ms < MIN_DURATION_MS {
             return self;
@@ -43,13 +43,13 @@ impl RunSpec {
         for (at_ms, fault) in &mut self.steps {
             let is_kept = faulty.is_none_or(|node| fault.nodes() == [node]);
             if *at_ms >= from_ms {
-                *at_ms += FROZEN_MS;
+                *at_ms += STEADY_MS;
             } else if let Fault::Pause(_, ms) | Fault::UndiallableLeader(ms) = fault
                 // The generator ends a pause a millisecond early.
                 && *at_ms + *ms + 1 >= from_ms
                 && is_kept
             {
-                *ms = from_ms + FROZEN_MS - *at_ms;
+                *ms = from_ms + STEADY_MS - *at_ms;
             }
         }
         if self.nodes >= 3 && rng.chance(CUTS_LINKS) {
@@ -74,7 +74,7 @@ impl RunSpec {
         let position = self.steps.partition_point(|(at_ms, _)| *at_ms < from_ms);
         let first_steps = first_steps.into_iter().map(|step| (from_ms, step));
         self.steps.splice(position..position, first_steps);
-        self.duration_ms += FROZEN_MS;
+        self.duration_ms += STEADY_MS;
         self.mix.probes_from_ms = Some(from_ms);
         self
     }
@@ -142,20 +142,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_short_case_has_no_frozen_phase() {
+    fn a_short_case_has_no_steady_phase() {
         let short = RunSpec::of_seed(1, 5, 9_000);
-        assert_eq!(short.clone().with_frozen_phase(), short);
-        let longer = RunSpec::of_seed(1, 5, 10_000).with_frozen_phase();
+        assert_eq!(short.clone().with_steady_phase(), short);
+        let longer = RunSpec::of_seed(1, 5, 10_000).with_steady_phase();
         assert_eq!(longer.duration_ms, 65_000);
     }
 
     #[test]
-    fn no_fault_begins_or_is_ended_in_the_frozen_phase_and_the_case_round_trips() {
+    fn no_fault_begins_or_is_ended_in_the_steady_phase_and_the_case_round_trips() {
         let (mut with_cuts, mut healed, mut smooth) = (0, 0, 0);
         let mut tunnels = 0;
         for seed in 0..50 {
             let before = RunSpec::of_seed(seed, RunSpec::founders(seed), 30_000);
-            let case = before.clone().with_frozen_phase();
+            let case = before.clone().with_steady_phase();
             let steps = case.plan().steps;
             assert!(steps.is_sorted_by_key(|(at_ms, _)| *at_ms));
             assert!(
