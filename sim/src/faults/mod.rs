@@ -13,12 +13,12 @@ pub(crate) mod clock;
 mod degraded;
 mod disks;
 pub mod duration;
+mod extra_classes;
 pub(crate) mod in_force;
 mod leader;
 mod line;
 mod links;
 pub(crate) mod moments;
-mod rare;
 pub(crate) mod shortage;
 mod sites;
 pub(crate) mod spans;
@@ -574,7 +574,7 @@ impl Plan {
             plan.add_sync_errors(rng, bounds);
         }
 
-        rare::add_to(&mut plan, seed, bounds);
+        extra_classes::add_to(&mut plan, seed, bounds);
         plan.finish(nodes);
         plan
     }

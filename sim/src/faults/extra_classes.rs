@@ -1,5 +1,5 @@
-//! Generates the rarer fault classes. Each has its own random stream, so adding a class doesn't change the
-//! others.
+//! Generates the extra fault classes, which only some seeds have. Each has its own random stream, so adding a
+//! class doesn't change the others.
 
 use std::ops::RangeInclusive;
 
@@ -58,7 +58,7 @@ const STALLS_MS: [RangeInclusive<u64>; 3] = [500..=3_000, 900..=1_500, 8_000..=1
 /// requests.
 const RESTARTED_MS: RangeInclusive<u64> = 3_000..=4_900;
 
-/// Adds this seed's rare faults to a plan.
+/// Adds this seed's extra faults to a plan.
 pub(super) fn add_to(plan: &mut Plan, seed: u64, bounds: Bounds) {
     if bounds.nodes < 3 {
         return;
