@@ -7,7 +7,7 @@ use protocol::request::{contract, meritorder};
 use protocol::response::books::contract::Contract;
 use protocol::review::{SentContracts, boundary_note};
 
-use super::surprises::{fetch_clock, items};
+use super::write_notes::{fetch_clock, items};
 use crate::cli::support::ppas;
 use server::client::{ApiRequest, ApiResponse, Client};
 

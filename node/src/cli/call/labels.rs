@@ -11,7 +11,7 @@ use protocol::response::books::statement::MeteredEpoch;
 use serde::Deserialize;
 use tokio::time::timeout;
 
-use super::surprises::items;
+use super::write_notes::items;
 use crate::cli::printed_commands::quoted;
 use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 

@@ -5,8 +5,8 @@ mod help;
 mod labels;
 mod numbers;
 mod pipe;
-mod surprises;
 mod units;
+mod write_notes;
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -166,12 +166,12 @@ impl Call {
 
         let answer = client.call(0, &ask).await?;
         print(&answer.body, self.json)?;
-        let mut surprises = surprises::of(&ask, &answer, &explicit, clock).await;
-        surprises.extend(contracts::notes(&client, &ask, &answer).await);
-        surprises.extend(labels::note(&client, &ask, &answer).await);
+        let mut extra_notes = write_notes::of(&ask, &answer, &explicit, clock).await;
+        extra_notes.extend(contracts::notes(&client, &ask, &answer).await);
+        extra_notes.extend(labels::note(&client, &ask, &answer).await);
         notes(&ask.action, &answer)
             .iter()
-            .chain(&surprises)
+            .chain(&extra_notes)
             .for_each(|note| text::note(note));
         if let (Some(key), 401 | 403, None) = (no_file, answer.status, client.signer()) {
             text::note(&format!(

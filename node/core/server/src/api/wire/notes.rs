@@ -140,7 +140,7 @@ impl Undated<'_> {
             return None;
         }
         let old_end = old_end.map(Epoch::get).filter(|_| change == Change::Cancel);
-        let surprise = match old_end.filter(|end| *end < from) {
+        let consequence = match old_end.filter(|end| *end < from) {
             Some(end) => format!(
                 "it postpones the end from epoch {end}. To restore that end, run {}",
                 command(change, id, &time(self.ledger, end))
@@ -175,7 +175,7 @@ impl Undated<'_> {
             }
         };
         Some(format!(
-            "without `valid_from`, this applies to {} from epoch {from} on, so {surprise}",
+            "without `valid_from`, this applies to {} from epoch {from} on, so {consequence}",
             quoted_id(id)
         ))
     }
@@ -199,10 +199,10 @@ impl Undated<'_> {
                 time(self.ledger, first)
             )
         });
-        let surprise = join([ended, skipped])?;
+        let consequence = join([ended, skipped])?;
         let first = quoted_id(&ppas.first()?.terms().id);
         Some(format!(
-            "without `valid_from`, the order that begins with {first} applies from epoch {from} on, so {surprise}"
+            "without `valid_from`, the order that begins with {first} applies from epoch {from} on, so {consequence}"
         ))
     }
 }
