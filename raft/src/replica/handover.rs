@@ -277,7 +277,7 @@ impl Replica {
     pub(crate) async fn hand_over(&self, to: u64) -> Result<u64, ChangeError> {
         let Status { id: me, term, .. } = self.leader_status()?;
 
-        self.0.context.vacancy.note(Cause::HandedOver);
+        self.0.context.election_cause.note(Cause::HandedOver);
         let transfer = self
             .0
             .seeds

@@ -19,7 +19,7 @@ pub(super) async fn run(context: Arc<Context>, mut status: watch::Receiver<Statu
 
         // Take the cause even for the first leader, whose line has none, so that it isn't blamed for the next
         // change.
-        let cause = context.vacancy.take();
+        let cause = context.election_cause.take();
         let reason = previous.and(cause).map(Cause::text);
 
         let Leadership { term, node: leader } = current;

@@ -39,8 +39,8 @@ use crate::status::Status;
 use crate::tap::Taps;
 use crate::tls::PeerTls;
 use crate::transport::{
-    self, Addresses, AppendFailures, CallBacks, CallClient, ClientFactory, Context, Installer, LastDials,
-    LastHeard, Pacing, PreVoteConnections, Quarantine, Reachability, Rejections, Server, Stage, Vacancy,
+    self, Addresses, AppendFailures, CallBacks, CallClient, ClientFactory, Context, ElectionCause, Installer,
+    LastDials, LastHeard, Pacing, PreVoteConnections, Quarantine, Reachability, Rejections, Server, Stage,
 };
 use crate::types::TypeConfig;
 
@@ -195,7 +195,7 @@ impl Replica {
                 reachability: Reachability::default(),
                 last_heard: LastHeard::default(),
                 pacing: Pacing::default(),
-                vacancy: Vacancy::default(),
+                election_cause: ElectionCause::default(),
                 append_failures: AppendFailures::default(),
                 addresses: Addresses::new(config.addresses.clone()),
                 last_dials: LastDials::default(),

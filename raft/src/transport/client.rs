@@ -257,7 +257,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.context.vacancy.note(Cause::Silent);
+        self.context.election_cause.note(Cause::Silent);
         if self.context.pacing.is_held() || self.context.is_election_open(&self.log) {
             let why = "this node delays its campaign";
             return Err(RPCError::Unreachable(Unreachable::from_string(why)));

@@ -49,7 +49,7 @@ pub(super) async fn lost(context: &Context, raft: &Raft<TypeConfig, Applier>, pe
 
     tracing::info!(leader = peer, "connection to the leader refused");
     if as_leader(raft, peer).is_some() {
-        context.vacancy.note(Cause::Exited);
+        context.election_cause.note(Cause::Exited);
     }
 
     // Expire the dead leader's lease by handling a leadership transfer in its name. The transfer's target is

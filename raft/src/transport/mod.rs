@@ -61,6 +61,7 @@ mod call;
 mod call_back;
 mod client;
 mod dial;
+mod election_cause;
 mod fork_check;
 mod frame;
 mod frame_labels;
@@ -77,7 +78,6 @@ mod standing;
 mod survey;
 mod transfer;
 mod unelectable;
-mod vacancy;
 mod wire;
 
 use std::collections::BTreeMap;
@@ -112,6 +112,7 @@ pub(crate) use call::CallClient;
 pub(crate) use call_back::CallBacks;
 pub(crate) use client::{ClientFactory, PreVoteConnections};
 pub(crate) use dial::{Addresses, LastDials};
+pub(crate) use election_cause::{Cause, ElectionCause};
 pub(crate) use greeting::{greet, run as greet_members};
 pub use handshake::rejection::Rejection;
 pub(crate) use handshake::rejection::Rejections;
@@ -125,7 +126,6 @@ pub(crate) use server::{Server, serve};
 pub(crate) use snapshot::install::Installer;
 pub(crate) use standing::run as keep_standing_connections;
 pub(crate) use survey::{LastHeard, Leadership, Links, Query, Survey, is_quorum};
-pub(crate) use vacancy::{Cause, Vacancy};
 
 /// How far a node takes part in Raft. Only a node in `quarantine` passes through the stages before the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -154,7 +154,7 @@ pub(crate) struct Context {
     pub(crate) reachability: Reachability,
     pub(crate) last_heard: LastHeard,
     pub(crate) pacing: Pacing,
-    pub(crate) vacancy: Vacancy,
+    pub(crate) election_cause: ElectionCause,
     pub(crate) append_failures: AppendFailures,
     pub(crate) addresses: Addresses,
     pub(crate) last_dials: LastDials,

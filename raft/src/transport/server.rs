@@ -121,7 +121,7 @@ impl Server {
             PRE_VOTE => {
                 let response = self.raft.pre_vote(request.into_openraft(own)).await?;
                 if response.vote_granted {
-                    self.context.vacancy.note(Cause::Silent);
+                    self.context.election_cause.note(Cause::Silent);
                 }
                 Ok(response)
             }
@@ -185,7 +185,7 @@ impl Server {
                 // A request that comes after the successor's first entries would be taken for the cause of
                 // the next change.
                 if self.raft.metrics().borrow_watched().current_leader == Some(from) {
-                    self.context.vacancy.note(Cause::HandedOver);
+                    self.context.election_cause.note(Cause::HandedOver);
                 }
                 encode(self.raft.handle_transfer_leader(request).await)
             }

@@ -32,7 +32,7 @@ impl Cause {
 
 /// The best evidence since the newest leader was seen.
 #[derive(Default)]
-pub(crate) struct Vacancy(Mutex<Option<Evidence>>);
+pub(crate) struct ElectionCause(Mutex<Option<Evidence>>);
 
 /// Better evidence compares greater: first by its cause, and then by its time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,7 +47,7 @@ impl Evidence {
     }
 }
 
-impl Vacancy {
+impl ElectionCause {
     pub(crate) fn note(&self, cause: Cause) {
         let mut known = self.0.lock();
         let recent = known.filter(Evidence::is_recent);
