@@ -11,6 +11,7 @@
 //! This crate must not depend on the product, the Raft library, clocks, processes or the simulator.
 
 pub mod clients;
+mod compat;
 pub mod consensus;
 pub mod coverage;
 pub mod evidence;

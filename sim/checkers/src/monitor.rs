@@ -16,12 +16,12 @@ use bytes::Bytes;
 
 use super::clients::rights::{self, LogGrowth};
 use super::clients::{answers, exactly_once, program_reads, programs};
+use super::consensus::agreement::States;
 use super::consensus::isolation::Isolation;
 use super::consensus::progress::{self, Stability};
 use super::consensus::raft::{Finding, Raft};
 use super::consensus::recovery::{Recovery, View};
 use super::consensus::replay::{self, Files, Snapshots};
-use super::consensus::states::States;
 use super::coverage;
 use super::market;
 use super::oracle::invariants;

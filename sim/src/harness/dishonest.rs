@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 
 use checkers::Violation;
+use checkers::consensus::agreement::Chains;
 use checkers::consensus::raft::Finding;
-use checkers::signatures::chains::Chains;
 use checkers::{wal, wording};
 use ledger::Ledger;
 use server::gateway::{Backend as _, Gateway};

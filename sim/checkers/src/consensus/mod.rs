@@ -12,4 +12,6 @@ pub mod replay;
 pub mod situation;
 #[doc(hidden)]
 pub mod star;
-pub mod states;
+
+#[doc(hidden)]
+pub use crate::compat::consensus_names::*;

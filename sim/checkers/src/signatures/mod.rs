@@ -2,5 +2,7 @@
 
 pub mod attestation;
 pub mod certificates;
-pub mod chains;
 pub mod tokens;
+
+#[doc(hidden)]
+pub use crate::compat::signatures_names::*;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use checkers::consensus::agreement::States;
 use checkers::consensus::progress::{self, Ceiling, Period, SETTLED_MS, Stability, TRIED_MS, WAITED_MS};
 use checkers::consensus::recovery::{CERTIFIED_MS, EQUAL_MS, LEADER_MS, Recovery, View};
-use checkers::consensus::states::States;
 use checkers::coverage;
 use checkers::history::{History, Moment, Operation, Outcome, Reported, Wait};
 use checkers::oracle::digest::hex;

@@ -19,7 +19,7 @@
 //! is Raft's state machine safety, is checked by [`super::states`].
 //!
 //! Nodes can agree on a wrong result, which this check doesn't notice. [`crate::clients::answers`] compares
-//! the journals and contracts with the oracle, and [`super::replay`] compares the state digests, blocks and
+//! the journals and contracts with the oracle, and [`crate::consensus::replay`] compares the state digests, blocks and
 //! seal digests with a replay of the log.
 
 use std::collections::BTreeMap;
