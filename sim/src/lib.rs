@@ -7,7 +7,8 @@
 //! - [`chaos`]: runs on real processes.
 //! - [`community`]: scenarios in which a study's community trades.
 //! - [`report`]: the verdicts on a run, as text, JSON and pages.
-//! - [`harness`]: runs one case and feeds the [`checkers`], which are a separate crate.
+//! - [`harness`]: runs one case and feeds the [`checkers`], which are a separate crate. They compare the
+//!   nodes' results in [`checkers::consensus::agreement`].
 //! - [`clients`]: the built-in workload and users' programs, which record their requests and responses in a
 //!   [`checkers::history`].
 //! - [`outcome`]: the raw result of a run.

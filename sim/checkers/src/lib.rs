@@ -5,6 +5,8 @@
 //! and certificates. It therefore works on simulated clusters and on real processes. [`monitor`] runs all
 //! checkers; [`check`] those that need only the history.
 //!
+//! That the nodes agree on their seals, blocks and states is checked in [`consensus::agreement`].
+//!
 //! The [`oracle`] is a second implementation of docs/internals/rules.md that works from the bytes of the log.
 //! The ledger under test is reached through [`oracle::subject`].
 //!

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
+use checkers::consensus::agreement::StateDigests;
 use serde_json::{Value, json};
 
 use super::nodes::Nodes;
@@ -18,14 +19,11 @@ use crate::report::latency::POLL_INTERVAL_MS;
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(POLL_INTERVAL_MS);
 /// The timeout of a status request. After it, the node is polled again.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
-/// The number of state digests to keep. Nodes are never further apart than this, unless one needs a snapshot.
-const MAX_STATES: usize = 100_000;
 
 /// What the nodes' status responses have shown so far.
 #[derive(Debug, Default)]
 pub(super) struct Observations {
-    /// By log index: the first node that was seen at that index, and its ledger's running digest.
-    states: BTreeMap<u64, (u64, String)>,
+    states: StateDigests,
     /// The newest term, and its leader if known.
     leader: Option<(u64, Option<u64>)>,
     /// Each node's newest term.
@@ -55,20 +53,10 @@ impl Observations {
             }
         };
         self.polls += 1;
-        if let (Some(applied), Some(state)) = (status["applied"].as_u64(), status["state"].as_str()) {
-            let (first, known) = self
-                .states
-                .entry(applied)
-                .or_insert_with(|| (node, state.to_owned()));
-            if known != state {
-                violate(
-                    "agreement",
-                    format!("at {applied} the state of n{node} is {state}, that of n{first} {known}"),
-                );
-            }
-            if self.states.len() > MAX_STATES {
-                self.states.pop_first();
-            }
+        if let (Some(applied), Some(state)) = (status["applied"].as_u64(), status["state"].as_str())
+            && let Some(what) = self.states.compare_polled(node, applied, state.to_owned())
+        {
+            violate("agreement", what);
         }
         if let Some(alarms) = status["alarms"].as_array().filter(|alarms| !alarms.is_empty()) {
             violate("alarm", format!("n{node} raised alarms: {alarms:?}"));

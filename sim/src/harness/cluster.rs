@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
-use checkers::wording::short;
+use checkers::consensus::agreement::StateDigests;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Timestamp};
 use parking_lot::Mutex;
 use server::backend::NodeStatus;
@@ -51,8 +51,8 @@ pub(crate) const IDLE_SAMPLE_INTERVAL_MS: u64 = 100;
 /// The internal state of the nodes, as sampled so far.
 #[derive(Default)]
 pub struct ClusterView {
-    /// For each sampled log index, the first node seen there and its ledger's running digest.
-    states: BTreeMap<u64, FirstSeen>,
+    /// The running digests of the correct ledgers.
+    states: StateDigests,
     /// The term and leader that each node last reported.
     leaders: BTreeMap<u64, Leadership>,
     /// The applied index of each node's current process.
@@ -65,13 +65,6 @@ pub struct ClusterView {
     divergences: BTreeMap<u64, Divergence>,
     /// The violations found so far.
     pub violations: Vec<Violation>,
-}
-
-/// The first sample at a log index, with which all later ones are compared.
-struct FirstSeen {
-    node: u64,
-    /// The running digest of its ledger.
-    state: String,
 }
 
 /// Who leads in which term, according to one node.
@@ -141,18 +134,7 @@ impl ClusterView {
             );
         }
 
-        // Equality is transitive, so comparing every node with the first one is enough.
-        let first = self.states.entry(applied).or_insert_with(|| FirstSeen {
-            node,
-            state: state.clone(),
-        });
-        if first.state != state {
-            let what = format!(
-                "at entry {applied} n{node} has the state {}, but n{} has {}",
-                short(&state),
-                first.node,
-                short(&first.state)
-            );
+        if let Some(what) = self.states.compare_sampled(node, applied, state) {
             self.record_violation("agreement", what);
         }
     }
@@ -182,8 +164,7 @@ impl ClusterView {
         }
 
         // The sample proves nothing unless a correct node was sampled at the same index.
-        let expected = self.states.get(&applied);
-        if expected.is_none_or(|expected| expected.state == state) {
+        if !self.states.differs(applied, state) {
             return;
         }
 

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 
 use checkers::Violation;
-use checkers::consensus::agreement::Chains;
+use checkers::consensus::agreement::{self, Chains};
 use checkers::consensus::raft::Finding;
-use checkers::{wal, wording};
+use checkers::wal;
 use ledger::Ledger;
 use server::gateway::{Backend as _, Gateway};
 
@@ -127,17 +127,8 @@ impl Dishonest {
 
         let block = ledger.block(index)?;
         self.compared.insert(index);
-        if truth
-            .block(index)
-            .is_some_and(|true_block| true_block.digest == block.digest)
-        {
-            return None;
-        }
-
-        let signers = wording::nodes(block.signatures.keys());
-        Some(format!(
-            "{signers} certified block {index}, which they computed from what n{forger} forged"
-        ))
+        let true_digest = truth.block(index).map(|true_block| true_block.digest);
+        agreement::forged_block(index, block.digest, block.signatures.keys(), forger, true_digest)
     }
 
     /// Checks what must hold for the honest nodes even though the leader forges the log.

@@ -1,8 +1,9 @@
 //! Shows the nodes' agreement: each node's newest block and its PPAs' deliveries before, during and after
-//! each fault, and at the end.
+//! each fault, and at the end. The check itself is in [`checkers::consensus::agreement`].
 
 use std::collections::BTreeMap;
 
+use checkers::consensus::agreement::all_equal;
 use checkers::evidence::Evidence;
 use serde::{Deserialize, Serialize};
 
@@ -163,13 +164,13 @@ impl AroundFault {
 /// `reached`.
 fn have_converged(blocks: &Blocks, left_out: &[u64], reached: Option<u64>) -> bool {
     let compared = blocks.iter().filter(|(node, _)| !left_out.contains(node));
-    let mut compared = compared.map(|(_, newest)| newest);
-    let first = compared.next();
-    first.is_none_or(|first| {
-        first.running
-            && first.block >= reached
-            && compared.all(|other| other.running && other.digest == first.digest)
-    })
+    let compared: Vec<&Newest> = compared.map(|(_, newest)| newest).collect();
+    have_same_block(&compared) && compared.first().is_none_or(|first| first.block >= reached)
+}
+
+/// Whether these nodes are all running, and have the same newest block.
+pub(super) fn have_same_block(nodes: &[&Newest]) -> bool {
+    nodes.iter().all(|newest| newest.running) && all_equal(nodes.iter().map(|newest| &newest.digest))
 }
 
 fn blocks_after(events: &[&Event]) -> Blocks {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::agreement;
 use super::raft::Finding;
 use crate::oracle::digest::hex;
 use crate::wording::{self, or_none, short};
@@ -131,10 +132,10 @@ impl Goal {
                 first.leader.is_some()
                     && views.all(|view| view.leader == first.leader && view.term == first.term)
             }),
-            Goal::EqualStates => first.is_some_and(|first| {
-                first.applied.is_some()
-                    && views.all(|view| view.applied == first.applied && view.state == first.state)
-            }),
+            Goal::EqualStates => {
+                first.is_some_and(|first| first.applied.is_some())
+                    && agreement::all_equal(views.map(|view| (view.applied, view.state)))
+            }
             Goal::Certified => views.all(|view| view.certified >= target),
         }
     }

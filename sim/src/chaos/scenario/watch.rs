@@ -2,12 +2,10 @@
 //! deliveries.
 
 use std::cell::RefCell;
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::Violation;
+use checkers::consensus::agreement::{BlockComparison, BlockDigests};
 use checkers::evidence::Evidence;
-use checkers::wording::short;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -21,7 +19,7 @@ use crate::support::trace::{self, Origin};
 const PAGE_SIZE: usize = 1_000;
 
 /// An item of `cluster.blocks`.
-#[derive(Clone, Deserialize)]
+#[derive(Deserialize)]
 struct Block {
     index: u64,
     digest: String,
@@ -35,48 +33,28 @@ struct Block {
 pub(super) struct Seen {
     pub(super) observations: Observations,
     pub(super) deliveries: Deliveries,
-    /// By index: the first node that had a block, and that block.
-    blocks: BTreeMap<u64, (u64, Block)>,
-    /// The indexes of the blocks that a second node had too.
-    confirmed: BTreeSet<u64>,
+    blocks: BlockDigests<String>,
 }
 
 impl Seen {
     /// Compares a node's block with that of the others. Returns the number of seals that it is the first to
     /// have.
     fn compare(&mut self, at_ms: u64, node: u64, block: &Block) -> u64 {
-        let (first, known) = match self.blocks.entry(block.index) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => {
-                entry.insert((node, block.clone()));
-                return block.count;
-            }
-        };
-
-        if known.digest != block.digest {
-            let what = format!(
-                "block {} has the digest {} on n{node}, but {} on n{first}",
-                block.index,
-                short(&block.digest),
-                short(&known.digest)
-            );
-            self.observations.violations.push(Violation {
+        let digest = block.digest.clone();
+        match self.blocks.compare(node, block.index, digest, block.count) {
+            BlockComparison::First => return block.count,
+            BlockComparison::Equal => {}
+            BlockComparison::Differs(what) => self.observations.violations.push(Violation {
                 at_ms,
                 checker: "agreement",
                 what,
-            });
-        } else if *first != node {
-            self.confirmed.insert(block.index);
+            }),
         }
         0
     }
 
     pub(super) fn evidence(&self) -> Evidence {
-        let confirmed = self
-            .blocks
-            .values()
-            .filter(|(_, block)| self.confirmed.contains(&block.index));
-        let seals = confirmed.map(|(_, block)| block.count).sum();
+        let seals = self.blocks.seals_compared();
 
         let mut evidence = Evidence::default();
         evidence.add("agreement", seals, "seal(s) compared between nodes");

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checkers::consensus::agreement;
 use ledger::log::generation::Lineage;
 use ledger::query::certificate::{Proof, Verdict};
 use ledger::query::consistency::{Conflict, History};
@@ -29,6 +30,11 @@ impl Certified {
             digest: proof.seal.digest(),
             block: proof.header.index,
         }
+    }
+
+    /// What may have only one certified seal.
+    fn key(&self) -> (&Lineage, Epoch) {
+        (&self.lineage, self.epoch)
     }
 
     /// Whether a recovery in the lineage `later` cut the history before this seal.
@@ -84,14 +90,19 @@ impl Certificates {
         report.count("a contradiction was reported", contradicted.len() as u64);
         report.count("an abandoned certificate was reported", abandoned.len() as u64);
 
+        let contested = agreement::contested(self.seen.keys().map(|seal| (seal.key(), seal.digest)));
         let mut violations = Vec::new();
         for (seal, number) in &self.seen {
+            let has_conflict = contested.contains(&seal.key());
             let is_reported = contradicted.contains(number);
-            let problem = self.contradiction_problem(seal, is_reported).or_else(|| {
-                let is_abandoned = self.seen.keys().any(|other| seal.is_abandoned_by(&other.lineage));
-                let is_misclassified = is_abandoned != abandoned.contains(number);
-                is_misclassified.then_some("is misclassified by the verifier as abandoned or not abandoned")
-            });
+            let problem = self
+                .contradiction_problem(seal, has_conflict, is_reported)
+                .or_else(|| {
+                    let is_abandoned = self.seen.keys().any(|other| seal.is_abandoned_by(&other.lineage));
+                    let is_misclassified = is_abandoned != abandoned.contains(number);
+                    is_misclassified
+                        .then_some("is misclassified by the verifier as abandoned or not abandoned")
+                });
 
             if let Some(problem) = problem {
                 let epoch = seal.epoch;
@@ -104,12 +115,13 @@ impl Certificates {
     }
 
     /// Checks that a seal is contradicted only after a rollback, and that the verifier then reports it.
-    /// `is_reported` is the verifier's finding.
-    fn contradiction_problem(&self, seal: &Certified, is_reported: bool) -> Option<&'static str> {
-        let contradicts = |other: &Certified| {
-            other.lineage == seal.lineage && other.epoch == seal.epoch && other.digest != seal.digest
-        };
-        let has_conflict = self.seen.keys().any(contradicts);
+    /// `has_conflict` is our own finding, and `is_reported` the verifier's.
+    fn contradiction_problem(
+        &self,
+        seal: &Certified,
+        has_conflict: bool,
+        is_reported: bool,
+    ) -> Option<&'static str> {
         let is_rolled_back = self.rolled_back.contains(&seal.lineage);
 
         // A later generation's proofs name the last block of the branch that it continues.

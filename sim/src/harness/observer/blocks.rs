@@ -1,22 +1,14 @@
-//! Compares the nodes' blocks as they appear. A block's digest covers its seals and all earlier blocks.
+//! Passes the nodes' blocks to [`checkers::consensus::agreement`] as they appear, and records them in the
+//! timeline.
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use checkers::consensus::agreement::{BlockComparison, BlockDigests};
 use checkers::evidence::Evidence;
-use checkers::wording::{counted, short};
+use checkers::wording::counted;
 use ledger::{Digest, Ledger};
 
 use crate::faults::timeline::{self, EventKind};
-
-/// A block, as the first healthy node that had it computed it.
-struct Known {
-    node: u64,
-    digest: Digest,
-    seals: u64,
-    /// Whether another node has had the same block.
-    is_confirmed: bool,
-}
 
 /// How far a node's blocks have been looked at.
 #[derive(Clone, Copy, PartialEq)]
@@ -39,11 +31,10 @@ struct Comparison {
 /// The blocks that nodes have had so far.
 #[derive(Default)]
 pub(super) struct Blocks {
-    known: BTreeMap<u64, Known>,
+    /// Those of the healthy nodes.
+    digests: BlockDigests<Digest>,
     /// The position of each node.
     positions: BTreeMap<u64, Position>,
-    /// The nodes that have had a block in common with another.
-    compared: BTreeSet<u64>,
     /// The newest block whose certificate a healthy node has had.
     certified: u64,
 }
@@ -91,19 +82,14 @@ impl Blocks {
         for block in ledger.blocks(from, usize::MAX) {
             let index = block.header.index;
             let digest = block.digest;
-            let known = match self.known.entry(index) {
-                Entry::Occupied(entry) => entry.into_mut(),
-                Entry::Vacant(entry) => {
-                    let seals = u64::from(block.header.count);
-                    comparison.new_seals += seals;
-                    entry.insert(Known {
-                        node,
-                        digest,
-                        seals,
-                        is_confirmed: false,
-                    })
+            let seals = u64::from(block.header.count);
+            match self.digests.compare(node, index, digest, seals) {
+                BlockComparison::First => comparison.new_seals += seals,
+                BlockComparison::Equal => {}
+                BlockComparison::Differs(what) => {
+                    comparison.violation.get_or_insert(what);
                 }
-            };
+            }
 
             // Blocks that are applied together may get their certificates at different times.
             if comparison.new_seals > 0 && index < newest {
@@ -114,29 +100,14 @@ impl Blocks {
                 };
                 timeline::note_of(node, event);
             }
-
-            if known.digest != digest {
-                comparison.violation.get_or_insert_with(|| {
-                    format!(
-                        "block {index} has the digest {} on n{node}, but {} on n{}",
-                        short(&digest.to_string()),
-                        short(&known.digest.to_string()),
-                        known.node
-                    )
-                });
-            } else if known.node != node {
-                known.is_confirmed = true;
-                self.compared.extend([node, known.node]);
-            }
         }
         comparison
     }
 
     /// Adds the number of seals that at least two nodes computed alike.
     pub(super) fn add_evidence(&self, evidence: &mut Evidence) {
-        let confirmed = self.known.values().filter(|known| known.is_confirmed);
-        let nodes = counted(self.compared.len() as u64, "node(s)");
-        let seals: u64 = confirmed.map(|known| known.seals).sum();
+        let nodes = counted(self.digests.nodes_compared(), "node(s)");
+        let seals = self.digests.seals_compared();
         evidence.seals_compared += seals;
         evidence.add("agreement", seals, format!("seal(s) compared among {nodes}"));
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use checkers::consensus::agreement;
 use checkers::oracle::digest::Hash;
 use checkers::storage::{archive, retention};
 use ledger::Ledger;
@@ -78,7 +79,7 @@ impl Observer {
     /// Whether the healthy members agree on their leader and their state, and have nothing left to certify,
     /// change or clear.
     fn has_recovered(&self, world: &World) -> bool {
-        let mut first = None;
+        let mut views = Vec::new();
         for (_, gateway) in &self.healthy_nodes(world) {
             let status = gateway.status();
             let view = view(gateway, &status);
@@ -86,11 +87,12 @@ impl Observer {
                 && view.certified == view.newest_block
                 && membership_converged(gateway, &status)
                 && gateway.ledger().read().next_gate().is_none();
-            if !is_settled || *first.get_or_insert_with(|| view.clone()) != view {
+            if !is_settled {
                 return false;
             }
+            views.push(view);
         }
-        true
+        agreement::all_equal(views)
     }
 
     /// The healthy members that have started.

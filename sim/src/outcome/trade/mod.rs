@@ -8,10 +8,10 @@ pub(crate) mod journal;
 use std::collections::BTreeMap;
 
 use checkers::Violation;
+use checkers::consensus::agreement;
 use checkers::history::History;
-use checkers::wording::{counted, difference};
+use checkers::wording::counted;
 use serde::Serialize;
-use serde_json::json;
 
 use super::Report;
 use crate::faults::timeline::{self, EventKind};
@@ -85,15 +85,14 @@ impl TradeResult {
         report: &mut Report,
     ) -> Option<Self> {
         let trade = case.trade.as_ref()?;
-        let (node, bills) = by_node.first_key_value()?;
+        let bills = by_node.values().next()?;
         report.count(BILLS_READ, (by_node.len() * bills.len()) as u64);
 
-        if let Some((other, differing)) = by_node.iter().find(|(_, others)| *others != bills) {
-            let difference = difference(&json!(bills), &json!(differing));
+        if let Some(what) = agreement::differing_bills(by_node) {
             report.violations.push(Violation {
                 at_ms: report.end_ms(),
                 checker: "agreement",
-                what: format!("n{node} and n{other} return different bills: {difference}"),
+                what,
             });
             return None;
         }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use checkers::consensus::agreement::FirstDigests;
+
 use super::{Measured, Measurement, last_ms};
 use crate::faults::moments::Moments;
 use crate::faults::timeline::{EventKind, Timeline};
@@ -9,10 +11,12 @@ use crate::report::availability::Wait;
 use crate::scenario::RunSpec;
 use crate::support::trace::Origin;
 
-/// A block that an honest node had.
+/// The blocks that honest nodes had.
+#[derive(Default)]
 struct Seen<'a> {
-    first_ms: u64,
-    digest: &'a str,
+    /// By index: when the first node had the block.
+    first_ms: BTreeMap<u64, u64>,
+    digests: FirstDigests<&'a str>,
 }
 
 /// Measures from a node's last start or the end of its last fault, whichever is later, until it has the
@@ -27,7 +31,7 @@ pub(in crate::report) fn catch_up(case: &RunSpec, timeline: &Timeline, node: u64
     let from_ms = up_ms.max(timeline.hindered_until_ms(node));
 
     let blocks = blocks_of_others(case, timeline, node);
-    let Some((&needed, _)) = blocks.iter().rfind(|(_, seen)| seen.first_ms <= from_ms) else {
+    let Some((&needed, _)) = blocks.first_ms.iter().rfind(|(_, at_ms)| **at_ms <= from_ms) else {
         let from = Moments::of(&timeline.events).as_written(from_ms);
         return Ok(Measurement {
             wait: Wait::between(from_ms, from_ms, false).into(),
@@ -52,7 +56,7 @@ pub(in crate::report) fn catch_up(case: &RunSpec, timeline: &Timeline, node: u64
 
         match &event.what {
             EventKind::NewestBlock { index, digest, .. } => {
-                let differs = blocks.get(index).is_some_and(|seen| seen.digest != digest);
+                let differs = blocks.digests.differs(*index, &digest.as_str());
                 since_ms = (*index >= needed && !differs).then_some(event.at_ms);
             }
             EventKind::Down if event.at_ms > case.duration_ms.max(from_ms) => {
@@ -73,12 +77,12 @@ pub(in crate::report) fn catch_up(case: &RunSpec, timeline: &Timeline, node: u64
     })
 }
 
-/// By index: the blocks that nodes other than `node` had while they were honest.
-fn blocks_of_others<'a>(case: &RunSpec, timeline: &'a Timeline, node: u64) -> BTreeMap<u64, Seen<'a>> {
+/// The blocks that nodes other than `node` had while they were honest.
+fn blocks_of_others<'a>(case: &RunSpec, timeline: &'a Timeline, node: u64) -> Seen<'a> {
     let corrupt = case.corrupt_from_start();
     let wrong_from_ms = case.wrong_from_ms();
 
-    let mut blocks = BTreeMap::new();
+    let mut blocks = Seen::default();
     for event in &timeline.events {
         let (EventKind::NewestBlock { index, digest, .. }, Origin::Node(other)) = (&event.what, event.who)
         else {
@@ -87,10 +91,8 @@ fn blocks_of_others<'a>(case: &RunSpec, timeline: &'a Timeline, node: u64) -> BT
 
         let is_wrong = wrong_from_ms.get(&other).is_some_and(|ms| *ms <= event.at_ms);
         if other != node && !is_wrong && !corrupt.contains_key(&other) {
-            blocks.entry(*index).or_insert(Seen {
-                first_ms: event.at_ms,
-                digest,
-            });
+            blocks.first_ms.entry(*index).or_insert(event.at_ms);
+            blocks.digests.add(other, *index, &digest.as_str());
         }
     }
     blocks

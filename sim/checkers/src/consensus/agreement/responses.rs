@@ -1,6 +1,6 @@
-//! Agreement: a client gets the same results, whichever node it asks.
+//! Compares the nodes' API responses: a client gets the same results, whichever node it asks.
 //!
-//! The check compares the nodes' API responses with each other, in three ways:
+//! [`check`] compares them in three ways:
 //!
 //! 1. **Journals.** When the faults have ended and the nodes have caught up, the run reads the same journals
 //!    from each node, and keeps the responses in [`History::shown`]. A journal is the list of one asset's
@@ -15,15 +15,11 @@
 //! The run doesn't read the final state of a node that has left the cluster, has halted, or was deliberately
 //! damaged. With fewer than two final states, only the digests are compared.
 //!
-//! This check reads no log and no state digest. That nodes have the same state at the same log index, which
-//! is Raft's state machine safety, is checked by [`super::states`].
-//!
-//! Nodes can agree on a wrong result, which this check doesn't notice. [`crate::clients::answers`] compares
-//! the journals and contracts with the oracle, and [`crate::consensus::replay`] compares the state digests, blocks and
-//! seal digests with a replay of the log.
+//! A scenario with its own trade also reads the bills from each node, for [`differing_bills`].
 
 use std::collections::BTreeMap;
 
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::NO_TIME;
@@ -136,4 +132,14 @@ fn differing_seals(history: &History) -> Vec<(u64, String)> {
         violations.push((seal.at_ms, message));
     }
     violations
+}
+
+/// Describes how the bills of the first node that deviates differ from those of the node with the lowest id.
+pub fn differing_bills<B: PartialEq + Serialize>(by_node: &BTreeMap<u64, B>) -> Option<String> {
+    let (reference, expected) = by_node.first_key_value()?;
+    let (other, actual) = by_node.iter().find(|(_, bills)| *bills != expected)?;
+    Some(format!(
+        "n{reference} and n{other} return different bills: {}",
+        difference(&json!(expected), &json!(actual))
+    ))
 }

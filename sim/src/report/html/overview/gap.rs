@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::series::plotted;
-use crate::report::agreement::{AroundFault, Newest};
+use crate::report::agreement::{AroundFault, Newest, have_same_block};
 
 /// The nodes that had one value.
 pub(super) struct Group {
@@ -47,10 +47,13 @@ impl<'a> Gap<'a> {
             value: plotted(like.delivered_wh, like.block),
             block: like.block.unwrap_or(0),
         };
-        let after = || fault.after.iter().filter(is_compared).map(|(_, newest)| newest);
-        let closed = after()
-            .next()
-            .filter(|first| after().all(|other| other.running && other.digest == first.digest));
+        let after = fault.after.iter().filter(is_compared);
+        let after: Vec<&Newest> = after.map(|(_, newest)| newest).collect();
+        let closed = if have_same_block(&after) {
+            after.first().copied()
+        } else {
+            None
+        };
         Some(Gap {
             fault,
             ahead: group(newest),

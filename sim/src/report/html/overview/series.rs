@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checkers::consensus::agreement::MajorityDigests;
+
 use crate::faults::timeline::{Event, EventKind};
 use crate::outcome::deliveries::Deliveries;
 use crate::support::trace::Origin;
@@ -85,7 +87,7 @@ pub(super) fn sample(
 }
 
 impl NodeState {
-    fn update(&mut self, event: &EventKind, agreed: &BTreeMap<u64, Option<&str>>) {
+    fn update(&mut self, event: &EventKind, agreed: &MajorityDigests) {
         match event {
             EventKind::Up => self.is_present = self.block.is_none(),
             EventKind::Down | EventKind::Stopped(_) => self.is_present = false,
@@ -93,8 +95,8 @@ impl NodeState {
             EventKind::NewestBlock { index, digest, .. } => {
                 self.is_present = true;
                 self.block = Some(*index);
-                if let Some(agreed) = agreed.get(index) {
-                    self.differs = *agreed != Some(digest.as_str());
+                if let Some(differs) = agreed.differs(*index, digest) {
+                    self.differs = differs;
                 }
             }
             _ => {}
@@ -117,7 +119,7 @@ impl NodeState {
 }
 
 /// By block: the digest of more than half of the nodes that had it, if there is one.
-fn agreed_digests<'a>(events: &'a [Event], left_out: &[u64]) -> BTreeMap<u64, Option<&'a str>> {
+fn agreed_digests<'a>(events: &'a [Event], left_out: &[u64]) -> MajorityDigests<'a> {
     let mut seen: BTreeMap<u64, BTreeSet<(u64, &str)>> = BTreeMap::new();
     for event in events {
         if let (EventKind::NewestBlock { index, digest, .. }, Origin::Node(node)) = (&event.what, event.who)
@@ -126,15 +128,7 @@ fn agreed_digests<'a>(events: &'a [Event], left_out: &[u64]) -> BTreeMap<u64, Op
             seen.entry(*index).or_default().insert((node, digest));
         }
     }
-
-    let mut agreed = BTreeMap::new();
-    for (index, holders) in seen {
-        let digests = || holders.iter().map(|(_, digest)| *digest);
-        let has_majority =
-            |digest: &&str| 2 * digests().filter(|other| other == digest).count() > holders.len();
-        agreed.insert(index, digests().find(has_majority));
-    }
-    agreed
+    MajorityDigests::of(&seen)
 }
 
 fn ignore_short_lags(samples: &mut [Sample]) {
