@@ -39,3 +39,11 @@ pub(crate) mod community_names {
 pub(crate) mod support_names {
     pub use crate::search::child;
 }
+
+pub(crate) mod child_names {
+    pub use checkers::checker::THE_COMMAND as REFUSED;
+}
+
+pub(crate) mod watchdog_names {
+    pub use checkers::checker::THE_RUN as CHECKER;
+}

@@ -8,6 +8,10 @@ pub(crate) mod consensus_names {
     }
 }
 
+pub(crate) mod market_names {
+    pub use crate::checker::MARKET as CHECKER;
+}
+
 pub(crate) mod signatures_names {
     pub mod chains {
         pub use crate::consensus::agreement::Chains;

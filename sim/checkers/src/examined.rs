@@ -1,5 +1,6 @@
 //! Counts what the checkers that run after the end examine, as their [`Evidence`].
 
+use crate::checker;
 use crate::evidence::Evidence;
 use crate::history::{History, Operation, Outcome};
 use crate::oracle::comparison::Comparison;
@@ -30,7 +31,7 @@ pub(crate) fn history(history: &History, evidence: &mut Evidence) {
         count(writes().filter(is_acknowledged))
     };
     evidence.add(
-        "durability",
+        checker::DURABILITY,
         found,
         format!("acknowledged write(s) found on {nodes}"),
     );
@@ -40,13 +41,17 @@ pub(crate) fn history(history: &History, evidence: &mut Evidence) {
         Some(reference) if history.shown.len() > 1 => count(&reference.journals),
         _ => 0,
     };
-    evidence.add("agreement", journals, format!("journal(s) equal on {nodes}"));
+    evidence.add(
+        checker::AGREEMENT,
+        journals,
+        format!("journal(s) equal on {nodes}"),
+    );
 
     let answered = writes().filter(|write| write.outcome != Outcome::Unknown);
     let responses = count(answered) + count(&history.reads) + count(&history.private_reads);
-    evidence.add("honest answers", responses, "response(s) well-formed");
+    evidence.add(checker::HONEST_ANSWERS, responses, "response(s) well-formed");
     evidence.add(
-        "exactly once",
+        checker::EXACTLY_ONCE,
         count(&history.repeats),
         "retr(ies) answered as before",
     );
@@ -54,35 +59,43 @@ pub(crate) fn history(history: &History, evidence: &mut Evidence) {
     let journals = history.shown.values().flat_map(|shown| shown.journals.values());
     let sealed = count(journals.filter(|journal| journal["watermark"].as_u64() > Some(0)))
         + count(history.reads.iter().filter(|read| !read.sealed.is_empty()));
-    evidence.add("immutability", sealed, "read(s) of sealed journals compared");
     evidence.add(
-        "linearizable reads",
+        checker::IMMUTABILITY,
+        sealed,
+        "read(s) of sealed journals compared",
+    );
+    evidence.add(
+        checker::LINEARIZABLE_READS,
         count(&history.reads),
         "read(s) ordered among the writes",
     );
 
     let with_metrics = history.shown.values().filter(|shown| !shown.metrics.is_empty());
-    evidence.add("metrics", count(with_metrics), "node(s) compared");
+    evidence.add(checker::METRICS, count(with_metrics), "node(s) compared");
 }
 
 /// Adds the evidence of the checkers that need the replayed log.
 pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence: &mut Evidence) {
     let book = &comparison.book;
     let entries = count(&comparison.states);
-    evidence.add("replay", entries, "log entr(ies) replayed");
-    evidence.add("oracle", entries, "log entr(ies) compared");
+    evidence.add(checker::REPLAY, entries, "log entr(ies) replayed");
+    evidence.add(checker::ORACLE, entries, "log entr(ies) compared");
     evidence.add(
-        "authority",
+        checker::AUTHORITY,
         count(&comparison.first_answers),
         "signed action(s) compared",
     );
 
     let keyed = history.operations.iter().filter(|write| write.keyed);
-    evidence.add("exactly once", count(keyed), "write(s) compared with the log");
+    evidence.add(
+        checker::EXACTLY_ONCE,
+        count(keyed),
+        "write(s) compared with the log",
+    );
 
     let signatures = book.blocks.values().flat_map(|block| &block.signers);
     evidence.add(
-        "certificate soundness",
+        checker::CERTIFICATE_SOUNDNESS,
         count(signatures),
         "signature(s) counted alike",
     );
@@ -92,32 +105,32 @@ pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence:
     let queries = || shown().flat_map(|shown| &shown.asked);
     let journals = shown().take(1).flat_map(|shown| &shown.journals);
     let responses = count(journals) + count(queries());
-    evidence.add("answers", responses, "response(s) equal to the oracle's");
+    evidence.add(checker::ANSWERS, responses, "response(s) equal to the oracle's");
 
     let proofs = shown().flat_map(|shown| &shown.proofs);
-    evidence.add("certificates", count(proofs), "proof(s) verified offline");
+    evidence.add(checker::CERTIFICATES, count(proofs), "proof(s) verified offline");
 
     let seals = queries().flat_map(|query| tokens::seals(&query.body));
     let with_token = seals.filter(|seal| seal["seal"].is_string());
-    evidence.add("tokens", count(with_token), "token(s) verified");
+    evidence.add(checker::TOKENS, count(with_token), "token(s) verified");
 }
 
 /// Records that those checkers had nothing to examine, because the committed log is empty or has gaps.
 pub(crate) fn no_replay(evidence: &mut Evidence) {
     for checker in [
-        "answers",
-        "archive",
-        "authority",
-        "certificate soundness",
-        "certificates",
-        "conservation",
-        "contract caps",
-        "laws",
-        "oracle",
-        "replay",
-        "rights",
-        "tokens",
-        "upstream",
+        checker::ANSWERS,
+        checker::ARCHIVE,
+        checker::AUTHORITY,
+        checker::CERTIFICATE_SOUNDNESS,
+        checker::CERTIFICATES,
+        checker::CONSERVATION,
+        checker::CONTRACT_CAPS,
+        checker::LAWS,
+        checker::ORACLE,
+        checker::REPLAY,
+        checker::RIGHTS,
+        checker::TOKENS,
+        checker::UPSTREAM,
     ] {
         evidence.add(checker, 0, "log entr(ies)");
     }

@@ -12,6 +12,8 @@
 //!
 //! This crate must not depend on the product, the Raft library, clocks, processes or the simulator.
 
+#[doc(hidden)]
+pub mod checker;
 pub mod clients;
 mod compat;
 pub mod consensus;
@@ -39,7 +41,7 @@ use crate::history::History;
 pub struct Violation {
     /// When the violation was detected, in milliseconds since the run began.
     pub at_ms: u64,
-    /// The checker's name.
+    /// The checker's name, which is one of those in [`checker`].
     pub checker: &'static str,
     /// The message.
     pub what: String,
@@ -53,13 +55,13 @@ pub(crate) const NO_TIME: u64 = 0;
 /// the last response.
 pub fn check(history: &History) -> Vec<Violation> {
     let checks: [(&'static str, Vec<(u64, String)>); 7] = [
-        ("honest answers", history.oddities.clone()),
-        ("agreement", consensus::agreement::check(history)),
-        ("exactly once", clients::exactly_once::repeated(history)),
-        ("durability", clients::durability::check(history)),
-        ("immutability", clients::immutability::check(history)),
-        ("linearizable reads", clients::reads::check(history)),
-        ("metrics", clients::metrics::check(history)),
+        (checker::HONEST_ANSWERS, history.oddities.clone()),
+        (checker::AGREEMENT, consensus::agreement::check(history)),
+        (checker::EXACTLY_ONCE, clients::exactly_once::repeated(history)),
+        (checker::DURABILITY, clients::durability::check(history)),
+        (checker::IMMUTABILITY, clients::immutability::check(history)),
+        (checker::LINEARIZABLE_READS, clients::reads::check(history)),
+        (checker::METRICS, clients::metrics::check(history)),
     ];
 
     let last_ms = history.last_ms();

@@ -31,6 +31,7 @@ use super::signatures::{certificates, tokens};
 use super::storage::archive;
 use super::wal::{self, DiskView, Record, Tail};
 use crate::Violation;
+use crate::checker;
 use crate::evidence::Evidence;
 use crate::examined;
 use crate::history::services::Services;
@@ -45,26 +46,26 @@ const MAX_VIOLATIONS_PER_CHECKER: usize = 5;
 
 /// The checkers that need the nodes' final state.
 const OF_FINAL_STATE: &[&str] = &[
-    "agreement",
-    "answers",
-    "archive",
-    "certificates",
-    "durability",
-    "metrics",
-    "recovery",
-    "tokens",
+    checker::AGREEMENT,
+    checker::ANSWERS,
+    checker::ARCHIVE,
+    checker::CERTIFICATES,
+    checker::DURABILITY,
+    checker::METRICS,
+    checker::RECOVERY,
+    checker::TOKENS,
 ];
 /// The checkers that read the nodes' disks.
 const OF_DISKS: &[&str] = &[
-    "attestation",
-    "election safety",
-    "leader completeness",
-    "log matching",
-    "monotonic",
-    "one header",
-    "replay",
-    "state machine safety",
-    "upkeep",
+    checker::ATTESTATION,
+    checker::ELECTION_SAFETY,
+    checker::LEADER_COMPLETENESS,
+    checker::LOG_MATCHING,
+    checker::MONOTONIC,
+    checker::ONE_HEADER,
+    checker::REPLAY,
+    checker::STATE_MACHINE_SAFETY,
+    checker::UPKEEP,
 ];
 
 /// How far a node's disk has been read.
@@ -354,11 +355,15 @@ impl Monitor {
                     if let Payload::App(bytes) = payload {
                         self.attestations.entry(bytes, committed);
                     }
-                    self.evidence.add("log matching", 1, "stored entr(ies) compared");
+                    self.evidence
+                        .add(checker::LOG_MATCHING, 1, "stored entr(ies) compared");
                 }
                 Record::Vote(_) | Record::Committed(_) => {
-                    self.evidence
-                        .add("monotonic", 1, "stored vote(s) and commit mark(s) in order");
+                    self.evidence.add(
+                        checker::MONOTONIC,
+                        1,
+                        "stored vote(s) and commit mark(s) in order",
+                    );
                 }
                 _ => {}
             }
@@ -452,12 +457,12 @@ impl Monitor {
         let mut evidence = self.evidence.clone();
 
         // These take part even if no record ever becomes durable.
-        evidence.add("log matching", 0, "record(s)");
-        evidence.add("monotonic", 0, "record(s)");
+        evidence.add(checker::LOG_MATCHING, 0, "record(s)");
+        evidence.add(checker::MONOTONIC, 0, "record(s)");
         self.raft.add_evidence(&mut evidence);
         self.attestations.add_evidence(&mut evidence);
         evidence.add(
-            "recovery",
+            checker::RECOVERY,
             self.recovery.completed(),
             "recover(ies) within the deadlines",
         );
@@ -470,7 +475,7 @@ impl Monitor {
             );
         }
         for node in &self.faulty_ledgers {
-            let checkers = [OF_FINAL_STATE, &["replay"]].concat();
+            let checkers = [OF_FINAL_STATE, &[checker::REPLAY]].concat();
             evidence.leave_out(*node, "its ledger is made to compute wrongly", &checkers);
         }
         for node in &self.halted {
@@ -537,12 +542,18 @@ impl Monitor {
         self.stability.end(end_ms);
         self.serving.end(end_ms);
 
-        self.record_timed("majority progress", progress::check(history, &self.stability));
-        self.record_timed("majority progress", progress::steady(history, &self.serving));
+        self.record_timed(
+            checker::MAJORITY_PROGRESS,
+            progress::check(history, &self.stability),
+        );
+        self.record_timed(
+            checker::MAJORITY_PROGRESS,
+            progress::steady(history, &self.serving),
+        );
 
         let acknowledged = progress::acknowledged(history, &self.stability);
         self.checked(
-            "majority progress",
+            checker::MAJORITY_PROGRESS,
             acknowledged,
             "write(s) acknowledged by a stable majority",
         );
@@ -552,16 +563,16 @@ impl Monitor {
     fn check_isolation(&mut self, end_ms: u64, history: &History) {
         self.isolation.end(end_ms);
 
-        self.record_timed("isolation", self.isolation.check(history));
+        self.record_timed(checker::ISOLATION, self.isolation.check(history));
         self.record_timed(
-            "isolation",
+            checker::ISOLATION,
             self.isolation.check_programs(&self.services.program_reads),
         );
 
         let refused = self.isolation.refused(history);
         self.count("a stale read refused", refused);
         self.checked(
-            "isolation",
+            checker::ISOLATION,
             refused,
             "read(s) refused by a node without a majority",
         );
@@ -610,18 +621,22 @@ impl Monitor {
         market::examined(&book.markets, &mut self.evidence);
 
         // What the nodes stored and returned.
-        self.complain(at_ms, "replay", snapshot_differences);
-        self.complain(at_ms, "replay", replay::memberships(log, &self.memberships));
-        self.complain(at_ms, "recovery", replay::half_changed(history, log));
-        self.complain(at_ms, "replay", replay::shown(history, &comparison));
-        self.check_archive::<S>(at_ms, book);
-        self.complain(at_ms, "answers", answers::check(history, book));
-        let of_proofs = certificates::check_proofs::<S>(history, book, !self.lacks_signers);
-        self.complain(at_ms, "certificates", of_proofs);
-        self.complain(at_ms, "tokens", tokens::check(history, book));
+        self.complain(at_ms, checker::REPLAY, snapshot_differences);
         self.complain(
             at_ms,
-            market::CHECKER,
+            checker::REPLAY,
+            replay::memberships(log, &self.memberships),
+        );
+        self.complain(at_ms, checker::RECOVERY, replay::half_changed(history, log));
+        self.complain(at_ms, checker::REPLAY, replay::shown(history, &comparison));
+        self.check_archive::<S>(at_ms, book);
+        self.complain(at_ms, checker::ANSWERS, answers::check(history, book));
+        let of_proofs = certificates::check_proofs::<S>(history, book, !self.lacks_signers);
+        self.complain(at_ms, checker::CERTIFICATES, of_proofs);
+        self.complain(at_ms, checker::TOKENS, tokens::check(history, book));
+        self.complain(
+            at_ms,
+            checker::MARKET,
             market::check::<S>(&book.markets, &self.services),
         );
 
@@ -657,10 +672,13 @@ impl Monitor {
             }
         }
 
-        self.evidence
-            .add("archive", tables.len() as u64, "file(s) compared with the log");
+        self.evidence.add(
+            checker::ARCHIVE,
+            tables.len() as u64,
+            "file(s) compared with the log",
+        );
         let violations = archive::tables(&tables, book, S::rows);
-        self.complain(at_ms, "archive", violations);
+        self.complain(at_ms, checker::ARCHIVE, violations);
     }
 
     /// Checks that the nodes signed the replayed headers, and that none of them stopped signing.
@@ -695,11 +713,11 @@ impl Monitor {
         let (compared, violations) = program_reads::check(&reads, &history.operations, book, known_to);
 
         self.checked(
-            "linearizable reads",
+            checker::LINEARIZABLE_READS,
             compared,
             "read(s) of programs compared with the log",
         );
-        self.record_timed("linearizable reads", violations);
+        self.record_timed(checker::LINEARIZABLE_READS, violations);
     }
 
     fn check_services(&mut self, history: &History, log: &BTreeMap<u64, Payload>, book: &Book) {
@@ -715,12 +733,12 @@ impl Monitor {
     fn check_rights<S>(&mut self, history: &History, comparison: &Comparison<S>) {
         let verdict = rights::check(history, &self.growth, comparison);
         self.checked(
-            "rights",
+            checker::RIGHTS,
             verdict.seen.values().sum(),
             "request(s) compared with the grants",
         );
 
-        self.record_timed("rights", verdict.found);
+        self.record_timed(checker::RIGHTS, verdict.found);
         for (state, times) in verdict.seen {
             self.count(state, times);
         }

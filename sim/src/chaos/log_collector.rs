@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::evidence::Evidence;
 use checkers::history::History;
 use checkers::history::services::Services;
@@ -67,7 +68,7 @@ impl LogCollector {
         if conclusion.replayed.is_none() {
             conclusion.violations.push(Violation {
                 at_ms,
-                checker: "replay",
+                checker: checker::REPLAY,
                 what: "the start of the log is missing, so it could not be replayed".to_owned(),
             });
         }

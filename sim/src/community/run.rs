@@ -8,6 +8,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use checkers::Violation;
+use checkers::checker;
 use ledger::model::seal::Seal;
 use ledger::model::statement::Kind;
 use ledger::{AssetId, Epoch, Ledger, ROOT, Timestamp};
@@ -87,7 +88,7 @@ pub(super) fn run(
             .for_each(|(what, n)| report.count(what, n)),
         Err(what) => report.violations.push(Violation {
             at_ms: report.timeline.events.last().map_or(0, |event| event.at_ms),
-            checker: "books",
+            checker: checker::BOOKS,
             what: what.clone(),
         }),
     }
@@ -98,12 +99,12 @@ pub(super) fn run(
         false => "",
     };
     let equal = format!("quarter-hour(s) equal to the study's to the watt-hour{qualifier}");
-    report.checked("books", epochs.len() as u64, equal);
+    report.checked(checker::BOOKS, epochs.len() as u64, equal);
     let same_books = scenario.clock.epochs().zip(&epochs).filter(|(epoch, sealed)| {
         sealed.clearing.cleared_ms.is_some() && sealed.clearing.has_orders_of(&scenario.replay, *epoch)
     });
     let same = "book(s) with the study's orders, fills and payments";
-    report.checked("books", same_books.count() as u64, same);
+    report.checked(checker::BOOKS, same_books.count() as u64, same);
     report.ok = report.violations.is_empty();
     if let Ok(costs) = &costs {
         let at_ms = report.end_ms();
@@ -160,7 +161,7 @@ fn run_fault_free(
         return Ok(epochs);
     }
     report.ok = false;
-    report.end_early(&["books"]);
+    report.end_early(&[checker::BOOKS]);
     for mut program in own.programs {
         program.name.push_str(", fault-free");
         faulty.programs.push(program);
@@ -319,25 +320,25 @@ fn simulate(
             ))
         };
         if let Some(why) = world.clients_failed() {
-            failure = Some(("answers", why));
+            failure = Some((checker::ANSWERS, why));
         } else if now > limit_ms && !observer.has_sound_quorum() {
             lacks_signers = true;
             match read_if_settled(false).transpose() {
                 Ok(read) => uncertified = read,
-                Err(what) => failure = Some(("durability", what)),
+                Err(what) => failure = Some((checker::DURABILITY, what)),
             }
             break;
         } else if now > limit_ms {
             let what = format!(
                 "not everything was sealed and certified {CERTIFY_TIMEOUT_MS} ms after the last grace period"
             );
-            failure = Some(("liveness", what));
+            failure = Some((checker::LIVENESS, what));
         } else if programs.have_ended()
             && let Some(result) = read_if_settled(true)
         {
             match result {
                 Ok(read) => *epochs = Some(read),
-                Err(what) => failure = Some(("durability", what)),
+                Err(what) => failure = Some((checker::DURABILITY, what)),
             }
         }
     }
@@ -377,23 +378,31 @@ fn simulate(
         evidence = observer.evidence();
     }
     for node in &shared.cluster.roster.lock().left {
-        evidence.leave_out(*node, "it is not a member at the end", &["agreement", "liveness"]);
+        evidence.leave_out(
+            *node,
+            "it is not a member at the end",
+            &[checker::AGREEMENT, checker::LIVENESS],
+        );
     }
     report.add_evidence(evidence);
     match epochs.as_ref().or(uncertified.as_ref()) {
         Some(sealed) => {
             let values = sealed.iter().map(|epoch| epoch.booked.len() as u64).sum();
-            report.checked("durability", values, "acknowledged value(s) found in the ledger");
+            report.checked(
+                checker::DURABILITY,
+                values,
+                "acknowledged value(s) found in the ledger",
+            );
         }
-        None => report.end_early(&["agreement", "durability"]),
+        None => report.end_early(&[checker::AGREEMENT, checker::DURABILITY]),
     }
     match epochs {
         Some(epochs) => report.checked(
-            "liveness",
+            checker::LIVENESS,
             epochs.len() as u64,
             "quarter-hour(s) sealed and certified",
         ),
-        None => report.end_early(&["books", "liveness"]),
+        None => report.end_early(&[checker::BOOKS, checker::LIVENESS]),
     }
     if lacks_signers {
         report.count(NEVER_BILLED, 1);

@@ -1,6 +1,7 @@
 //! Too few sound voters: so many are damaged or dishonest that certificates, or even writes, are not
 //! promised.
 
+use checkers::checker;
 use checkers::oracle::book::quorum;
 use checkers::wording::counted;
 
@@ -71,9 +72,9 @@ impl Shortage {
     /// Whether a checker's guarantee was not promised, in whole or in part.
     pub(crate) fn suspends(&self, checker: &str) -> bool {
         match checker {
-            "certificate progress" => true,
-            "majority progress" => !self.count.can_write(),
-            "certificates" | "liveness" | "recovery" => self.is_lasting,
+            checker::CERTIFICATE_PROGRESS => true,
+            checker::MAJORITY_PROGRESS => !self.count.can_write(),
+            checker::CERTIFICATES | checker::LIVENESS | checker::RECOVERY => self.is_lasting,
             _ => false,
         }
     }

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::consensus::agreement::StateDigests;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Timestamp};
 use parking_lot::Mutex;
@@ -129,13 +130,13 @@ impl ClusterView {
         let before = self.applied.insert(node, applied);
         if before.is_some_and(|before| before > applied) {
             self.record_violation(
-                "monotonic",
+                checker::MONOTONIC,
                 format!("the applied index of n{node} went back to {applied}"),
             );
         }
 
         if let Some(what) = self.states.compare_sampled(node, applied, state) {
-            self.record_violation("agreement", what);
+            self.record_violation(checker::AGREEMENT, what);
         }
     }
 
@@ -176,7 +177,7 @@ impl ClusterView {
             divergence.reported = true;
             let since = divergence.since_ms.unwrap_or(at_ms);
             let what = format!("the ledger of n{node} diverged at {since} ms and the node raised no alarm");
-            self.record_violation("alarm", what);
+            self.record_violation(checker::ALARM, what);
         }
     }
 
@@ -566,7 +567,7 @@ impl Sampler<'_> {
                 "n{node} is healthy, but raised an alarm: {}",
                 status.alarms.join("; ")
             );
-            view.record_violation("alarm", what);
+            view.record_violation(checker::ALARM, what);
             return ControlFlow::Break(());
         }
         ControlFlow::Continue(())

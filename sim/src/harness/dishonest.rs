@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::consensus::agreement::{self, Chains};
 use checkers::consensus::raft::Finding;
 use checkers::wal;
@@ -80,7 +81,8 @@ impl Dishonest {
         let mut found = Vec::new();
         for (node, gateway) in &honest {
             self.check_refusals(*node, gateway, &mut found);
-            found.extend(self.check_certified(gateway, view).map(|what| ("forgery", what)));
+            let forged = self.check_certified(gateway, view);
+            found.extend(forged.map(|what| (checker::FORGERY, what)));
         }
         if self.forges_log {
             self.check_forged_log(world, &honest, &mut found);
@@ -107,7 +109,10 @@ impl Dishonest {
             // With a forged log, honest nodes can have different histories, and rightly refuse each other's
             // snapshots.
             if !self.faulty.contains(&sender) && !self.forges_log {
-                found.push(("forgery", format!("n{sender} is honest, but n{node} {notice}")));
+                found.push((
+                    checker::FORGERY,
+                    format!("n{sender} is honest, but n{node} {notice}"),
+                ));
             }
             timeline::note_of(node, EventKind::Refuses { sender, notice });
         }
@@ -140,13 +145,13 @@ impl Dishonest {
         for &(node, gateway) in honest {
             if let Some(alarm) = gateway.status().alarms.first() {
                 found.push((
-                    "alarm",
+                    checker::ALARM,
                     format!("n{node} is honest, but raised an alarm: {alarm}"),
                 ));
             }
             if let Some(why) = gateway.checkpoint_problem() {
                 found.push((
-                    "upkeep",
+                    checker::UPKEEP,
                     format!(
                         "node {node}: the log can't be compacted: {}",
                         without_advice(&why)
@@ -157,7 +162,7 @@ impl Dishonest {
             let ledger = gateway.ledger().read();
             if ledger.now().get() > latest_clock_ms + HOUR_MS {
                 found.push((
-                    "time",
+                    checker::TIME,
                     format!("the ledger time of n{node} is over an hour ahead of every clock"),
                 ));
             }
@@ -211,17 +216,21 @@ impl Dishonest {
         report.count(REFUSED, refused.count() as u64);
 
         let checkers: &[&'static str] = if self.forges_log {
-            &["forgery", "one history"]
+            &[checker::FORGERY, checker::ONE_HISTORY]
         } else if self.forgers.is_empty() {
             &[]
         } else {
-            &["forgery"]
+            &[checker::FORGERY]
         };
         for checker in checkers {
             report.checked(checker, self.compared.len() as u64, "block(s) compared");
         }
         if self.forges_log {
-            report.checked("one chain", self.chains.signatures(), "signature(s) compared");
+            report.checked(
+                checker::ONE_CHAIN,
+                self.chains.signatures(),
+                "signature(s) compared",
+            );
             report.count("uncertified blocks", self.uncertified as u64);
         }
     }

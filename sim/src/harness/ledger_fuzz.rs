@@ -4,6 +4,7 @@
 //! also generates a few [`Log`]s, compares the ledger with the oracle on them, resumes from snapshots at
 //! random indexes, and compares it with a ledger that archives.
 
+use checkers::checker;
 use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::history::services::Services;
 use checkers::market;
@@ -26,12 +27,12 @@ fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
     let (snapshots, mut violations) = compare_with_archiving(log, &mut Rng(seed));
 
     let (comparison, differences) = replay::check::<Product>(&log.entries, &snapshots, &Files::new());
-    violations.extend(differences.into_iter().map(|what| ("replay", what)));
+    violations.extend(differences.into_iter().map(|what| (checker::REPLAY, what)));
     let mismatches = comparison.differences.iter();
     violations.extend(mismatches.map(|d| (d.kind.checker(), format!("at entry {}, {}", d.index, d.what))));
     violations.extend(invariants::check(&comparison.book));
     let broken = market::check::<Product>(&comparison.book.markets, &Services::default());
-    violations.extend(broken.into_iter().map(|what| (market::CHECKER, what)));
+    violations.extend(broken.into_iter().map(|what| (checker::MARKET, what)));
 
     for (_, what) in &mut violations {
         *what = format!("ledger fuzzing, generated log {seed}: {what}");
@@ -50,7 +51,7 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
     for (index, payload) in &log.entries {
         if let Some(difference) = apply_to_both(&mut in_memory, &mut archiving, *index, payload) {
             violations.push((
-                "replay",
+                checker::REPLAY,
                 format!("at entry {index} the archiving ledger {difference}"),
             ));
             break;
@@ -62,7 +63,7 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
             4 => {
                 if let Err(what) = archiving.restart() {
                     violations.push((
-                        "replay",
+                        checker::REPLAY,
                         format!("at entry {index}, the archiving ledger: {what}"),
                     ));
                     break;
@@ -74,7 +75,7 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
         if rng.chance(8) {
             if !has_valid_checkpoint(&archiving.ledger, &in_memory) {
                 violations.push((
-                    "replay",
+                    checker::REPLAY,
                     format!("at entry {index} the archiving ledger's checkpoint would be refused"),
                 ));
             }

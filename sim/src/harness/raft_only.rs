@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use checkers::Violation;
+use checkers::checker;
 use checkers::evidence::Evidence;
 use checkers::wording::{counted, list, or_none};
 use parking_lot::Mutex;
@@ -101,7 +102,7 @@ impl Oracle {
             Payload::App(bytes) => {
                 let Some(id) = read_payload(bytes) else {
                     let what = format!("n{node} applied a corrupt payload at index {index}");
-                    return self.record_violation("integrity", what);
+                    return self.record_violation(checker::INTEGRITY, what);
                 };
                 Some(id)
             }
@@ -115,7 +116,10 @@ impl Oracle {
             applied.ids.insert(index, id);
         }
         if index != next {
-            self.record_violation("dense", format!("n{node} applied index {index}; expected {next}"));
+            self.record_violation(
+                checker::DENSE,
+                format!("n{node} applied index {index}; expected {next}"),
+            );
         }
 
         self.applied += 1;
@@ -135,7 +139,7 @@ impl Oracle {
                 actual.describe(),
                 known.describe()
             );
-            self.record_violation("agreement", what);
+            self.record_violation(checker::AGREEMENT, what);
         }
     }
 
@@ -146,13 +150,13 @@ impl Oracle {
         let next = restored.next;
         if next != index + 1 {
             let what = format!("n{node} restored index {index} from a snapshot whose next index is {next}");
-            self.record_violation("snapshot", what);
+            self.record_violation(checker::SNAPSHOT, what);
         }
 
         let is_wrong = |index: &u64, id: u64| self.log.get(index).is_none_or(|known| known.id != Some(id));
         if let Some((index, id)) = restored.ids.iter().find(|(index, id)| is_wrong(index, **id)) {
             let what = format!("the snapshot of n{node} has the wrong payload {id} at index {index}");
-            self.record_violation("agreement", what);
+            self.record_violation(checker::AGREEMENT, what);
         }
 
         self.applied_logs.insert(node, restored);
@@ -333,7 +337,7 @@ async fn read(replica: &Replica, node: u64, oracle: &Shared) {
         && acked > index
     {
         let what = format!("n{node} read at index {index} after index {acked} was acknowledged");
-        oracle.record_violation("linearizable", what);
+        oracle.record_violation(checker::LINEARIZABLE, what);
     }
 }
 
@@ -356,7 +360,7 @@ fn propose(replica: Replica, rng: &mut Rng, oracle: Shared) {
             let mut oracle = oracle.lock();
             if indexes.len() != ids.len() {
                 let what = format!("{} payloads got {} indexes", ids.len(), indexes.len());
-                oracle.record_violation("integrity", what);
+                oracle.record_violation(checker::INTEGRITY, what);
             }
             oracle.acked.extend(indexes.into_iter().zip(ids));
         }
@@ -439,7 +443,7 @@ fn check_durability(oracle: &mut Oracle) {
     }
 
     for what in lost.into_iter().take(5) {
-        oracle.record_violation("durability", what);
+        oracle.record_violation(checker::DURABILITY, what);
     }
 }
 
@@ -453,27 +457,31 @@ fn evidence(oracle: &Oracle, excused: &BTreeSet<u64>, is_complete: bool) -> Evid
         "acknowledged write(s) compared with {}",
         counted(nodes, "node(s)")
     );
-    evidence.add("durability", acked, found);
+    evidence.add(checker::DURABILITY, acked, found);
     evidence.add(
-        "agreement",
+        checker::AGREEMENT,
         oracle.compared,
         "applied entr(ies) equal to the first copy",
     );
-    evidence.add("dense", oracle.applied, "entr(ies) applied in order");
-    evidence.add("integrity", oracle.applied, "entr(ies) intact");
-    evidence.add("linearizable", oracle.reads, "read(s) ordered after the writes");
-    evidence.add("snapshot", oracle.restored, "snapshot(s) restored");
+    evidence.add(checker::DENSE, oracle.applied, "entr(ies) applied in order");
+    evidence.add(checker::INTEGRITY, oracle.applied, "entr(ies) intact");
     evidence.add(
-        "liveness",
+        checker::LINEARIZABLE,
+        oracle.reads,
+        "read(s) ordered after the writes",
+    );
+    evidence.add(checker::SNAPSHOT, oracle.restored, "snapshot(s) restored");
+    evidence.add(
+        checker::LIVENESS,
         nodes.saturating_sub(excused.len() as u64),
         "node(s) recovered",
     );
 
     for node in excused {
-        evidence.leave_out(*node, "a fault damages its disk", &["liveness"]);
+        evidence.leave_out(*node, "a fault damages its disk", &[checker::LIVENESS]);
     }
     if !is_complete {
-        evidence.end_early(&["liveness"]);
+        evidence.end_early(&[checker::LIVENESS]);
     }
     evidence
 }
@@ -535,7 +543,7 @@ pub(crate) fn run_spec(case: &RunSpec) -> std::io::Result<Report> {
     let is_complete = oracle.violations.is_empty();
     if is_complete && let Some(why) = problem {
         oracle.record_violation(
-            "liveness",
+            checker::LIVENESS,
             format!("{RECOVERY_DEADLINE_MS} ms after the last fault {why}"),
         );
     }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::history::History;
 use checkers::history::services::Services;
 use parking_lot::Mutex;
@@ -90,9 +91,9 @@ pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result
     let awaits_forgery = case
         .expect
         .iter()
-        .any(|expect| expect.broken() == Some("forgery"));
+        .any(|expect| expect.broken() == Some(checker::FORGERY));
     let awaited_checkers = if awaits_forgery {
-        &["forgery"]
+        &[checker::FORGERY]
     } else {
         expected_checkers
     };
@@ -379,12 +380,12 @@ impl<'a> Run<'a> {
         });
         self.observer
             .watch
-            .complain(self.world.now_ms(), "encryption", what);
+            .complain(self.world.now_ms(), checker::ENCRYPTION, what);
 
         let searched = self.world.net().searched();
         self.observer
             .watch
-            .checked("encryption", searched, "TLS segment(s) searched");
+            .checked(checker::ENCRYPTION, searched, "TLS segment(s) searched");
     }
 
     /// Counts the disk faults and corrupt ledgers that nodes detected.
@@ -433,10 +434,10 @@ impl<'a> Run<'a> {
         };
 
         if !is_complete || conclusion.is_err() {
-            report.end_early(&["liveness"]);
+            report.end_early(&[checker::LIVENESS]);
         }
         report.checked(
-            "liveness",
+            checker::LIVENESS,
             history.operations.len() as u64,
             "write(s) and the final checks finished",
         );
@@ -459,7 +460,7 @@ impl<'a> Run<'a> {
         if must_finish && let Some(what) = liveness {
             report.violations.push(Violation {
                 at_ms,
-                checker: "liveness",
+                checker: checker::LIVENESS,
                 what,
             });
         }

@@ -1,16 +1,18 @@
 //! What a run on real processes can't observe.
 
+use checkers::checker;
+
 use super::{DELIVERED, LASTED, PEER_BYTES, PROMISE_COUNTERS};
 
 /// The checkers that must watch the nodes' disks, clocks and memory at every moment.
 pub(crate) const CHECKERS: [&str; 7] = [
-    "certificate progress",
-    "isolation",
-    "majority progress",
-    "one header",
-    "recovery",
-    "time",
-    "upkeep",
+    checker::CERTIFICATE_PROGRESS,
+    checker::ISOLATION,
+    checker::MAJORITY_PROGRESS,
+    checker::ONE_HEADER,
+    checker::RECOVERY,
+    checker::TIME,
+    checker::UPKEEP,
 ];
 
 /// The counters that come from such watching, or from final checks that only the simulator makes.

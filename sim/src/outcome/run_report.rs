@@ -1,5 +1,6 @@
 //! The whole result of a run, and its conversion from and to the public [`Report`], which can't gain fields.
 
+use checkers::checker;
 use serde::Serialize;
 
 use super::Report;
@@ -44,11 +45,11 @@ impl RunReport {
             let requests = programs.iter().map(|program| program.requests).sum();
             let report = &mut self.report;
             report.checked(
-                "program",
+                checker::PROGRAM,
                 succeeded.count() as u64,
                 "program(s) exited with code 0",
             );
-            report.checked("lockstep", requests, "request(s) of programs relayed");
+            report.checked(checker::LOCKSTEP, requests, "request(s) of programs relayed");
         }
         self.programs.extend(programs);
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use checkers::checker;
 use checkers::consensus::agreement::all_equal;
 use checkers::evidence::Evidence;
 use serde::{Deserialize, Serialize};
@@ -94,7 +95,7 @@ impl Agreement {
         events
             .iter()
             .find(|event| matches!(event.what, EventKind::NewestBlock { .. }))?;
-        let left_out = evidence.left_out_of("agreement");
+        let left_out = evidence.left_out_of(checker::AGREEMENT);
         let around = |span| AroundFault::new(span, timeline, &events, &left_out, deliveries);
         let lasting = timeline.events.iter().filter_map(|event| match &event.what {
             EventKind::Lasting(period) => Some(LastingDeliveries {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use checkers::checker;
 use checkers::wording::{counted, list};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -180,7 +181,7 @@ impl<'a> Assessment<'a> {
     /// Whether the nodes computed the same seals. `None` if none was compared, or if the run ended before
     /// that was certain.
     pub(crate) fn nodes_agree(&self) -> Option<bool> {
-        match self.guarantees.verdict("agreement") {
+        match self.guarantees.verdict(checker::AGREEMENT) {
             Verdict::Violated(..) => Some(false),
             Verdict::Met(_) if self.report.has_ledger() => Some(true),
             _ => None,

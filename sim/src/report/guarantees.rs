@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use checkers::checker;
 use checkers::evidence::Evidence;
 use checkers::wording::{self, counted};
 
@@ -48,7 +49,10 @@ impl<'a> Guarantees<'a> {
             return Verdict::NotChecked(shortage.describe());
         }
         // The checker's evidence would be from the time before or after the fault that the scenario is about.
-        if matches!(checker, "majority progress" | "certificate progress") {
+        if matches!(
+            checker,
+            checker::MAJORITY_PROGRESS | checker::CERTIFICATE_PROGRESS
+        ) {
             if self.had_unsupported_line() {
                 return Verdict::NotChecked("the network was worse than GridSeal supports".into());
             }
@@ -63,7 +67,7 @@ impl<'a> Guarantees<'a> {
             &self.evidence.left_out_of(checker)[..],
         ) {
             // Equal journals without a seal say nothing about the nodes' results.
-            (Ok(_), _) if checker == "agreement" && self.has_compared_no_seal() => {
+            (Ok(_), _) if checker == checker::AGREEMENT && self.has_compared_no_seal() => {
                 Verdict::NotChecked("no seal was compared between nodes".into())
             }
             (Ok(counts), []) => Verdict::Met(counts),

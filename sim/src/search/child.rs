@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use checkers::checker;
 use checkers::consensus::lasting::Period;
 use parking_lot::Mutex;
 use serde::Deserialize;
@@ -17,10 +18,9 @@ use crate::outcome::followed_seal::FollowedSeal;
 use crate::report::agreement::LastingDeliveries;
 use crate::report::availability::Availability;
 use crate::report::latency::Latency;
-use crate::support::watchdog;
 
-/// The checker name that is reported when the child rejected its arguments or its input file and did not run.
-pub const REFUSED: &str = "the command";
+#[doc(hidden)]
+pub use crate::compat::child_names::*;
 
 /// The interval at which a child is polled for its exit.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -65,7 +65,7 @@ impl Outcome {
     /// Why the child did not run, if it rejected its input.
     pub(crate) fn refusal(&self) -> Option<&str> {
         let first = self.violations.first()?;
-        (first.checker == REFUSED).then_some(first.what.as_str())
+        (first.checker == checker::THE_COMMAND).then_some(first.what.as_str())
     }
 }
 
@@ -206,9 +206,9 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     let violation = Violation {
         at_ms: 0,
         checker: if invalid_input {
-            REFUSED.into()
+            checker::THE_COMMAND.into()
         } else {
-            watchdog::CHECKER.into()
+            checker::THE_RUN.into()
         },
         what,
     };

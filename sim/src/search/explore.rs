@@ -6,6 +6,7 @@ use std::io;
 use std::ops::Range;
 use std::time::Duration;
 
+use checkers::checker;
 use clap::Args;
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -17,7 +18,6 @@ use crate::report::availability::Worst;
 use crate::search::child::{self, Outcome};
 use crate::support::program;
 use crate::support::progress::Counter;
-use crate::support::watchdog;
 
 /// With at least this many seeds, an exploration fails unless it reaches every fault and state.
 const FULL_COVERAGE_SEEDS: u64 = 200;
@@ -83,7 +83,7 @@ impl fmt::Display for FailedSeed {
             at_ms,
             what,
         } = self;
-        if checker == watchdog::CHECKER {
+        if checker == checker::THE_RUN {
             write!(f, "seed {seed} did not finish: {what}")
         } else {
             write!(f, "seed {seed} failed at {at_ms} ms, {checker}: {what}")
@@ -198,7 +198,7 @@ impl fmt::Display for Exploration {
         match self
             .failed
             .iter()
-            .find(|failed| failed.checker != watchdog::CHECKER)
+            .find(|failed| failed.checker != checker::THE_RUN)
         {
             Some(first) if self.disasters => writeln!(
                 f,
@@ -354,7 +354,7 @@ mod tests {
                 .contains(&format!("2 seeds FAILED: `{} shrink --seed 3`", program::name()))
         );
         let mut timed_out = Exploration::default();
-        timed_out.add(5, outcome([].into_iter(), &[watchdog::CHECKER]));
+        timed_out.add(5, outcome([].into_iter(), &[checker::THE_RUN]));
         timed_out.finish(&[], 1.0);
         let text = timed_out.to_string();
         assert!(!timed_out.ok && text.contains("1 seeds did not finish"), "{text}");

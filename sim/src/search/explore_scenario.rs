@@ -7,6 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use checkers::checker;
 use clap::Args;
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -24,9 +25,6 @@ use crate::search::child::{self, CaseOutcome};
 use crate::search::explore::{ExploreArgs, FailedSeed};
 use crate::support::program;
 use crate::support::progress::Counter;
-
-/// The `checker` of a seed that kept all guarantees but missed an expectation.
-const EXPECTATION: &str = "expectation";
 
 /// Arguments of `sim explore`.
 #[derive(Args, Clone, Debug)]
@@ -114,7 +112,7 @@ impl Summary {
         }
         let (checker, at_ms, what) = match (violation, run.unmet.first()) {
             (Some(violation), _) => (violation.checker.as_str(), violation.at_ms, &violation.what),
-            (None, Some(unmet)) => (EXPECTATION, case.duration_ms, unmet),
+            (None, Some(unmet)) => (checker::EXPECTATION, case.duration_ms, unmet),
             (None, None) => return,
         };
         self.ok = false;
@@ -153,7 +151,7 @@ impl fmt::Display for Summary {
             .iter()
             .try_for_each(|line| writeln!(f, "{line}"))?;
         self.failed.iter().try_for_each(|failed| match &*failed.checker {
-            EXPECTATION => writeln!(f, "seed {}: {}", failed.seed, failed.what),
+            checker::EXPECTATION => writeln!(f, "seed {}: {}", failed.seed, failed.what),
             _ => writeln!(f, "{failed}"),
         })
     }
@@ -251,7 +249,6 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::support::watchdog;
 
     #[test]
     fn the_limits_of_a_day_are_given_on_both_clocks() {
@@ -269,7 +266,7 @@ mod tests {
         };
         let mut summary = Summary::new(&case);
         for (seed, checker, unmet, met) in [
-            (4, watchdog::CHECKER, None, vec![]),
+            (4, checker::THE_RUN, None, vec![]),
             (1, "durability", None, vec![true, true, true]),
             (
                 2,

@@ -12,6 +12,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use checkers::checker;
 use clap::Args;
 
 use crate::faults::Fault;
@@ -239,7 +240,7 @@ impl Goal {
             .and_then(ProgramFailure::of);
         let reported = violations
             .iter()
-            .find(|found| matches!(found.checker.as_str(), "program" | "lockstep"));
+            .find(|found| matches!(found.checker.as_str(), checker::PROGRAM | checker::LOCKSTEP));
         if let Some((failure, violation)) = failure.zip(reported) {
             return Some(Goal::Program(failure, violation.checker.clone()));
         }

@@ -6,12 +6,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
+use checkers::checker::THE_RUN;
 use serde_json::json;
 
 use crate::support::trace::Origin;
 
-/// The checker name under which a run that does not terminate is reported.
-pub const CHECKER: &str = "the run";
+#[doc(hidden)]
+pub use crate::compat::watchdog_names::*;
 
 /// The wall-clock limit for one turn of one simulated machine. Even under load a turn takes only
 /// milliseconds.
@@ -88,14 +89,14 @@ fn report(seed: u64, at_ms: u64, machine: u64, json: bool) -> String {
     );
     let virtual_s = Duration::from_millis(at_ms).as_secs_f64();
     if json {
-        let violation = json!({"at_ms": at_ms, "checker": CHECKER, "what": what});
+        let violation = json!({"at_ms": at_ms, "checker": THE_RUN, "what": what});
         json!({
             "seed": seed, "ok": false, "trace": "", "virtual_s": virtual_s, "wall_s": TURN_TIMEOUT.as_secs_f64(),
             "violations": [violation], "counts": {},
         })
         .to_string()
     } else {
-        format!("seed {seed}: CHECK FAILED\n  {virtual_s:.3} {CHECKER}: {what}")
+        format!("seed {seed}: CHECK FAILED\n  {virtual_s:.3} {THE_RUN}: {what}")
     }
 }
 
@@ -109,7 +110,7 @@ mod tests {
             serde_json::from_str(&report(7, 1_500, 3, true)).unwrap();
         assert_eq!(
             (outcome.violations[0].checker.as_str(), outcome.virtual_s),
-            (CHECKER, 1.5)
+            (THE_RUN, 1.5)
         );
         assert!(
             outcome.violations[0]

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use crate::checker;
 use crate::clients::requests;
 use crate::consensus::raft::Finding;
 use crate::history::{History, Operation, Outcome};
@@ -77,10 +78,13 @@ pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'st
 
 /// Describes how an operation's results in the log contradict what its client was told.
 fn contradiction(operation: &Operation, results: &[&FirstAnswer]) -> Option<Finding> {
-    let not_once = |what: &str| Some(("exactly once", what.to_owned()));
+    let not_once = |what: &str| Some((checker::EXACTLY_ONCE, what.to_owned()));
     let result = match results {
         [] if operation.outcome == Outcome::Done => {
-            return Some(("durability", "was acknowledged, but is not in the log".to_owned()));
+            return Some((
+                checker::DURABILITY,
+                "was acknowledged, but is not in the log".to_owned(),
+            ));
         }
         // The request was lost, or a node refused it before it reached the log.
         [] => return None,
@@ -90,7 +94,7 @@ fn contradiction(operation: &Operation, results: &[&FirstAnswer]) -> Option<Find
 
     let refusal_in_log = result.code.as_ref();
     match (&operation.outcome, refusal_in_log) {
-        (Outcome::Done, None) => mismatch(operation, result).map(|message| ("answers", message)),
+        (Outcome::Done, None) => mismatch(operation, result).map(|message| (checker::ANSWERS, message)),
         (Outcome::Done, Some(_)) => not_once("was acknowledged, but refused in the log"),
         (Outcome::Refused(..), None) => not_once("was refused, but executed in the log"),
         (Outcome::Refused(_, returned), Some(logged)) if returned != logged => {

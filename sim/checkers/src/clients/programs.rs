@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::checker;
 use crate::evidence::Evidence;
 use crate::history::{History, Outcome, ProgramWrite};
 use crate::oracle::comparison::FirstAnswer;
@@ -82,7 +83,7 @@ fn lost_writes<'a>(
                 "{} of the program `{}` was acknowledged with the log index {index}, where the log has no accepted write",
                 write.action, write.program
             );
-            violations.push((write.asked_ms, "durability", what));
+            violations.push((write.asked_ms, checker::DURABILITY, what));
         }
     }
     violations
@@ -153,7 +154,7 @@ pub(crate) fn examined(history: &History, writes: &[ProgramWrite], last_index: u
 
     let acknowledged = known().filter(|write| write.outcome == Outcome::Done && write.index.is_some());
     evidence.add(
-        "durability",
+        checker::DURABILITY,
         acknowledged.count() as u64,
         "acknowledged write(s) of programs found in the log",
     );
@@ -192,13 +193,13 @@ fn judge(value: Value<'_>, requests: &[Request<'_>], booked: usize) -> Option<(u
             "{subject} was acknowledged to the program `{program}` {}, but is booked {booked_times}",
             times(acknowledged)
         );
-        return Some((first.asked_ms, "durability", what));
+        return Some((first.asked_ms, checker::DURABILITY, what));
     }
     if booked > possible {
         let what = format!(
             "{subject} is booked {booked_times}, but the requests of the program `{program}` allow at most {possible}"
         );
-        return Some((first.asked_ms, "exactly once", what));
+        return Some((first.asked_ms, checker::EXACTLY_ONCE, what));
     }
 
     // The nodes did what they were asked to, but the program may have asked for more than it meant to.

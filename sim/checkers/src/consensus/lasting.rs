@@ -10,13 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::raft::Finding;
 use super::situation::{DEGRADED_WRITES_MS, Situation, WRITES_MS, certificates_ms};
+use crate::checker;
 use crate::evidence::Evidence;
 use crate::wording::nodes;
-
-/// The checker of the promise about writes.
-const WRITES: &str = "majority progress";
-/// The checker of the promise about certificates.
-const CERTIFICATES: &str = "certificate progress";
 
 /// How long a seal may take to be certified once the cluster has settled.
 const SEAL_MS: u64 = 10_000;
@@ -241,10 +237,10 @@ impl Lasting {
         self.track_blocks(sample);
 
         let checks = [
-            (WRITES, self.stalled_writes()),
-            (WRITES, self.current.refused_change.clone()),
-            (CERTIFICATES, self.overdue_certificate()),
-            ("liveness", self.cycle()),
+            (checker::MAJORITY_PROGRESS, self.stalled_writes()),
+            (checker::MAJORITY_PROGRESS, self.current.refused_change.clone()),
+            (checker::CERTIFICATE_PROGRESS, self.overdue_certificate()),
+            (checker::LIVENESS, self.cycle()),
         ];
 
         // Each checker reports at most once in a period.
@@ -290,8 +286,12 @@ impl Lasting {
     /// Adds what was examined.
     pub fn add_evidence(&self, evidence: &mut Evidence) {
         let writes = "write(s) acknowledged in a lasting topology";
-        evidence.add(WRITES, self.writes_checked, writes);
-        evidence.add(CERTIFICATES, self.blocks_checked, "block(s) certified in time");
+        evidence.add(checker::MAJORITY_PROGRESS, self.writes_checked, writes);
+        evidence.add(
+            checker::CERTIFICATE_PROGRESS,
+            self.blocks_checked,
+            "block(s) certified in time",
+        );
     }
 
     /// Adapts a time limit to the cluster's timing.
@@ -481,7 +481,10 @@ mod tests {
             assert!(broken(&mut lasting, sample(made_ms - 1, 10, 5)).is_empty());
             assert!(broken(&mut lasting, sample(made_ms, 20, 5)).is_empty());
             assert!(broken(&mut lasting, sample(due_ms - 1, 30, 10)).is_empty());
-            assert_eq!(broken(&mut lasting, sample(due_ms, 30, 10)), [CERTIFICATES]);
+            assert_eq!(
+                broken(&mut lasting, sample(due_ms, 30, 10)),
+                [checker::CERTIFICATE_PROGRESS]
+            );
             assert!(
                 broken(&mut lasting, sample(due_ms + 1, 30, 10)).is_empty(),
                 "only once"
@@ -495,7 +498,7 @@ mod tests {
     fn a_star_owes_writes_only_with_its_promise_and_while_all_voters_are_healthy() {
         let between_homes = [(2, 3), (2, 4), (3, 4)];
         for (server, cut, unhealthy, expected) in [
-            (Some(1), None, &[][..], &[WRITES][..]),
+            (Some(1), None, &[][..], &[checker::MAJORITY_PROGRESS][..]),
             (None, None, &[], &[]),
             (Some(1), Some((1, 4)), &[], &[]),
             (Some(1), None, &[(4, Condition::Unreachable)], &[]),
@@ -527,7 +530,7 @@ mod tests {
         let mut evidence = Evidence::default();
         lasting.add_evidence(&mut evidence);
         assert_eq!(
-            evidence.describe(CERTIFICATES).as_deref(),
+            evidence.describe(checker::CERTIFICATE_PROGRESS).as_deref(),
             Ok("1 block certified in time")
         );
     }
@@ -561,7 +564,7 @@ mod tests {
             (write(2, 27_999, GivenUp), &[]),
             (write(3, 28_000, GivenUp), &[]),
             (write(2, 28_000, Unanswered), &[]),
-            (write(2, 28_000, GivenUp), &[WRITES]),
+            (write(2, 28_000, GivenUp), &[checker::MAJORITY_PROGRESS]),
         ] {
             lasting.note(write);
             assert_eq!(
@@ -589,7 +592,7 @@ mod tests {
             for sent_ms in (first_ms..90_000).step_by(2_000) {
                 lasting.note(write(serving, sent_ms, Acknowledged));
                 lasting.note_refused_change("change1-1", "contract.replace", write(1, sent_ms, GivenUp));
-                if broken(&mut lasting, sample(sent_ms + 1_000, 10, 5)) == [WRITES] {
+                if broken(&mut lasting, sample(sent_ms + 1_000, 10, 5)) == [checker::MAJORITY_PROGRESS] {
                     broken_ms = Some(sent_ms);
                 }
             }
@@ -606,7 +609,10 @@ mod tests {
         assert!(broken(&mut lasting, sample(17_000, 10, 5)).is_empty());
 
         lasting.note(write(2, 16_000, GivenUp));
-        assert_eq!(broken(&mut lasting, sample(17_000, 10, 5)), [WRITES]);
+        assert_eq!(
+            broken(&mut lasting, sample(17_000, 10, 5)),
+            [checker::MAJORITY_PROGRESS]
+        );
     }
 
     #[test]
@@ -623,7 +629,7 @@ mod tests {
                 (write(3, 32_000, Acknowledged), &[]),
                 (write(2, 52_999, GivenUp), &[]),
                 (write(3, 53_000, GivenUp), &[]),
-                (write(2, 53_000, GivenUp), &[WRITES]),
+                (write(2, 53_000, GivenUp), &[checker::MAJORITY_PROGRESS]),
             ] {
                 lasting.note(write);
                 let found = broken(&mut lasting, sample(write.ended_ms, 10, 5));
@@ -660,7 +666,7 @@ mod tests {
             (write(3, 30_999, GivenUp), &[][..]),
             (write(4, 31_000, GivenUp), &[]),
             (write(5, 31_000, GivenUp), &[]),
-            (write(3, 31_000, GivenUp), &[WRITES]),
+            (write(3, 31_000, GivenUp), &[checker::MAJORITY_PROGRESS]),
         ] {
             lasting.note(write);
             let found = broken(&mut lasting, sample(write.ended_ms, 10, 5));

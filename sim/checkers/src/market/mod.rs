@@ -8,6 +8,7 @@ mod settlement;
 
 use std::fmt::Display;
 
+use crate::checker;
 use crate::evidence::Evidence;
 use crate::history::market::OrderRequest;
 use crate::history::services::Services;
@@ -15,8 +16,8 @@ use crate::oracle::market::results::{Results, SealedEpoch};
 use crate::oracle::orders::Clearing;
 use crate::oracle::subject::Subject;
 
-/// The name of this checker.
-pub const CHECKER: &str = "market";
+#[doc(hidden)]
+pub use crate::compat::market_names::*;
 
 const LAWS: [&str; 11] = [
     "an acknowledged order is in its book",
@@ -82,8 +83,12 @@ pub fn check_settlement(sealed: &SealedEpoch, clearings: &[Clearing]) -> Vec<Str
 pub(crate) fn examined(results: &Results, evidence: &mut Evidence) {
     if !results.markets.is_empty() {
         let settled = results.sealed.iter().map(|sealed| sealed.imbalances.len() as u64);
-        evidence.add(CHECKER, results.accepted.len() as u64, "list(s) of orders");
-        evidence.add(CHECKER, results.clearings.len() as u64, "clearing(s)");
-        evidence.add(CHECKER, settled.sum(), "settlement(s) of fills");
+        evidence.add(
+            checker::MARKET,
+            results.accepted.len() as u64,
+            "list(s) of orders",
+        );
+        evidence.add(checker::MARKET, results.clearings.len() as u64, "clearing(s)");
+        evidence.add(checker::MARKET, settled.sum(), "settlement(s) of fills");
     }
 }

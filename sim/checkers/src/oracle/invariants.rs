@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::checker;
 use crate::evidence::Evidence;
 use crate::oracle::book::Book;
 use crate::oracle::by_epoch::ByEpoch;
@@ -14,11 +15,11 @@ use crate::wording::{list, or_none};
 pub fn check(book: &Book) -> Vec<(&'static str, String)> {
     let labelled =
         |checker, messages: Vec<String>| messages.into_iter().map(move |message| (checker, message));
-    labelled("conservation", conservation(&book.oracle))
-        .chain(labelled("contract caps", caps(&book.oracle)))
-        .chain(labelled("laws", book.oracle.law_violations.clone()))
-        .chain(labelled("upstream", upstream(book)))
-        .chain(labelled("authority", book.unconsented.clone()))
+    labelled(checker::CONSERVATION, conservation(&book.oracle))
+        .chain(labelled(checker::CONTRACT_CAPS, caps(&book.oracle)))
+        .chain(labelled(checker::LAWS, book.oracle.law_violations.clone()))
+        .chain(labelled(checker::UPSTREAM, upstream(book)))
+        .chain(labelled(checker::AUTHORITY, book.unconsented.clone()))
         .collect()
 }
 
@@ -28,11 +29,15 @@ pub(crate) fn examined(book: &Book, evidence: &mut Evidence) {
     let deliveries = oracle.statements.iter().filter(|s| s.kind == "contract");
     let deliveries = deliveries.count() as u64;
     evidence.deliveries_compared += deliveries;
-    evidence.add("conservation", oracle.seals.len() as u64, "seal(s) balanced");
-    evidence.add("contract caps", deliveries, "deliver(ies) within the caps");
-    evidence.add("laws", oracle.law_checks, "contract(s) in sealed epochs");
     evidence.add(
-        "upstream",
+        checker::CONSERVATION,
+        oracle.seals.len() as u64,
+        "seal(s) balanced",
+    );
+    evidence.add(checker::CONTRACT_CAPS, deliveries, "deliver(ies) within the caps");
+    evidence.add(checker::LAWS, oracle.law_checks, "contract(s) in sealed epochs");
+    evidence.add(
+        checker::UPSTREAM,
         sealed_groups(book).len() as u64,
         "sealed group(s) balanced",
     );

@@ -13,6 +13,7 @@ use std::fmt::Display;
 
 use serde_json::Value;
 
+use crate::checker;
 use crate::history::History;
 use crate::history::services::Services;
 use crate::oracle::book::Book;
@@ -29,32 +30,32 @@ pub(crate) fn check(
 ) -> [(&'static str, &'static str, Findings); 6] {
     [
         (
-            "audit",
+            checker::AUDIT,
             "log entr(ies) audited",
             audit::check(services, log, book),
         ),
         (
-            "billing",
+            checker::BILLING,
             "billing run(s) added up",
             billing::check(services, book),
         ),
         (
-            "bills",
+            checker::BILLS,
             "bill(s) equal to the seals",
             bills::check(services, book),
         ),
         (
-            "events",
+            checker::EVENTS,
             "event(s) compared with the log",
             events::check(services, book),
         ),
         (
-            "forward",
+            checker::FORWARD,
             "forwarded epoch(s) booked exactly",
             forward::check(services, book),
         ),
         (
-            "readings",
+            checker::READINGS,
             "meter reading(s) booked exactly",
             readings::check(history, book),
         ),

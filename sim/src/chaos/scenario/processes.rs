@@ -8,6 +8,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use checkers::Violation;
+use checkers::checker;
 use rustix::process::Signal;
 
 use super::disk_faults::DiskFaults;
@@ -263,7 +264,10 @@ impl Processes {
     }
 
     fn report_survivor(&mut self, node: u64) {
-        self.violate("fail-stop", format!("n{node} keeps running after a failed sync"));
+        self.violate(
+            checker::FAIL_STOP,
+            format!("n{node} keeps running after a failed sync"),
+        );
     }
 
     fn violate(&mut self, checker: &'static str, what: String) {
@@ -304,7 +308,11 @@ impl Processes {
             }
         }
 
-        report.checked("fail-stop", self.justified_exits, "exit(s) with a valid reason");
+        report.checked(
+            checker::FAIL_STOP,
+            self.justified_exits,
+            "exit(s) with a valid reason",
+        );
         report.counts.append(&mut self.disk_faults.counts);
         report.violations.append(&mut self.violations);
         report.violations.extend(self.nodes.stop(report.end_ms()).await);

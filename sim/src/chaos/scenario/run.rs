@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::history::History;
 use checkers::history::services::Services;
 use futures::future::join_all;
@@ -85,7 +86,11 @@ impl Run<'_> {
         log.record("the nodes are ready");
 
         // Both names are released.
-        let exit_checker = if self.is_random { "stays up" } else { "fail-stop" };
+        let exit_checker = if self.is_random {
+            checker::STAYS_UP
+        } else {
+            checker::FAIL_STOP
+        };
         let processes = Processes::new(self.case, nodes, layout, log.clone(), exit_checker);
         let mut steps = Steps::new(
             self.case,
@@ -218,22 +223,22 @@ impl Run<'_> {
 
         let is_complete = matches!(ending, Ending::Complete);
         if !is_complete {
-            report.end_early(&["liveness"]);
+            report.end_early(&[checker::LIVENESS]);
         }
         if let Ending::Failed(why) = ending {
             let what = format!("the final check \"{}\" failed: {why}", history.phase);
             report.violations.push(Violation {
                 at_ms,
-                checker: "liveness",
+                checker: checker::LIVENESS,
                 what,
             });
         }
         report.checked(
-            "liveness",
+            checker::LIVENESS,
             history.operations.len() as u64,
             "write(s) and the final checks finished",
         );
-        report.checked("panic", self.case.nodes, "log(s) searched");
+        report.checked(checker::PANIC, self.case.nodes, "log(s) searched");
 
         let services = std::mem::take(&mut *self.services.lock());
         let (conclusion, evidence) = collector.check(at_ms, &history, services, is_complete);

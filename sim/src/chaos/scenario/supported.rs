@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use checkers::checker;
 use checkers::wording::list;
 use ledger::state::rules_version::NEWEST;
 
@@ -120,7 +121,7 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
     found.extend(faults.filter_map(unsupported_fault));
 
     for expect in &case.expect {
-        if matches!(expect, Expect::Refuses(..)) || expect.broken() == Some("forgery") {
+        if matches!(expect, Expect::Refuses(..)) || expect.broken() == Some(checker::FORGERY) {
             found.insert(format!("the expectation `{expect}`"));
         }
     }

@@ -4,6 +4,7 @@
 use std::cell::RefCell;
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::consensus::agreement::{BlockComparison, BlockDigests};
 use checkers::evidence::Evidence;
 use serde::Deserialize;
@@ -46,7 +47,7 @@ impl Seen {
             BlockComparison::Equal => {}
             BlockComparison::Differs(what) => self.observations.violations.push(Violation {
                 at_ms,
-                checker: "agreement",
+                checker: checker::AGREEMENT,
                 what,
             }),
         }
@@ -57,9 +58,9 @@ impl Seen {
         let seals = self.blocks.seals_compared();
 
         let mut evidence = Evidence::default();
-        evidence.add("agreement", seals, "seal(s) compared between nodes");
+        evidence.add(checker::AGREEMENT, seals, "seal(s) compared between nodes");
         evidence.add(
-            "alarm",
+            checker::ALARM,
             self.observations.polls,
             "status response(s) without an alarm",
         );

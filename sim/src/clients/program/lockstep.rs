@@ -9,6 +9,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::checker;
+
 use super::Cluster;
 use super::exchange::Exchange;
 use super::loopback::{Call, Loopback, Responder};
@@ -58,8 +60,8 @@ impl Ending {
     /// The checker that reports this ending, unless it is a success.
     pub(super) fn checker(&self) -> Option<&'static str> {
         match self {
-            Ending::Exited(status) => (!status.success()).then_some("program"),
-            _ => Some("lockstep"),
+            Ending::Exited(status) => (!status.success()).then_some(checker::PROGRAM),
+            _ => Some(checker::LOCKSTEP),
         }
     }
 }

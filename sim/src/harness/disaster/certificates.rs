@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checkers::checker;
 use checkers::consensus::agreement;
 use ledger::log::generation::Lineage;
 use ledger::query::certificate::{Proof, Verdict};
@@ -9,9 +10,6 @@ use ledger::query::consistency::{Conflict, History};
 use ledger::{Digest, Epoch};
 
 use crate::outcome::Report;
-
-/// The name of this checker.
-const CHECKER: &str = "one history";
 
 /// A certified seal: version 0 for the one meter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -86,7 +84,11 @@ impl Certificates {
         }
 
         report.count("certificates", self.seen.len() as u64);
-        report.checked(CHECKER, self.seen.len() as u64, "certificate(s) compared");
+        report.checked(
+            checker::ONE_HISTORY,
+            self.seen.len() as u64,
+            "certificate(s) compared",
+        );
         report.count("a contradiction was reported", contradicted.len() as u64);
         report.count("an abandoned certificate was reported", abandoned.len() as u64);
 
@@ -108,7 +110,7 @@ impl Certificates {
                 let epoch = seal.epoch;
                 let generation = seal.lineage.number();
                 let what = format!("the certificate for epoch {epoch} of generation {generation} {problem}");
-                violations.push((CHECKER, what));
+                violations.push((checker::ONE_HISTORY, what));
             }
         }
         violations

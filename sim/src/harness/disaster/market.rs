@@ -3,10 +3,11 @@
 
 use std::sync::Arc;
 
+use checkers::checker;
 use checkers::coverage::TRADED;
 use checkers::history::Outcome;
 use checkers::history::services::Services;
-use checkers::market::{CHECKER, check_clearings, check_settlement};
+use checkers::market::{check_clearings, check_settlement};
 use checkers::oracle::market::results::{SealedEpoch, Trade};
 use checkers::oracle::orders::Clearing;
 use ledger::model::contract::{Delivery, Direction};
@@ -59,7 +60,7 @@ impl Market {
         let share_history = |a: u64, b: u64| !is_rolled_back && a / GENERATION == b / GENERATION;
         let mut violations = std::mem::take(&mut self.violations);
         if self.settlements > 0 {
-            report.checked(CHECKER, self.settlements, "settlement(s) of fills");
+            report.checked(checker::MARKET, self.settlements, "settlement(s) of fills");
         }
 
         for clearings in self.clearings.chunk_by(|a, b| share_history(a.block, b.block)) {
@@ -74,10 +75,13 @@ impl Market {
                 }
             }
 
-            report.checked(CHECKER, clearings.len() as u64, "clearing(s)");
+            report.checked(checker::MARKET, clearings.len() as u64, "clearing(s)");
             violations.extend(check_clearings::<Product>(clearings, &requests));
         }
-        violations.into_iter().map(|what| (CHECKER, what)).collect()
+        violations
+            .into_iter()
+            .map(|what| (checker::MARKET, what))
+            .collect()
     }
 }
 

@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checkers::Violation;
+use checkers::checker;
 use serde_json::json;
 
 use self::operator::Operator;
@@ -136,12 +137,12 @@ fn conclude(site: &mut Site, at_ms: u64, failure: Option<String>, report: &mut R
     site.gateways.clear();
 
     let mut violations = site.certificates.check(report);
-    report.checked("alarm", site.nodes, "node(s) without an unexpected one");
-    report.checked("liveness", site.nodes, "node(s) certify again");
+    report.checked(checker::ALARM, site.nodes, "node(s) without an unexpected one");
+    report.checked(checker::LIVENESS, site.nodes, "node(s) certify again");
     let is_rolled_back = !site.certificates.rolled_back.is_empty();
     violations.extend(site.market.check(is_rolled_back, report));
     violations.append(&mut site.violations);
-    violations.extend(failure.map(|why| ("liveness", why)));
+    violations.extend(failure.map(|why| (checker::LIVENESS, why)));
 
     for (checker, what) in violations {
         report.violations.push(Violation { at_ms, checker, what });

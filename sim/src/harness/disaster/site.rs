@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::checker;
 use ledger::log::generation::Lineage;
 use ledger::query::certificate;
 use ledger::{AssetId, Epoch, NodeId, Revision};
@@ -103,13 +104,13 @@ impl Site {
                 }
             } else if !is_rolled_back && self.violations.is_empty() {
                 let what = format!("n{sender} is honest, but n{node} {notice}");
-                self.violations.push(("forgery", what));
+                self.violations.push((checker::FORGERY, what));
             }
         }
 
         if !status.alarms.is_empty() && !is_rolled_back && self.violations.is_empty() {
             let what = format!("n{node} raised an alarm: {}", status.alarms.join("; "));
-            self.violations.push(("alarm", what));
+            self.violations.push((checker::ALARM, what));
         }
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use checkers::checker;
 use checkers::consensus::agreement::{BlockComparison, BlockDigests};
 use checkers::evidence::Evidence;
 use checkers::wording::counted;
@@ -109,6 +110,10 @@ impl Blocks {
         let nodes = counted(self.digests.nodes_compared(), "node(s)");
         let seals = self.digests.seals_compared();
         evidence.seals_compared += seals;
-        evidence.add("agreement", seals, format!("seal(s) compared among {nodes}"));
+        evidence.add(
+            checker::AGREEMENT,
+            seals,
+            format!("seal(s) compared among {nodes}"),
+        );
     }
 }

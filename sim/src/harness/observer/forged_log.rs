@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::evidence::Evidence;
 use server::gateway::Backend as _;
 
 use super::Observer;
 use crate::env::world::World;
-
-const AGREEMENT: &str = "agreement";
 
 impl Observer {
     /// Replaces [`Observer::look`]. Records the topology, the blocks and the deliveries, and returns a
@@ -54,10 +53,10 @@ impl Observer {
 
         // The nodes' other violations rest on assumptions that a forged log breaks.
         let mut of_nodes = std::mem::take(&mut view.violations).into_iter();
-        let different_state = of_nodes.find(|violation| violation.checker == AGREEMENT);
+        let different_state = of_nodes.find(|violation| violation.checker == checker::AGREEMENT);
         different_state.or(different_block.map(|what| Violation {
             at_ms,
-            checker: AGREEMENT,
+            checker: checker::AGREEMENT,
             what,
         }))
     }
@@ -67,10 +66,14 @@ impl Observer {
         let mut evidence = Evidence::default();
         self.blocks.add_evidence(&mut evidence);
         for node in forgers {
-            evidence.leave_out(*node, "it was set to forge the log", &[AGREEMENT]);
+            evidence.leave_out(*node, "it was set to forge the log", &[checker::AGREEMENT]);
         }
         for node in &self.corrupt_ledgers {
-            evidence.leave_out(*node, "its ledger was made to compute wrongly", &[AGREEMENT]);
+            evidence.leave_out(
+                *node,
+                "its ledger was made to compute wrongly",
+                &[checker::AGREEMENT],
+            );
         }
         evidence
     }

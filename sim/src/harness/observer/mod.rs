@@ -28,6 +28,7 @@ mod topology;
 use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::clients::waiters::Waiters;
 use checkers::consensus::isolation::IncompatibleNodes;
 use checkers::consensus::progress::{Ceiling, Pace};
@@ -320,7 +321,7 @@ impl Observer {
     fn check_ledger(&mut self, now: u64, node: u64, boot: u64, ledger: &Ledger) -> LedgerSample {
         let is_healthy = !self.excused.contains(&node) && !self.corrupt_ledgers.contains(&node);
         let violation = self.blocks.look(node, boot, ledger, is_healthy);
-        self.watch.complain(now, "agreement", violation);
+        self.watch.complain(now, checker::AGREEMENT, violation);
 
         if ledger.applied() != self.applied.get(&node).copied() {
             self.deliveries.look(now, node, ledger, is_healthy);
@@ -354,7 +355,7 @@ impl Observer {
             Vec::new()
         };
         let violation = self.waiters.look(now, host.id(), boot, &waiting);
-        self.watch.complain(now, "liveness", violation);
+        self.watch.complain(now, checker::LIVENESS, violation);
     }
 
     /// Tells the isolation checker which nodes are cut off from a majority, if connectivity has changed.
@@ -441,9 +442,17 @@ impl Observer {
             .keys()
             .filter(|node| !self.corrupt_ledgers.contains(node));
         let noticed = self.cluster_view.lock().noticed();
-        evidence.add("alarm", healthy.count() as u64, "healthy node(s) without one");
-        evidence.add("alarm", noticed as u64, "diverging node(s) with one");
-        evidence.add("fail-stop", self.excused.len() as u64, "damaged disk(s) watched");
+        evidence.add(
+            checker::ALARM,
+            healthy.count() as u64,
+            "healthy node(s) without one",
+        );
+        evidence.add(checker::ALARM, noticed as u64, "diverging node(s) with one");
+        evidence.add(
+            checker::FAIL_STOP,
+            self.excused.len() as u64,
+            "damaged disk(s) watched",
+        );
         evidence
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use checkers::checker;
 use checkers::consensus::agreement;
 use checkers::oracle::digest::Hash;
 use checkers::storage::{archive, retention};
@@ -109,7 +110,7 @@ impl Observer {
     /// admin's final snapshot orders.
     pub fn look_left_alone(&mut self, world: &World, log: &config::Log) {
         let violations = self.overdue_compactions(world, log);
-        self.watch.complain(world.now_ms(), "upkeep", violations);
+        self.watch.complain(world.now_ms(), checker::UPKEEP, violations);
     }
 
     /// Describes the healthy members that are late with a snapshot or with purging their log.
@@ -135,15 +136,18 @@ impl Observer {
                 &self.correctable,
                 cluster.log.keep_entries,
             );
-            self.watch.complain(now, "upkeep", violations);
+            self.watch.complain(now, checker::UPKEEP, violations);
 
             let ledger = gateway.ledger().read();
             let digests: BTreeMap<String, Hash> = ledger
                 .files()
                 .map(|file| (file.name.clone(), file.digest.0))
                 .collect();
-            self.watch
-                .complain(now, "archive", archive::at_rest(host.id(), host.disk(), &digests));
+            self.watch.complain(
+                now,
+                checker::ARCHIVE,
+                archive::at_rest(host.id(), host.disk(), &digests),
+            );
             self.count_archived_groups(&ledger);
         }
     }

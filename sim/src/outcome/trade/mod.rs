@@ -8,6 +8,7 @@ pub(crate) mod journal;
 use std::collections::BTreeMap;
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::consensus::agreement;
 use checkers::history::History;
 use checkers::wording::counted;
@@ -91,7 +92,7 @@ impl TradeResult {
         if let Some(what) = agreement::differing_bills(by_node) {
             report.violations.push(Violation {
                 at_ms: report.end_ms(),
-                checker: "agreement",
+                checker: checker::AGREEMENT,
                 what,
             });
             return None;

@@ -4,6 +4,7 @@ mod counters;
 mod deadline;
 mod evaluate;
 
+use checkers::checker;
 use checkers::evidence::Unchecked;
 
 use self::counters::{check_at_most, unknown_counter};
@@ -17,7 +18,7 @@ use crate::faults::moments::Moments;
 use crate::faults::timeline::EventKind;
 use crate::outcome::trade::NO_BILLS;
 use crate::outcome::{Report, only_simulated};
-use crate::scenario::expect::{CHECKERS, Claim, CommunityExpectation};
+use crate::scenario::expect::{Claim, CommunityExpectation};
 use crate::scenario::{Case, Expect, RunSpec};
 
 impl RunSpec {
@@ -150,18 +151,18 @@ impl Expect {
             }
             Expect::Breaks(checker) => match guarantees.verdict(checker) {
                 Verdict::Violated(_, what) => Verdict::Met(what),
-                _ if !CHECKERS.contains(&checker.as_str()) => Verdict::wrong(format!(
+                _ if !checker::SUGGESTED.contains(&checker.as_str()) => Verdict::wrong(format!(
                     "that checker reported no violation; checker names include: {}",
-                    CHECKERS.join(", ")
+                    checker::SUGGESTED.join(", ")
                 )),
                 Verdict::Met(evidence) => {
                     Verdict::wrong(format!("that checker reported no violation: {evidence}"))
                 }
                 unchecked => unchecked,
             },
-            Expect::NothingLost => guarantees.verdict("durability"),
-            Expect::Program(_) => guarantees.verdict("program"),
-            Expect::Agreement | Expect::NodesAgree => guarantees.verdict("agreement"),
+            Expect::NothingLost => guarantees.verdict(checker::DURABILITY),
+            Expect::Program(_) => guarantees.verdict(checker::PROGRAM),
+            Expect::Agreement | Expect::NodesAgree => guarantees.verdict(checker::AGREEMENT),
             Expect::Certified => check_all_certified(case, events),
             Expect::Leader(limit_ms)
             | Expect::Answers(_, limit_ms)

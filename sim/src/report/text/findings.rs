@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use checkers::checker;
 use checkers::wording::{self, counted, short};
 use ledger::state::rules_version::NEWEST;
 
@@ -270,7 +271,7 @@ pub(crate) fn agreement_summary(assessment: &Assessment) -> Vec<String> {
         }
     }
     let evidence = &assessment.guarantees.evidence;
-    let which = match &evidence.left_out_of("agreement")[..] {
+    let which = match &evidence.left_out_of(checker::AGREEMENT)[..] {
         [] => "the nodes".to_owned(),
         left_out => format!("apart from {}, the nodes", wording::nodes(left_out)),
     };

@@ -4,64 +4,12 @@ mod community;
 
 use std::fmt;
 
+use checkers::checker;
+
 pub(crate) use self::community::Claim;
 pub use self::community::CommunityExpectation;
 use crate::faults::duration::{duration, read_duration};
 use crate::scenario::ProgramSpec;
-
-/// The checkers that `breaks CHECKER` suggests.
-pub(crate) const CHECKERS: &[&str] = &[
-    "agreement",
-    "alarm",
-    "answers",
-    "archive",
-    "attestation",
-    "audit",
-    "authority",
-    "billing",
-    "bills",
-    "books",
-    "certificate progress",
-    "certificate soundness",
-    "certificates",
-    "conservation",
-    "contract caps",
-    "durability",
-    "election safety",
-    "encryption",
-    "events",
-    "exactly once",
-    "fail-stop",
-    "forgery",
-    "forward",
-    "honest answers",
-    "immutability",
-    "isolation",
-    "laws",
-    "leader completeness",
-    "linearizable reads",
-    "liveness",
-    "log matching",
-    "majority progress",
-    "market",
-    "metrics",
-    "monotonic",
-    "one chain",
-    "one header",
-    "one history",
-    "oracle",
-    "panic",
-    "readings",
-    "recovery",
-    "replay",
-    "rights",
-    "state machine safety",
-    "the run",
-    "time",
-    "tokens",
-    "upkeep",
-    "upstream",
-];
 
 /// The templates of the basic expectations. Words in capitals are placeholders.
 pub const SENTENCES: [&str; 15] = [
@@ -209,7 +157,7 @@ impl Expect {
         Ok(match words[..] {
             ["every", "promise", "holds"] => Expect::Promises,
             // This name is still accepted because linearizability used to have a separate checker.
-            ["breaks", "linearizability"] => Expect::Breaks("linearizable reads".into()),
+            ["breaks", "linearizability"] => Expect::Breaks(checker::LINEARIZABLE_READS.into()),
             ["breaks", _, ..] => Expect::Breaks(words[1..].join(" ")),
             ["no", "acknowledged", "write", "is", "lost"] => Expect::NothingLost,
             ["every", "node", "shows", "the", "same"] => Expect::Agreement,

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::{fmt, io};
 
+use checkers::checker;
 use clap::Args;
 
 pub use list::{FAMILIES, MUTANTS, Mutant};
@@ -128,7 +129,7 @@ pub fn checkers() -> BTreeSet<&'static str> {
         .iter()
         .flat_map(|mutant| mutant.expected)
         .copied()
-        .filter(|name| *name != list::EXPECTATION)
+        .filter(|name| *name != checker::EXPECTATION)
         .collect()
 }
 

@@ -11,10 +11,11 @@ use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
+use checkers::checker;
 use serde::Serialize;
 
 use super::cases;
-use super::list::{EXPECTATION, Mutant};
+use super::list::Mutant;
 use crate::search::child::{self, Outcome};
 
 /// The timeout of one run. A seed with large requests takes over a minute in a debug build.
@@ -167,7 +168,7 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
         .violations
         .extend(unmet.into_iter().map(|what| child::Violation {
             at_ms: 0,
-            checker: EXPECTATION.into(),
+            checker: checker::EXPECTATION.into(),
             what,
         }));
     match outcome.refusal() {

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
+use checkers::checker;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::json;
 use server::{errln, outln};
 
-use crate::search::child::{REFUSED, Violation};
+use crate::search::child::Violation;
 
 pub(super) struct Printer {
     is_json: bool,
@@ -82,7 +83,7 @@ impl Printer {
             options: options.to_vec(),
             checker: checker.clone(),
             what: what.clone(),
-            is_refusal: checker == REFUSED,
+            is_refusal: checker == checker::THE_COMMAND,
         });
         self.print(format!(
             "FAILED: {checker}: {what}\n  replay with `{replay_command}`"

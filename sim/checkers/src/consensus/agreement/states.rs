@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::digests::FirstDigests;
+use crate::checker;
 use crate::consensus::raft::Finding;
 use crate::oracle::digest::{Hash, hex};
 use crate::wording::short;
@@ -85,7 +86,7 @@ impl States {
                 "the applied index of n{node} went back from {} to {index}",
                 before.index
             );
-            violations.push(("monotonic", message));
+            violations.push((checker::MONOTONIC, message));
         }
 
         let Some(state) = state else {
@@ -98,7 +99,7 @@ impl States {
                 first.node,
                 short(&hex(&first.digest))
             );
-            violations.push(("state machine safety", message));
+            violations.push((checker::STATE_MACHINE_SAFETY, message));
         }
         violations
     }
@@ -119,7 +120,7 @@ impl States {
                     short(&reported),
                     short(expected)
                 );
-                violations.push(("replay", message));
+                violations.push((checker::REPLAY, message));
             }
         }
         violations

@@ -13,6 +13,7 @@ use super::entry::{Action, Nonce};
 use super::model::Statement;
 use super::orders::Clearing;
 use super::parties::Parties;
+use crate::checker;
 use crate::oracle::subject::{Applied, EnvelopeResult, Subject};
 use crate::wording::{list, or_none};
 
@@ -47,10 +48,10 @@ impl Kind {
     /// The name of the checker that reports the violation.
     pub fn checker(self) -> &'static str {
         match self {
-            Kind::Result => "oracle",
-            Kind::Authority => "authority",
-            Kind::Once => "exactly once",
-            Kind::Certificate => "certificate soundness",
+            Kind::Result => checker::ORACLE,
+            Kind::Authority => checker::AUTHORITY,
+            Kind::Once => checker::EXACTLY_ONCE,
+            Kind::Certificate => checker::CERTIFICATE_SOUNDNESS,
         }
     }
 }

@@ -8,6 +8,7 @@ mod compaction;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::checker;
 use checkers::wal::DiskView;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
@@ -336,7 +337,9 @@ impl Operator {
                     "the certified seal of epoch {} is missing or has changed",
                     seal.epoch
                 );
-                return self.site.borrow_mut().violations.push(("durability", what));
+                let mut site = self.site.borrow_mut();
+                site.violations.push((checker::DURABILITY, what));
+                return;
             }
         }
     }
