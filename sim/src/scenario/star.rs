@@ -1,7 +1,7 @@
-//! Turns some generated cases into [stars](crate::faults::star).
+//! Turns some generated cases into [stars](crate::faults::plan::star).
 
 use super::RunSpec;
-use crate::faults::star;
+use crate::faults::plan::star;
 
 impl RunSpec {
     /// Gives the case the faults of a star, if its seed is one. The promise to a star needs honest nodes.

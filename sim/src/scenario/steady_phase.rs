@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use checkers::consensus::situation::MAX_SYNC_MS;
 
 use super::RunSpec;
-use crate::faults::{Fault, LineProperty, star, tunnel};
+use crate::faults::plan::{star, tunnel};
+use crate::faults::{Fault, LineProperty};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The length of the phase: the longest time limit of a promise, and time for restarts and orders that were

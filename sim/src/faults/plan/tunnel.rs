@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::Fault;
+use crate::faults::Fault;
 use crate::support::rng::Rng;
 
 /// The smallest cluster in which two nodes are a minority.

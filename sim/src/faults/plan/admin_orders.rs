@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
+use super::Plan;
 use super::class::{Bounds, Class};
-use super::{Fault, Plan};
-use crate::faults::Loss;
+use crate::faults::{Fault, Loss};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The minimum number of voters.

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{Fault, FileKind, Plan};
+use super::Plan;
+use crate::faults::{Fault, FileKind};
 use crate::support::rng::{PerMillion, Rng};
 
 const START_MS: u64 = 3_000;

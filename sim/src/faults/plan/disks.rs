@@ -1,7 +1,8 @@
 //! Generates hung disks, failed directory syncs and zeroed log ends.
 
 use super::class::Injection;
-use super::{Fault, FileKind, Plan, sites};
+use super::{Plan, sites};
+use crate::faults::{Fault, FileKind};
 use crate::support::rng::PerMillion;
 
 /// The time that each of these faults needs before the fault phase ends.

@@ -1,7 +1,8 @@
 //! Generates faults of a node that half works: it loses large packets, or its disk stays slow.
 
 use super::class::Injection;
-use super::{Fault, LineProperty, Plan, sites};
+use super::{Plan, sites};
+use crate::faults::{Fault, LineProperty};
 use crate::support::rng::PerMillion;
 
 /// The limits of a packet's size. A TLS handshake fits into both.

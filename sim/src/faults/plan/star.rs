@@ -2,8 +2,9 @@
 //!
 //! It replaces a seed's usual plan, because each heal of that plan would also end the star.
 
+use super::Plan;
 use super::class::Bounds;
-use super::{Fault, Plan};
+use crate::faults::Fault;
 use crate::support::rng::{PerMillion, Rng};
 
 /// With fewer nodes, a home can be elected, and the usual plans cover that.

@@ -3,9 +3,9 @@
 
 use std::ops::RangeInclusive;
 
+use super::Plan;
 use super::class::{Bounds, Class};
-use super::{Fault, LinkKind, Plan};
-use crate::faults::Loss;
+use crate::faults::{Fault, LinkKind, Loss};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The classes, each with the percentage of the seeds that have it.
