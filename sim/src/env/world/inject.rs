@@ -95,14 +95,7 @@ impl World {
             // Cancel a pending restart: the node stays down until it is started explicitly.
             self.shutting_down.remove(node);
         }
-        match fault {
-            Fault::Start(node) | Fault::Join(node) => self.start_process(*node)?,
-            // A node that is down gets the other build when it starts.
-            Fault::NewerBuild(node, _) if self.node(*node).is_some_and(|host| host.is_running()) => {
-                self.replace_process(*node)?;
-            }
-            other => self.apply(other),
-        }
+        self.apply(fault)?;
 
         // The fault may have run a node's code, and the next lines of the trace are the world's again.
         trace::enter(now, Origin::World);
@@ -136,7 +129,9 @@ impl World {
         true
     }
 
-    fn apply(&mut self, fault: &Fault) {
+    /// The match has no wildcard, so that a new fault doesn't compile until it has an effect.
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn apply(&mut self, fault: &Fault) -> io::Result<()> {
         match fault {
             // The network.
             Fault::Partition(side) => self.cut_off(fault, side),
@@ -195,6 +190,7 @@ impl World {
             Fault::CornerLeader(ms) => self.corner_leader(*ms),
 
             // Processes, clocks and keys.
+            Fault::Start(node) | Fault::Join(node) => self.start_process(*node)?,
             Fault::CrashAtChange => self.pending_change_crashes += 1,
             Fault::Crash { node, silent, loss } => {
                 if loss.is_some() && self.is_writing_batch(*node) {
@@ -203,15 +199,15 @@ impl World {
                 self.on(*node, |host| host.crash(*silent, *loss));
             }
             Fault::Pause(node, ms) => self.pause(*ms, |id| id == *node),
-            Fault::Restart(node) => {
-                let until = self.time.now_ms() + super::SHUTDOWN_TIMEOUT_MS;
-                self.on(*node, |host| host.ask_to_end());
-                self.shutting_down.entry(*node).or_insert(until);
-            }
-            // A node that is down computes wrongly once it starts.
+            Fault::Restart(node) => self.restart(*node),
             Fault::Wrong(node) if self.node(*node).is_some_and(|host| host.is_running()) => {
-                self.apply(&Fault::Restart(*node));
+                self.restart(*node);
             }
+            Fault::NewerBuild(node, _) if self.node(*node).is_some_and(|host| host.is_running()) => {
+                self.replace_process(*node)?;
+            }
+            // A node that is down computes wrongly, or gets the other build, once it starts.
+            Fault::Wrong(_) | Fault::NewerBuild(..) => {}
             Fault::SlowNode(node, true) => {
                 self.slow.insert(*node);
             }
@@ -230,7 +226,7 @@ impl World {
             Fault::HangDisk(node) => self.on(*node, |host| host.disk().set_hung(true)),
             Fault::ZeroLogEnd(node) => {
                 self.logs_to_zero.insert(*node);
-                self.apply(&Fault::Restart(*node));
+                self.restart(*node);
             }
             Fault::CrashAtFile(node) => self.on(*node, |host| host.disk().set_trap("log")),
             Fault::CrashAtFileKind(node, file) => {
@@ -271,9 +267,23 @@ impl World {
                 }
             }
 
-            // `inject` starts processes itself, and a client carries out the other admin operations.
-            _ => {}
+            // The admin's client carries these out, in `Admin::execute_orders`.
+            Fault::Promote(_)
+            | Fault::Remove(_)
+            | Fault::RemoveLeader
+            | Fault::Transfer(_)
+            | Fault::Snapshot(_) => {}
+
+            Fault::OnLeader(..) => unreachable!("`inject` resolves the leader first"),
         }
+        Ok(())
+    }
+
+    /// See [`Fault::Restart`].
+    fn restart(&mut self, node: u64) {
+        let until = self.time.now_ms() + super::SHUTDOWN_TIMEOUT_MS;
+        self.on(node, |host| host.ask_to_end());
+        self.shutting_down.entry(node).or_insert(until);
     }
 
     /// See [`Fault::IsolateLeader`].
