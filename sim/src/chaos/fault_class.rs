@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use crate::faults::{Fault, LineProperty};
+use crate::faults::{Fault, Mechanism};
 
 /// A class of faults, as named in `--faults`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,13 +40,17 @@ impl FaultClass {
 
     /// The class whose mechanism injects this fault in a scenario, if it needs a tool or a right.
     pub(super) fn needed_by(fault: &Fault) -> Option<FaultClass> {
-        match fault.effect() {
-            Fault::Line(_, LineProperty::PacketLoss, 1..) => Some(FaultClass::Netns),
-            Fault::Crash { loss: Some(_), .. } => Some(FaultClass::Powercut),
-            Fault::FailSync(_) | Fault::SlowDisk(_, true) | Fault::LateDisk(..) => Some(FaultClass::Fsync),
-            Fault::FullDisk(_, true) => Some(FaultClass::Fulldisk),
-            Fault::Clock(..) => Some(FaultClass::Clock),
-            _ => None,
+        match fault.effect().mechanism() {
+            Mechanism::PacketFilter => Some(FaultClass::Netns),
+            Mechanism::PowerCut => Some(FaultClass::Powercut),
+            Mechanism::Sync => Some(FaultClass::Fsync),
+            Mechanism::FullDisk => Some(FaultClass::Fulldisk),
+            Mechanism::Clock => Some(FaultClass::Clock),
+            Mechanism::Unsupported
+            | Mechanism::Ending
+            | Mechanism::Network
+            | Mechanism::Signal
+            | Mechanism::Admin => None,
         }
     }
 

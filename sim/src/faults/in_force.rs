@@ -19,16 +19,18 @@ struct Entry {
 pub(crate) struct InForce(Vec<Entry>);
 
 impl Fault {
-    /// Whether this sets a link, a line or the speed of a disk to one of several values.
-    fn is_setting(&self) -> bool {
-        matches!(
-            self,
-            Fault::Link(..)
-                | Fault::Line(..)
-                | Fault::SlowDisk(_, true)
-                | Fault::LateDisk(..)
-                | Fault::HangDisk(_)
-        )
+    /// Whether this ending step also ends overlapping faults of its kind. Clock jumps are cumulative, and
+    /// each partition ends independently.
+    pub(crate) fn ends_overlapping(&self) -> bool {
+        !matches!(self, Fault::Clock(..) | Fault::Ends(_))
+    }
+
+    /// Whether this step ends that fault.
+    pub(super) fn undoes(&self, fault: &Fault) -> bool {
+        match (self, fault.undone_by()) {
+            (Fault::Heal, Some(Fault::Ends(_))) | (Fault::Smooth, Some(Fault::Link(..))) => true,
+            (_, end) => end.as_ref() == Some(self),
+        }
     }
 
     /// Whether this overwrites an earlier setting. A disk can both hang and be slow.

@@ -1,12 +1,12 @@
-//! The kinds of fault, and how the trace words them. A [`Plan`] schedules faults, and [`syntax`] reads and
-//! writes them in scenario files.
+//! The kinds of fault, and how the trace words them. [`description`] has their properties, a [`Plan`]
+//! schedules them, and [`syntax`] reads and writes them in scenario files.
 //!
-//! - Nothing here injects a fault. The [world](crate::env::world) does that, and the [`timeline`] records it.
+//! Nothing here injects a fault. The [world](crate::env::world) does that, and the [`timeline`] records it.
 
 pub(crate) mod clock;
+mod description;
 pub mod duration;
 pub(crate) mod in_force;
-mod leader;
 mod line;
 mod links;
 pub(crate) mod moments;
@@ -19,10 +19,13 @@ pub mod timeline;
 use std::collections::BTreeSet;
 use std::fmt;
 
-pub(crate) use self::leader::LEADER;
+pub(crate) use self::description::Mechanism;
 pub use self::line::LineProperty;
 pub(crate) use self::line::scaled;
 pub use self::plan::{Plan, joiners};
+
+/// The node id that stands for the leader inside a [`Fault::OnLeader`].
+pub(crate) const LEADER: u64 = u64::MAX;
 
 /// What happens to a disk's unsynced changes in a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -219,29 +222,6 @@ impl FileKind {
 }
 
 impl Fault {
-    /// Returns the node that this fault may disable permanently.
-    pub fn risks(&self) -> Option<u64> {
-        match self.effect() {
-            Fault::Rot(node)
-            | Fault::Latent(node)
-            | Fault::Misdirect(node)
-            | Fault::EmptyDisk(node)
-            | Fault::WrongDisk(node, _)
-            | Fault::LoseFile(node, _)
-            | Fault::ShortenFile(node, _)
-            | Fault::ZeroLogEnd(node)
-            | Fault::DamageArchive(node) => Some(*node),
-            _ => None,
-        }
-    }
-
-    /// Returns the node whose synced data this fault destroys beyond repair, unless that is a leader that
-    /// isn't known yet.
-    pub(crate) fn damages(&self) -> Option<u64> {
-        let is_repairable = matches!(self.effect(), Fault::DamageArchive(_));
-        self.risks().filter(|node| *node != LEADER && !is_repairable)
-    }
-
     /// A crash that resets the node's connections. `loss` decides what happens to unsynced writes.
     pub fn crash(node: u64, loss: impl Into<Option<Loss>>) -> Fault {
         Fault::Crash {
@@ -260,31 +240,9 @@ impl Fault {
         }
     }
 
-    /// Whether this is a partition that lasts until it is ended or healed. Excludes [`Fault::IsolateLeader`],
-    /// whose target is unknown until it is injected.
-    pub fn cuts(&self) -> bool {
-        let is_partition = matches!(self.undone_by(), Some(Fault::Ends(_)));
-        is_partition && *self != Fault::IsolateLeader
-    }
-
     /// Returns the step that ends this partition.
     pub fn ends(self) -> Fault {
         Fault::Ends(Box::new(self))
-    }
-
-    /// Whether this is an admin operation, which is sent to the cluster as a request. All other steps are
-    /// injected directly.
-    pub fn is_order(&self) -> bool {
-        matches!(
-            self.effect(),
-            Fault::Join(_)
-                | Fault::Promote(_)
-                | Fault::Remove(_)
-                | Fault::RemoveLeader
-                | Fault::RotateKey(_)
-                | Fault::Transfer(_)
-                | Fault::Snapshot(_)
-        )
     }
 }
 

@@ -5,8 +5,9 @@ use std::ops::Range;
 
 use checkers::wording::{list, nodes};
 
+use super::Fault;
+use super::description::End;
 use super::timeline::{Event, EventKind, Timeline};
-use super::{BLINK_MS, Fault, LineProperty, LinkKind, STRAND_HEALS_MS};
 use crate::support::trace::Origin;
 
 /// Faults that began and ended together.
@@ -31,34 +32,6 @@ impl Span {
 }
 
 impl Fault {
-    /// Whether this step only ends an earlier fault.
-    pub(crate) fn is_ending(&self) -> bool {
-        matches!(
-            self,
-            Fault::Heal
-                | Fault::Smooth
-                | Fault::Ends(_)
-                | Fault::Start(_)
-                | Fault::SlowDisk(_, false)
-                | Fault::FullDisk(_, false)
-                | Fault::SlowNode(_, false)
-                | Fault::NewerBuild(_, false)
-                | Fault::Link(.., LinkKind::Good)
-                | Fault::Line(.., 0)
-        )
-    }
-
-    /// How long the last effect of a fault with a built-in duration lasts.
-    fn lasts_in_all(&self) -> Option<u64> {
-        let longer_ms = match self {
-            Fault::Reset(..) | Fault::Lose(..) => return Some(0),
-            Fault::BlinkLeader(_) => BLINK_MS,
-            Fault::StrandLeader(_) => STRAND_HEALS_MS,
-            _ => 0,
-        };
-        Some(self.lasts()?.saturating_add(longer_ms))
-    }
-
     /// Whether this has no further effect while an equal fault is in force.
     fn is_idempotent(&self) -> bool {
         self.undone_by().is_some() && !matches!(self, Fault::Clock(..) | Fault::IsolateLeader)
@@ -153,24 +126,8 @@ impl Timeline {
     /// When the last fault ended that could keep a node from following the others, apart from its being down.
     /// 0 if there was none.
     pub(crate) fn hindered_until_ms(&self, node: u64) -> u64 {
-        let hinders = |fault: &Fault| match fault {
-            Fault::Ring | Fault::Shatter | Fault::Bridge(_) | Fault::HangLeader(_) | Fault::TunnelMtu(..) => {
-                true
-            }
-            // A node works over a long, lossy or narrow line. These often last for the whole run, and no
-            // deadline could then be missed.
-            Fault::Line(
-                _,
-                LineProperty::RoundTrip | LineProperty::PacketLoss | LineProperty::Bandwidth,
-                _,
-            )
-            | Fault::Link(.., LinkKind::Slow | LinkKind::Delayed(_) | LinkKind::Lossy)
-            | Fault::Clock(..)
-            | Fault::Refuse(..) => false,
-            _ => fault.undone_by().is_some() && fault.nodes().contains(&node),
-        };
         let periods = self.periods();
-        let named = periods.iter().filter(|(_, fault)| hinders(fault));
+        let named = periods.iter().filter(|(_, fault)| fault.hinders(node));
 
         // These also cover the faults that name other nodes, or none.
         let observed = self.of(node).filter_map(|event| match event.what {
@@ -210,20 +167,9 @@ fn mutual_refusals_until_ms(periods: &[(Range<u64>, &Fault)], node: u64) -> Opti
 
 /// Whether an event ends an earlier fault.
 fn ends(event: &Event, fault: &Fault) -> bool {
-    match (fault, &event.what) {
-        (
-            Fault::Restart(node)
-            | Fault::FailSync(node)
-            | Fault::FailFileSync(node)
-            | Fault::FailDirSync(node, _)
-            | Fault::ZeroLogEnd(node)
-            | Fault::CrashAtFile(node)
-            | Fault::CrashAtFileKind(node, _),
-            what,
-        ) => *what == EventKind::Up && event.who == Origin::Node(*node),
-        (Fault::CornerLeader(_) | Fault::StrandLeader(_) | Fault::UndiallableLeader(_), what) => {
-            matches!(what, EventKind::Fault(Fault::Heal))
-        }
+    match (fault.how_it_ends(), &event.what) {
+        (End::NextStart(node), what) => *what == EventKind::Up && event.who == Origin::Node(node),
+        (End::HealedOrAfter { .. }, what) => matches!(what, EventKind::Fault(Fault::Heal)),
         (_, EventKind::Fault(step)) => step.undoes(fault) || step.replaces(fault),
         _ => false,
     }
@@ -232,6 +178,7 @@ fn ends(event: &Event, fault: &Fault) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::{LineProperty, LinkKind};
 
     #[test]
     fn only_a_fault_that_keeps_a_node_from_following_postpones_its_deadline() {

@@ -69,11 +69,12 @@ impl DiskFaults {
                 self.count("syncs that should fail", 1);
                 Some(Strace::fail(&self.layout, node, pid).await?)
             }
-            _ => {
+            Fault::FullDisk(..) => {
                 disks::fill(&self.layout, node)?;
                 self.lacks_space_until_ms.insert(node, u64::MAX);
                 None
             }
+            _ => unreachable!("`{}` has a disk's mechanism, but no arm here", fault.name()),
         };
 
         self.active.insert(

@@ -69,7 +69,11 @@ impl Links {
             }
             Fault::Line(node, property, value) => self.set_line(node, property, value).await?,
             _ if step.is_ending() => return Ok(Effect::Needless),
-            _ => return self.cut(step, step).await,
+            _ if step.cuts() => return self.cut(step, step).await,
+            _ => unreachable!(
+                "`{}` has a mechanism, but no arm here or in `Processes::apply`",
+                step.name()
+            ),
         }
         Ok(Effect::Injected)
     }

@@ -7,7 +7,7 @@ use checkers::wording::list;
 use ledger::state::rules_version::NEWEST;
 
 use crate::faults::duration::duration;
-use crate::faults::{Fault, LineProperty, LinkKind, Loss};
+use crate::faults::{Fault, LineProperty, Loss, Mechanism};
 use crate::scenario::{Expect, RunSpec};
 use crate::support::program;
 
@@ -37,17 +37,14 @@ pub(in crate::chaos) fn check(case: &RunSpec) -> Result<(), String> {
 
 /// Whether this is a fault of a node's disk.
 pub(super) fn is_of_disk(fault: &Fault) -> bool {
-    matches!(
-        fault,
-        Fault::SlowDisk(_, true) | Fault::LateDisk(..) | Fault::FailSync(_) | Fault::FullDisk(_, true)
-    )
+    matches!(fault.mechanism(), Mechanism::Sync | Mechanism::FullDisk)
 }
 
 /// Whether two faults can't be in force together. strace needs a running process, and an exit must have one
 /// known cause.
 pub(super) fn conflict(a: &Fault, b: &Fault) -> bool {
     let is_of_node = |fault: &Fault| {
-        is_of_disk(fault) || matches!(fault, Fault::Crash { .. } | Fault::Pause(..) | Fault::Restart(_))
+        is_of_disk(fault) || matches!(fault.mechanism(), Mechanism::Signal | Mechanism::PowerCut)
     };
     let have_same_end = a.undone_by().is_some() && a.undone_by() == b.undone_by();
 
@@ -112,12 +109,7 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
         .filter(|service| !matches!(*service, "bills" | "events"));
     found.extend(services.map(|service| format!("the service `{service}`")));
 
-    // An ending step does nothing without its fault.
-    let faults = case
-        .steps
-        .iter()
-        .map(|(_, fault)| fault.effect())
-        .filter(|fault| !fault.is_ending() || **fault == Fault::Smooth);
+    let faults = case.steps.iter().map(|(_, fault)| fault.effect());
     found.extend(faults.filter_map(unsupported_fault));
 
     for expect in &case.expect {
@@ -141,31 +133,32 @@ fn unsupported_fault(fault: &Fault) -> Option<String> {
         Fault::Clock(_, ms) if ms.unsigned_abs() > MAX_JUMP_MS => {
             Some("a `clock-jump` by over ten years".to_owned())
         }
-        Fault::Partition(_)
-        | Fault::Cut(..)
-        | Fault::OneWay(..)
-        | Fault::Ring
-        | Fault::Bridge(_)
-        | Fault::Shatter
-        | Fault::IsolateLeader
-        | Fault::Reset(..)
-        | Fault::Refuse(..)
-        | Fault::Link(.., LinkKind::Slow | LinkKind::Delayed(_))
-        | Fault::Line(_, LineProperty::RoundTrip | LineProperty::PacketLoss | LineProperty::Bandwidth, _)
-        | Fault::Crash { loss: None, .. }
-        | Fault::Crash { silent: true, .. }
-        | Fault::Pause(..)
-        | Fault::Restart(_)
-        | Fault::Clock(..)
-        | Fault::Transfer(_) => None,
-        _ if is_of_disk(fault) => None,
-        _ => Some(format!("the fault `{}`", fault.name())),
+        _ if fault.mechanism() == Mechanism::Unsupported => Some(format!("the fault `{}`", fault.name())),
+        _ => None,
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::syntax::tests::examples;
+
+    #[test]
+    fn the_error_lists_exactly_the_faults_that_have_a_mechanism() {
+        let mut supported = BTreeSet::new();
+        for (name, fault) in examples() {
+            if !matches!(fault.mechanism(), Mechanism::Unsupported | Mechanism::Ending) {
+                supported.insert(name);
+            }
+        }
+
+        let listed = FAULTS.replace(" and ", ", ");
+        assert_eq!(
+            BTreeSet::from_iter(listed.split(", ")),
+            supported,
+            "update `FAULTS`"
+        );
+    }
 
     #[test]
     fn a_disk_fault_may_overlap_only_its_own_kind_on_its_node() {

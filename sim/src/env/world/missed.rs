@@ -35,24 +35,13 @@ impl World {
     /// Call this just before a fault is applied. Records it if it has no target, and tracks it if it takes
     /// effect only later.
     pub(super) fn track(&mut self, fault: &Fault) {
-        let needs_leader = matches!(
-            fault,
-            Fault::IsolateLeader
-                | Fault::UndiallableLeader(_)
-                | Fault::BlinkLeader(_)
-                | Fault::HangLeader(_)
-                | Fault::StallFollowers(_)
-                | Fault::RestartFollower(_)
-                | Fault::StrandLeader(_)
-                | Fault::CornerLeader(_)
-        );
         let running = self.nodes.iter().filter(|host| host.is_running()).count();
         let has_data = |host: &Host| {
             let files = host.disk().files();
             files.iter().any(|(path, len)| path.contains('/') && *len > 0)
         };
         match fault {
-            _ if needs_leader && (self.leader)().is_none() => self.miss(fault, "there was no leader"),
+            _ if fault.needs_leader() && (self.leader)().is_none() => self.miss(fault, "there was no leader"),
             Fault::CornerLeader(_) if running < 4 => self.miss(fault, "it needs four running nodes"),
             Fault::Ring if self.nodes.len() < 4 => {
                 self.miss(fault, "a ring of fewer than four nodes has all links")

@@ -3,6 +3,8 @@
 mod break_words;
 mod node_id;
 mod step;
+#[cfg(test)]
+pub(crate) mod tests;
 
 use std::fmt::Write as _;
 
@@ -49,7 +51,7 @@ enum Arguments {
 }
 
 /// Every fault name and its arguments, except the `end-` forms.
-static NAMES: [(&str, Arguments); 68] = [
+static NAMES: &[(&str, Arguments)] = &[
     ("partition", Side),
     ("one-way", Direction(Fault::OneWay)),
     ("isolate-leader", NoFields(Fault::IsolateLeader)),
@@ -160,9 +162,9 @@ impl Arguments {
         }
     }
 
-    /// Whether some values of these fields give this fault.
-    fn can_build(&self, fault: &Fault) -> bool {
-        match (self, &fault.nodes()[..]) {
+    /// Whether some values of these fields give this fault, which names these `nodes`.
+    fn can_build(&self, fault: &Fault, nodes: &[u64]) -> bool {
+        match (self, nodes) {
             (NoFields(known), _) => known == fault,
             (Time(build), _) => fault.lasts().is_some_and(|ms| build(ms) == *fault),
             (Node(build) | Nodes(build), [node]) => build(*node) == *fault,
@@ -192,41 +194,12 @@ impl Arguments {
 impl Fault {
     /// The fault's name in scenario files.
     pub fn name(&self) -> &'static str {
+        let fault = self.effect();
+        let nodes = fault.nodes();
+
         // `Fault::Ends` has no entry and counts as a heal.
-        let known = NAMES.iter().find(|(_, takes)| takes.can_build(self.effect()));
+        let known = NAMES.iter().find(|(_, takes)| takes.can_build(fault, &nodes));
         known.map_or("heal", |(name, _)| name)
-    }
-
-    /// The nodes that the fault names.
-    pub fn nodes(&self) -> Vec<u64> {
-        match self {
-            Fault::Partition(side) | Fault::TunnelMtu(side, _) => side.iter().copied().collect(),
-            Fault::Ends(cut) => cut.nodes(),
-            Fault::OneWay(a, b)
-            | Fault::Refuse(a, b)
-            | Fault::Link(a, b, _)
-            | Fault::Cut(a, b)
-            | Fault::Reset(a, b)
-            | Fault::Lose(a, b)
-            | Fault::WrongDisk(a, b) => vec![*a, *b],
-            Fault::OnLeader(fault, _) => fault.nodes().into_iter().filter(|node| *node != LEADER).collect(),
-            other => other.clone().node_mut().map(|node| *node).into_iter().collect(),
-        }
-    }
-
-    /// The duration in milliseconds, for faults that have one built in.
-    pub(super) fn lasts(&self) -> Option<u64> {
-        match self {
-            Fault::BlinkLeader(ms)
-            | Fault::HangLeader(ms)
-            | Fault::StallFollowers(ms)
-            | Fault::RestartFollower(ms)
-            | Fault::StrandLeader(ms)
-            | Fault::CornerLeader(ms)
-            | Fault::UndiallableLeader(ms)
-            | Fault::Pause(_, ms) => Some(*ms),
-            _ => None,
-        }
     }
 
     /// Formats the fault as a step of a scenario file, without the `[[fault]]` header.
@@ -247,13 +220,13 @@ impl Fault {
             let _ = writeln!(out, "{field} = {value}");
         };
 
-        match (self, &self.nodes()[..]) {
-            (Fault::Partition(_) | Fault::TunnelMtu(..), side) => add("nodes", &format!("{side:?}")),
-            (Fault::OneWay(..) | Fault::Refuse(..) | Fault::Link(..), [from, to]) => {
+        match &self.nodes()[..] {
+            side if self.names_side() => add("nodes", &format!("{side:?}")),
+            [from, to] if self.names_direction() => {
                 add("from", from);
                 add("to", to);
             }
-            (_, nodes) => {
+            nodes => {
                 for (field, node) in ["node", "other"].iter().zip(nodes) {
                     add(field, node);
                 }
@@ -284,52 +257,6 @@ impl Fault {
                 Some(("by", format!("{sign}{}", duration(ms.unsigned_abs()))))
             }
             Fault::Crash { loss: Some(loss), .. } => Some(("loses", format!("{loss:?}").to_lowercase())),
-            _ => None,
-        }
-    }
-
-    /// Whether this ending step also ends overlapping faults of its kind. Clock jumps are cumulative, and
-    /// each partition ends independently.
-    pub(crate) fn ends_overlapping(&self) -> bool {
-        !matches!(self, Fault::Clock(..) | Fault::Ends(_))
-    }
-
-    /// Whether this step ends that fault.
-    pub(super) fn undoes(&self, fault: &Fault) -> bool {
-        match (self, fault.undone_by()) {
-            (Fault::Heal, Some(Fault::Ends(_))) | (Fault::Smooth, Some(Fault::Link(..))) => true,
-            (_, end) => end.as_ref() == Some(self),
-        }
-    }
-
-    /// Returns the step that undoes this fault, if there is one.
-    pub fn undone_by(&self) -> Option<Fault> {
-        match self {
-            Fault::Partition(_)
-            | Fault::OneWay(..)
-            | Fault::IsolateLeader
-            | Fault::Cut(..)
-            | Fault::Ring
-            | Fault::Shatter
-            | Fault::Undiallable(_)
-            | Fault::NoCallBacks(_)
-            | Fault::Refuse(..)
-            | Fault::TunnelMtu(..)
-            | Fault::Bridge(_) => Some(self.clone().ends()),
-            Fault::Link(from, to, _) => Some(Fault::Link(*from, *to, LinkKind::Good)),
-            Fault::Line(node, property, _) => Some(Fault::Line(*node, *property, 0)),
-            Fault::LoseFile(node, _)
-            | Fault::ShortenFile(node, _)
-            | Fault::Crash { node, .. }
-            | Fault::EmptyDisk(node)
-            | Fault::WrongDisk(node, _) => Some(Fault::Start(*node)),
-            Fault::SlowNode(node, true) => Some(Fault::SlowNode(*node, false)),
-            Fault::SlowDisk(node, true) | Fault::LateDisk(node, _) | Fault::HangDisk(node) => {
-                Some(Fault::SlowDisk(*node, false))
-            }
-            Fault::FullDisk(node, true) => Some(Fault::FullDisk(*node, false)),
-            Fault::Clock(node, ms) => Some(Fault::Clock(*node, -ms)),
-            Fault::NewerBuild(node, true) => Some(Fault::NewerBuild(*node, false)),
             _ => None,
         }
     }

@@ -123,13 +123,8 @@ impl Step {
             Fault::Wrong(_) => Err(format!(
                 "`{name}` needs a node id, because the checkers must know the node in advance; use `transfer` to make it the leader"
             )),
-            Fault::Ends(_)
-            | Fault::Start(_)
-            | Fault::Link(.., LinkKind::Good)
-            | Fault::SlowNode(_, false)
-            | Fault::SlowDisk(_, false)
-            | Fault::FullDisk(_, false)
-            | Fault::NewerBuild(_, false) => Err(format!(
+            // Unlike the other ending steps, a line's default value is accepted for the leader.
+            _ if fault.is_ending() && !matches!(fault, Fault::Line(..)) => Err(format!(
                 "`{name}` can't name the leader, which may have changed since the fault; give that fault a `for` instead"
             )),
             fault => Ok(Fault::OnLeader(Box::new(fault), lasts_ms)),
@@ -581,7 +576,11 @@ mod tests {
                 assert_eq!(step(&text), Ok(vec![(at, fault)]), "{text}");
             }
         }
-        assert_eq!(kinds, crate::faults::syntax::generated_names().collect());
+        assert_eq!(
+            kinds,
+            crate::faults::syntax::generated_names().collect(),
+            "`generated_names` must leave out exactly the faults that no seed draws"
+        );
     }
 
     #[test]

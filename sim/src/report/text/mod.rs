@@ -333,7 +333,7 @@ fn request_summary(events: &[Event]) -> String {
 /// Returns a short label for a fault in the HTML timeline.
 pub(crate) fn label(fault: &Fault) -> String {
     let separator = match fault {
-        Fault::OneWay(..) | Fault::Refuse(..) | Fault::Link(..) => "→",
+        _ if fault.names_direction() => "→",
         Fault::Cut(..) => "–",
         _ => " ",
     };
