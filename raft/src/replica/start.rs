@@ -22,6 +22,7 @@ use super::lease_gate::LeaseGate;
 use super::{Inner, Replica, admission, fault_of, leader_log, supervisor};
 use crate::applier::Applier;
 use crate::attachments::Attachments;
+use crate::checkpoint::{Forger, SnapshotVerifier};
 use crate::config::Config;
 use crate::disk::{Disk, DiskLock, rewrite_marked};
 use crate::disk_pins::DiskPins;
@@ -117,182 +118,229 @@ impl Replica {
     ) -> BoxFuture<'static, Result<Replica, StartError>> {
         Box::pin(async move {
             let mut openraft_config = config.to_openraft().map_err(StartError::Config)?;
-            let lock = lock_directory(&*disk).await?;
-            let seeds = SeededSpawner::new(config.seed, faults.clone());
-            let log = open_log(&config, &disk, &seeds, &faults)
-                .await
-                .map_err(disk_fault)?;
-
-            // A copy that also lacks a file is treated as a copy, so that a cluster can be restored from it.
-            let loss = manifest::check(&*disk).await.map_err(disk_fault)?;
-            let is_incomplete = loss.is_some();
-            let is_copy = quarantine.is_some();
-            let loss = if is_copy { None } else { loss };
-            let is_quarantined = is_incomplete || is_copy;
-            let stage = if is_quarantined {
-                Stage::Isolated
-            } else {
-                Stage::Trusted
-            };
+            let storage = Storage::open(&config, disk, machine, quarantine.is_some(), &faults).await?;
 
             // Disable elections after a data loss. The quarantine only blocks vote requests, and a sole voter
             // wins without sending any.
-            openraft_config.enable_elect = loss.is_none();
+            openraft_config.enable_elect = storage.condition.loss.is_none();
 
-            let pins = DiskPins::open(Arc::clone(&disk), faults.clone())
-                .await
-                .map_err(disk_fault)?;
-
-            // Find the newest snapshot, and check that it fits the log.
-            let attachments = machine
-                .attachments()
-                .unwrap_or_else(|| Attachments::new(Arc::clone(&disk)));
-            rewrite_marked(&*disk, snapshot::DIR).await.map_err(disk_fault)?;
-            let (store, newest) = SnapshotStore::open(
-                Arc::clone(&disk),
-                attachments.clone(),
-                config.cluster_id,
-                config.node_id,
-            )
-            .await
-            .map_err(disk_fault)?;
-            log.check_snapshot(newest.as_ref().and_then(|(meta, _)| meta.last_log_id))
-                .map_err(disk_fault)?;
-            let started_empty = newest.is_none() && log.is_empty() && !is_incomplete;
-
-            // Restore the state machine from that snapshot.
-            let verifier = machine.verifier();
-            let forger = machine.forger();
-            let applier = Applier::open(
-                machine,
-                log.clone(),
-                store.clone(),
-                newest,
-                &config.snapshots,
-                config.log.max_batch_bytes,
-                faults.clone(),
-            )
-            .await?;
-            let applied = applier.progress();
-
-            let listener = network
-                .listen(&config.listen)
-                .await
-                .map_err(|source| StartError::Listen {
-                    addr: config.listen.clone(),
-                    source,
-                })?;
-            let listen = listener.local_addr();
-
-            let context = Arc::new(Context {
-                config: config.clone(),
-                identity: *log.identity(),
-                network,
-                tls: tls.clone(),
-                pre_voted: PreVoteConnections::default(),
-                seeds: seeds.clone(),
-                pins,
-                reachability: Reachability::default(),
-                last_heard: LastHeard::default(),
-                pacing: Pacing::default(),
-                election_cause: ElectionCause::default(),
-                append_failures: AppendFailures::default(),
-                addresses: Addresses::new(config.addresses.clone()),
-                last_dials: LastDials::default(),
-                call_backs: CallBacks::default(),
-                rejections: Rejections::default(),
-                taps: Taps::new(log.identity().node),
-                label_call: service.call_labeller(),
-                stage: stage.into(),
-                loss,
-                confirmed_leader: None.into(),
-                withheld: watch::Sender::new(false),
-                sending: watch::Sender::new(Vec::new()),
-                floor: AtomicU64::new(0),
-                disk_hung: AtomicBool::new(false),
-                attachments,
-                verifier,
-                forger,
-                faults: faults.clone(),
-            });
+            let listener = listen(&*network, &config.listen).await?;
+            let context = new_context(&config, &storage, network, tls, &*service, &faults);
 
             // Start the repair task before the log is replayed, because the replay may need a damaged
             // attachment.
-            let members = applier.clone();
-            seeds.spawn(transport::repair_attachments(Arc::clone(&context), move || {
-                members.members()
-            }));
+            let applier = storage.applier.clone();
+            let repair = transport::repair_attachments(Arc::clone(&context), move || applier.members());
+            storage.seeds.spawn(repair);
 
             let (status_tx, status) = watch::channel(Status {
                 id: config.node_id,
                 ..Status::default()
             });
-            let raft = start_openraft(openraft_config, &context, &log, &applier, &status).await?;
+            let raft = start_openraft(openraft_config, &context, &storage, &status).await?;
 
             // Nothing fails or waits from here on.
-            let server = serve_peers(listener, &context, &raft, &log, &applier, store, service);
-            let check_quorum = CheckQuorum::watch(&seeds, raft.clone(), config.timing.election_max);
-            let barrier = Barrier::start(&seeds, raft.clone(), check_quorum.clone(), config.timing.read);
-            let lease_gate = LeaseGate::new(raft.clone(), config.timing.election_max, config.timing.append);
-            supervisor::trigger_snapshots(&seeds, raft.clone(), applier.clone());
-
-            let status_tx = Arc::new(status_tx);
-            supervisor::mirror_status(
-                &seeds,
-                &raft,
-                applied.clone(),
-                Arc::clone(&status_tx),
-                faults.clone(),
-            );
-
-            // These tasks follow the status.
-            let purge = supervisor::Purge::new(raft.clone());
-            supervisor::purge_behind_snapshots(
-                &seeds,
-                purge.clone(),
-                log.clone(),
-                status.clone(),
-                Arc::clone(&context),
-                &config.snapshots,
-            );
-            seeds.spawn(leader_log::run(Arc::clone(&context), status.clone()));
-            contact_members(&context, server, tls, &status);
-            if is_quarantined {
-                let waiting =
-                    transport::quarantine(Arc::clone(&context), raft.clone(), status.clone(), quarantine);
-                let raft = raft.clone();
-                let log = log.clone();
-                let faults = faults.clone();
-                seeds.spawn(async move {
-                    let incomplete_disk = is_incomplete.then_some(&*disk);
-                    if let Err(error) = admission::rejoin(waiting, &raft, &log, incomplete_disk).await {
-                        faults.disk(&error);
-                    }
-                });
-            }
-            supervisor::forget_removed(&seeds, Arc::clone(&context), status.clone(), faults.clone());
-
-            let supervisor =
-                supervisor::start(raft.clone(), seeds.clone(), log, status_tx, faults.clone(), lock);
-            Ok(Replica(Arc::new(Inner {
-                caller: CallClient::new(Arc::clone(&context)),
+            let replayed = Replayed {
+                storage,
                 context,
-                config,
                 raft,
-                applier,
-                purge,
-                seeds,
-                barrier,
-                check_quorum,
-                lease_gate,
+                status_tx,
                 status,
-                faults,
-                applied,
-                supervisor,
-                listen,
-                started_empty,
-            })))
+            };
+            Ok(replayed.spawn_tasks(listener, service, quarantine))
         })
+    }
+}
+
+/// What a replica has opened on its disk. A start that fails drops the fields in this order, which is the
+/// reverse of their opening, so that the directory stays locked until the rest is closed.
+struct Storage {
+    /// Whether the disk had no snapshot and no entry, and had lost no file.
+    started_empty: bool,
+    applied: watch::Receiver<Option<u64>>,
+    applier: Applier,
+    forger: Option<Arc<dyn Forger>>,
+    verifier: Option<Arc<dyn SnapshotVerifier>>,
+    snapshots: SnapshotStore,
+    pins: DiskPins,
+    condition: DiskCondition,
+    log: LogStore,
+    seeds: SeededSpawner,
+    lock: DiskLock,
+    disk: Arc<dyn Disk>,
+}
+
+impl Storage {
+    /// Locks the directory, recovers the log, and restores the state machine from the newest snapshot.
+    async fn open(
+        config: &Config,
+        disk: Arc<dyn Disk>,
+        machine: Box<dyn StateMachine>,
+        is_copy: bool,
+        faults: &FatalReporter,
+    ) -> Result<Storage, StartError> {
+        let lock = lock_directory(&*disk).await?;
+        let seeds = SeededSpawner::new(config.seed, faults.clone());
+        let log = open_log(config, &disk, &seeds, faults)
+            .await
+            .map_err(disk_fault)?;
+        let condition = DiskCondition::check(&*disk, is_copy).await.map_err(disk_fault)?;
+        let pins = DiskPins::open(Arc::clone(&disk), faults.clone())
+            .await
+            .map_err(disk_fault)?;
+
+        // Find the newest snapshot, and check that it fits the log.
+        let attachments = machine
+            .attachments()
+            .unwrap_or_else(|| Attachments::new(Arc::clone(&disk)));
+        rewrite_marked(&*disk, snapshot::DIR).await.map_err(disk_fault)?;
+        let (snapshots, newest) =
+            SnapshotStore::open(Arc::clone(&disk), attachments, config.cluster_id, config.node_id)
+                .await
+                .map_err(disk_fault)?;
+        log.check_snapshot(newest.as_ref().and_then(|(meta, _)| meta.last_log_id))
+            .map_err(disk_fault)?;
+        let started_empty = newest.is_none() && log.is_empty() && !condition.is_incomplete;
+
+        // Restore the state machine from that snapshot.
+        let verifier = machine.verifier();
+        let forger = machine.forger();
+        let applier = Applier::open(
+            machine,
+            log.clone(),
+            snapshots.clone(),
+            newest,
+            &config.snapshots,
+            config.log.max_batch_bytes,
+            faults.clone(),
+        )
+        .await?;
+
+        Ok(Storage {
+            started_empty,
+            applied: applier.progress(),
+            applier,
+            forger,
+            verifier,
+            snapshots,
+            pins,
+            condition,
+            log,
+            seeds,
+            lock,
+            disk,
+        })
+    }
+}
+
+/// Whether a disk may have forgotten votes or entries.
+struct DiskCondition {
+    is_copy: bool,
+    /// Whether a required file is missing, now or since an earlier start.
+    is_incomplete: bool,
+    /// Why the disk is incomplete, unless it is a copy.
+    loss: Option<String>,
+}
+
+impl DiskCondition {
+    async fn check(disk: &dyn Disk, is_copy: bool) -> io::Result<DiskCondition> {
+        let loss = manifest::check(disk).await?;
+
+        // A copy that also lacks a file is treated as a copy, so that a cluster can be restored from it.
+        Ok(DiskCondition {
+            is_copy,
+            is_incomplete: loss.is_some(),
+            loss: if is_copy { None } else { loss },
+        })
+    }
+
+    fn needs_quarantine(&self) -> bool {
+        self.is_incomplete || self.is_copy
+    }
+}
+
+/// A replica that has replayed its log, and serves no peer yet.
+struct Replayed {
+    storage: Storage,
+    context: Arc<Context>,
+    raft: Raft<TypeConfig, Applier>,
+    status_tx: watch::Sender<Status>,
+    status: watch::Receiver<Status>,
+}
+
+impl Replayed {
+    /// Spawns the remaining background tasks, and returns the running replica.
+    fn spawn_tasks(
+        self,
+        listener: Box<dyn Listener>,
+        service: Arc<dyn Service>,
+        quarantine: Option<Quarantine>,
+    ) -> Replica {
+        let Replayed {
+            storage,
+            context,
+            raft,
+            status_tx,
+            status,
+        } = self;
+        let config = context.config.clone();
+        let faults = context.faults.clone();
+        let seeds = &storage.seeds;
+        let listen_addr = listener.local_addr();
+
+        let server = serve_peers(listener, &context, &raft, &storage, service);
+        let check_quorum = CheckQuorum::watch(seeds, raft.clone(), config.timing.election_max);
+        let barrier = Barrier::start(seeds, raft.clone(), check_quorum.clone(), config.timing.read);
+        let lease_gate = LeaseGate::new(raft.clone(), config.timing.election_max, config.timing.append);
+        supervisor::trigger_snapshots(seeds, raft.clone(), storage.applier.clone());
+
+        let status_tx = Arc::new(status_tx);
+        let applied = storage.applied.clone();
+        supervisor::mirror_status(seeds, &raft, applied, Arc::clone(&status_tx), faults.clone());
+
+        // These tasks follow the status.
+        let purge = supervisor::Purge::new(raft.clone());
+        supervisor::purge_behind_snapshots(
+            seeds,
+            purge.clone(),
+            storage.log.clone(),
+            status.clone(),
+            Arc::clone(&context),
+            &config.snapshots,
+        );
+        seeds.spawn(leader_log::run(Arc::clone(&context), status.clone()));
+        contact_members(&context, server, &status);
+        if storage.condition.needs_quarantine() {
+            rejoin_after_quarantine(quarantine, &context, &raft, &storage, &status);
+        }
+        supervisor::forget_removed(seeds, Arc::clone(&context), status.clone(), faults.clone());
+
+        let supervisor = supervisor::start(
+            raft.clone(),
+            seeds.clone(),
+            storage.log,
+            status_tx,
+            faults.clone(),
+            storage.lock,
+        );
+        Replica(Arc::new(Inner {
+            caller: CallClient::new(Arc::clone(&context)),
+            context,
+            config,
+            raft,
+            applier: storage.applier,
+            purge,
+            seeds: storage.seeds,
+            barrier,
+            check_quorum,
+            lease_gate,
+            status,
+            faults,
+            applied: storage.applied,
+            supervisor,
+            listen: listen_addr,
+            started_empty: storage.started_empty,
+        }))
     }
 }
 
@@ -330,25 +378,80 @@ async fn open_log(
     .await
 }
 
+async fn listen(network: &dyn Network, addr: &str) -> Result<Box<dyn Listener>, StartError> {
+    network.listen(addr).await.map_err(|source| StartError::Listen {
+        addr: addr.to_owned(),
+        source,
+    })
+}
+
+/// Creates the state that all connections to peers share.
+fn new_context(
+    config: &Config,
+    storage: &Storage,
+    network: Arc<dyn Network>,
+    tls: Option<PeerTls>,
+    service: &dyn Service,
+    faults: &FatalReporter,
+) -> Arc<Context> {
+    let identity = *storage.log.identity();
+    let stage = if storage.condition.needs_quarantine() {
+        Stage::Isolated
+    } else {
+        Stage::Trusted
+    };
+
+    Arc::new(Context {
+        config: config.clone(),
+        identity,
+        network,
+        tls,
+        pre_voted: PreVoteConnections::default(),
+        seeds: storage.seeds.clone(),
+        pins: storage.pins.clone(),
+        reachability: Reachability::default(),
+        last_heard: LastHeard::default(),
+        pacing: Pacing::default(),
+        election_cause: ElectionCause::default(),
+        append_failures: AppendFailures::default(),
+        addresses: Addresses::new(config.addresses.clone()),
+        last_dials: LastDials::default(),
+        call_backs: CallBacks::default(),
+        rejections: Rejections::default(),
+        taps: Taps::new(identity.node),
+        label_call: service.call_labeller(),
+        stage: stage.into(),
+        loss: storage.condition.loss.clone(),
+        confirmed_leader: None.into(),
+        withheld: watch::Sender::new(false),
+        sending: watch::Sender::new(Vec::new()),
+        floor: AtomicU64::new(0),
+        disk_hung: AtomicBool::new(false),
+        attachments: storage.snapshots.attachments.clone(),
+        verifier: storage.verifier.clone(),
+        forger: storage.forger.clone(),
+        faults: faults.clone(),
+    })
+}
+
 /// Starts openraft, which replays the entries that are known to be committed.
 async fn start_openraft(
     config: openraft::Config,
     context: &Arc<Context>,
-    log: &LogStore,
-    applier: &Applier,
+    storage: &Storage,
     status: &watch::Receiver<Status>,
 ) -> Result<Raft<TypeConfig, Applier>, StartError> {
     let clients = ClientFactory {
         context: Arc::clone(context),
-        log: log.clone(),
+        log: storage.log.clone(),
         status: status.clone(),
     };
     let starting = Raft::new(
         context.config.node_id,
         Arc::new(config),
         clients,
-        log.clone(),
-        applier.clone(),
+        storage.log.clone(),
+        storage.applier.clone(),
     );
 
     // Replay in a spawned task: large batches use `block_in_place`, which isn't allowed if the caller runs on
@@ -372,24 +475,22 @@ fn serve_peers(
     listener: Box<dyn Listener>,
     context: &Arc<Context>,
     raft: &Raft<TypeConfig, Applier>,
-    log: &LogStore,
-    applier: &Applier,
-    store: SnapshotStore,
+    storage: &Storage,
     service: Arc<dyn Service>,
 ) -> Arc<Server> {
     let snapshots = Installer {
         context: Arc::clone(context),
         raft: raft.clone(),
-        applier: applier.clone(),
-        log: log.clone(),
-        store,
+        applier: storage.applier.clone(),
+        log: storage.log.clone(),
+        store: storage.snapshots.clone(),
         installing: tokio::sync::Mutex::default(),
         refused: parking_lot::Mutex::default(),
     };
     let server = Arc::new(Server {
         context: Arc::clone(context),
         raft: raft.clone(),
-        log: log.clone(),
+        log: storage.log.clone(),
         snapshots,
         service,
         guard: PortGuard::default(),
@@ -403,18 +504,36 @@ fn serve_peers(
 
 /// Spawns the tasks that greet the other members, keep standing connections to them, and keep their TLS keys
 /// current.
-fn contact_members(
-    context: &Arc<Context>,
-    server: Arc<Server>,
-    tls: Option<PeerTls>,
-    status: &watch::Receiver<Status>,
-) {
+fn contact_members(context: &Arc<Context>, server: Arc<Server>, status: &watch::Receiver<Status>) {
     let seeds = &context.seeds;
     seeds.spawn(transport::greet_members(Arc::clone(context), status.clone()));
     seeds.spawn(transport::keep_standing_connections(server, status.clone()));
 
-    if let Some(tls) = tls {
+    if let Some(tls) = context.tls.clone() {
         seeds.spawn(transport::follow_members(tls.clone(), status.clone()));
         seeds.spawn(transport::look_up_keys(Arc::clone(context), tls, status.clone()));
     }
+}
+
+/// Spawns the task that waits for the quarantine to end, and then lets the replica take part again.
+fn rejoin_after_quarantine(
+    quarantine: Option<Quarantine>,
+    context: &Arc<Context>,
+    raft: &Raft<TypeConfig, Applier>,
+    storage: &Storage,
+    status: &watch::Receiver<Status>,
+) {
+    let waiting = transport::quarantine(Arc::clone(context), raft.clone(), status.clone(), quarantine);
+    let raft = raft.clone();
+    let log = storage.log.clone();
+    let disk = Arc::clone(&storage.disk);
+    let is_incomplete = storage.condition.is_incomplete;
+    let faults = context.faults.clone();
+
+    context.seeds.spawn(async move {
+        let incomplete_disk = is_incomplete.then_some(&*disk);
+        if let Err(error) = admission::rejoin(waiting, &raft, &log, incomplete_disk).await {
+            faults.disk(&error);
+        }
+    });
 }
