@@ -19,7 +19,7 @@ use clap::Args;
 use raft::{BoxFuture, FileDisk};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::io::AsyncReadExt as _;
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use self::encryption::EncryptionFlags;
 use self::fd_reserve::ReservingNetwork;
@@ -30,7 +30,7 @@ use self::log_queue::LogQueue;
 use super::printed_commands::quoted;
 use super::support::{cards, cluster_file, ownership};
 use super::{ClusterPaths, Failure};
-use server::base::config::{Actors, Retention};
+use server::base::config::{Actors, Cluster, HttpsFiles, Member, Retention};
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
@@ -86,6 +86,10 @@ impl Node {
         node_dir(&self.place.data, self.id)
     }
 
+    fn disk_directory(&self) -> PathBuf {
+        self.directory().join("disk")
+    }
+
     /// The paths that the command may write.
     pub(super) fn written_paths(&self) -> Vec<PathBuf> {
         let mut paths = self.join.written_paths(&self.place);
@@ -137,176 +141,35 @@ impl Node {
         installed.map_err(|error| Failure::Broken(format!("can't set up logging: {error}")))
     }
 
+    /// Starts the node, and runs it until it is told to stop or fails.
     async fn serve(self, log: Arc<LogQueue>) -> Result<(), Failure> {
-        let (cluster, file) = cluster_file::of(&self.place)?;
-        let actors = file.as_deref().map_or(Ok(Actors::default()), Actors::read)?;
-        let retention = file
-            .as_deref()
-            .map_or(Ok(Retention::default()), Retention::read)?;
-        if cluster.node(self.id).is_none() {
-            let ids: Vec<String> = cluster.nodes.iter().map(|node| node.id.to_string()).collect();
-            return Err(Failure::Usage(format!(
-                "no node {} in {}; it has {}",
-                self.id,
-                cluster.source,
-                ids.join(", ")
-            )));
-        }
-        let identity = Identity::load(&self.place.data, self.id, &cluster)?;
-        super::recover::check_finished(&self.place, &identity.genesis)?;
-        for node in &cluster.nodes {
-            for warning in cards::unspecified(&format!("node {}", node.id), &node.api, &node.peer) {
-                tracing::warn!("{warning}");
-            }
-        }
-        let generated = host_certificate::https_files(&self.place.data);
-        let watched = Watched::new([generated.key.clone()]);
-        let (encryption, https_files) =
-            self.encryption
-                .load((&cluster, file.as_deref()), &self.place.data, &identity)?;
-        if let Some(own) = cluster.node(self.id) {
-            listen::warn_of_loopback(own).await;
-        }
-        let falsify = match std::env::var(CORRUPT) {
-            Ok(index) => Some(ByzantineConfig {
-                from: index
-                    .parse()
-                    .map_err(|_| Failure::Usage(format!("{CORRUPT}={index:?}: expected a log index")))?,
-                what: Misbehaviour::Books,
-            }),
-            Err(_) if self.wrong => Some(ByzantineConfig {
-                from: 0,
-                what: Misbehaviour::Seals,
-            }),
-            Err(_) => None,
-        };
-        if falsify.is_some() && !identity.genesis.development {
-            let switch = if self.wrong { "--wrong" } else { CORRUPT };
-            return Err(Failure::Usage(format!(
-                "{switch} falsifies this node's ledger, which only a development cluster allows; start the node without it"
-            )));
-        }
-        let directory = self.directory().join("disk");
-        // A node that has run before still starts: the majority may need it, and its log may have a policy
-        // that overrides `[seal]`.
-        if cluster.seal.auto
-            && identity.gateway_key.is_none()
-            && !identity.genesis.is_joint()
-            && is_unused(&directory)
-        {
-            return Err(Failure::Usage(format!(
-                "{} is missing, so nothing would be sealed while this node leads. Copy the gateway key from another node. If the cluster has \
-                 a sealing policy (access.setSealPolicy), delete `auto = true` under [seal] in {} instead",
-                gateway_key_path(&self.place.data).display(),
-                cluster.source
-            )));
-        }
-        let home = Home {
-            lineage: load_lineage(&self.place.data, &identity.genesis)?,
-            directory: Some(Arc::new(FileDisk::new(self.directory()))),
-        };
+        let settings = self.load_settings().await?;
         ownership::warn_if_root(&self.directory());
         if cfg!(debug_assertions) {
             tracing::info!("{}", server::base::output::UNOPTIMISED);
         }
         raise_descriptors();
-        let clients = cluster.node(self.id).map(|node| node.bind_api.clone());
-        let peers = cluster
-            .nodes
-            .iter()
-            .map(|node| (node.peer.clone(), node.id))
-            .collect();
-        let development = identity.genesis.development;
-        let config = NodeConfig {
-            id: self.id,
-            cluster,
-            genesis: identity.genesis,
-            node_key: identity.node_key,
-            gateway_key: identity.gateway_key,
-            peers_secret: identity.peers_secret,
-            falsify,
-        };
-        let network = listen::HostNetwork::of_node(self.id, file.as_deref());
-        let mut seams = Seams {
-            disk: Arc::new(FileDisk::new(directory.clone())),
-            network: Arc::new(network),
-            clock: Arc::new(SystemClock),
-            entropy: Arc::new(SystemEntropy),
-        };
-
-        let mut parent = None;
-        let mut parent_ends: BoxFuture<'static, ()> = if self.until_stdin_ends {
-            Box::pin(stdin_ended())
-        } else {
-            Box::pin(std::future::pending())
-        };
-        if self.breakable && development {
-            let (known, faults, ends) = ParentChannel::at_standard_input(self.id).map_err(|error| {
-                Failure::Usage(format!("--breakable: standard input is not a socket: {error}"))
-            })?;
-            seams.disk = Arc::new(SlowDisk {
-                inner: FileDisk::new(directory.clone()),
-                suffered: faults.clone(),
-            });
-            seams.network = Arc::new(CutNetwork {
-                inner: network,
-                suffered: faults,
-                clients: clients.clone().unwrap_or_default(),
-                peers,
-            });
-            parent = Some(known);
-            let listening = tokio::spawn(ends);
-            parent_ends = Box::pin(async move { drop(listening.await) });
-        }
-
-        seams.network = Arc::new(ReservingNetwork {
-            inner: seams.network,
-            clients: clients.unwrap_or_default(),
-        });
+        let (seams, parent) = self.connect_to_host(&settings)?;
 
         // Install the signal handlers first, so that a signal during startup is not lost.
-        let listen = |kind| {
-            signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
-        };
-        let mut interrupt = listen(SignalKind::interrupt())?;
-        let mut terminate = listen(SignalKind::terminate())?;
-        let monitor = HostMonitor {
-            directory: directory.clone(),
-            members: MemberMonitor::new(file, &config.cluster),
-            generated: Some(watched)
-                .filter(|_| https_files == Some(generated))
-                .unwrap_or_default(),
-            https: encryption.https.clone().zip(https_files),
-            api: config.cluster.node(self.id).map(|node| node.api.clone()),
-            log,
-            hangup: listen(SignalKind::hangup())?,
-        };
-        let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", directory.display()));
-        if let Some(state) = disk_location::detect_copy(&directory).map_err(unusable)? {
-            restored::mark(Arc::clone(&seams.disk), state)
-                .await
-                .map_err(unusable)?;
+        let mut interrupt = install_handler(SignalKind::interrupt())?;
+        let mut terminate = install_handler(SignalKind::terminate())?;
+        let hangup = install_handler(SignalKind::hangup())?;
+        let monitor = self.host_monitor(&settings, log, hangup);
+
+        let disk = self.disk_directory();
+        let node = start(settings, seams, &disk).await?;
+        if let Some(channel) = parent.channel {
+            node.gateway().enable_fault_injection(channel);
         }
-        let options = NodeOptions {
-            home,
-            actors,
-            encryption,
-            retention,
-        };
-        let node = start_node(options, config, seams)
-            .await
-            .map_err(|error| not_started(error, &directory))?;
-        disk_location::stamp(&directory).map_err(unusable)?;
-        if let Some(parent) = parent {
-            node.gateway().enable_fault_injection(parent);
-        }
+
         let stopped = tokio::select! {
             _ = interrupt.recv() => None,
             _ = terminate.recv() => None,
-            () = parent_ends => None,
+            () = parent.ended => None,
             never = monitor.run(node.gateway()) => match never {},
             why = node.stopped() => Some(why),
-            why = disk_location::lost(&directory) => Some(why),
+            why = disk_location::lost(&disk) => Some(why),
         };
         let closed = node.shutdown().await;
         match (stopped, closed) {
@@ -315,6 +178,222 @@ impl Node {
             (None, Ok(())) => Ok(()),
         }
     }
+
+    /// Reads and checks the cluster file, the keys and the certificates.
+    async fn load_settings(&self) -> Result<Settings, Failure> {
+        let data = &self.place.data;
+        let (cluster, cluster_file) = cluster_file::of(&self.place)?;
+        let file = cluster_file.as_deref();
+        let actors = file.map_or(Ok(Actors::default()), Actors::read)?;
+        let retention = file.map_or(Ok(Retention::default()), Retention::read)?;
+        let member = self.find_member(&cluster)?.clone();
+
+        let identity = Identity::load(data, self.id, &cluster)?;
+        super::recover::check_finished(&self.place, &identity.genesis)?;
+        warn_of_unspecified_addresses(&cluster);
+
+        // Note the generated key's state before it is loaded, so that a renewal in between is not missed.
+        let generated_files = host_certificate::https_files(data);
+        let mut generated_key = Watched::new([generated_files.key.clone()]);
+        let (encryption, https_files) = self.encryption.load((&cluster, file), data, &identity)?;
+        if https_files != Some(generated_files) {
+            generated_key = Watched::default();
+        }
+        listen::warn_of_loopback(&member).await;
+
+        let falsify = self.falsification(&identity)?;
+        self.check_gateway_key(&cluster, &identity)?;
+        let home = Home {
+            lineage: load_lineage(data, &identity.genesis)?,
+            directory: Some(Arc::new(FileDisk::new(self.directory()))),
+        };
+
+        Ok(Settings {
+            config: NodeConfig {
+                id: self.id,
+                cluster,
+                genesis: identity.genesis,
+                node_key: identity.node_key,
+                gateway_key: identity.gateway_key,
+                peers_secret: identity.peers_secret,
+                falsify,
+            },
+            options: NodeOptions {
+                home,
+                actors,
+                encryption,
+                retention,
+            },
+            member,
+            cluster_file,
+            https_files,
+            generated_key,
+        })
+    }
+
+    fn find_member<'a>(&self, cluster: &'a Cluster) -> Result<&'a Member, Failure> {
+        if let Some(member) = cluster.node(self.id) {
+            return Ok(member);
+        }
+
+        let ids: Vec<String> = cluster.nodes.iter().map(|node| node.id.to_string()).collect();
+        Err(Failure::Usage(format!(
+            "no node {} in {}; it has {}",
+            self.id,
+            cluster.source,
+            ids.join(", ")
+        )))
+    }
+
+    /// How [`CORRUPT`] or `--wrong` tells the node to misbehave.
+    fn falsification(&self, identity: &Identity) -> Result<Option<ByzantineConfig>, Failure> {
+        let falsify = match std::env::var(CORRUPT) {
+            Ok(index) => ByzantineConfig {
+                from: index
+                    .parse()
+                    .map_err(|_| Failure::Usage(format!("{CORRUPT}={index:?}: expected a log index")))?,
+                what: Misbehaviour::Books,
+            },
+            Err(_) if self.wrong => ByzantineConfig {
+                from: 0,
+                what: Misbehaviour::Seals,
+            },
+            Err(_) => return Ok(None),
+        };
+
+        if !identity.genesis.development {
+            let switch = if self.wrong { "--wrong" } else { CORRUPT };
+            return Err(Failure::Usage(format!(
+                "{switch} falsifies this node's ledger, which only a development cluster allows; start the node without it"
+            )));
+        }
+        Ok(Some(falsify))
+    }
+
+    /// Refuses the first start of a node that should seal automatically, and has no key to do so.
+    fn check_gateway_key(&self, cluster: &Cluster, identity: &Identity) -> Result<(), Failure> {
+        let lacks_key = cluster.seal.auto && identity.gateway_key.is_none() && !identity.genesis.is_joint();
+
+        // A node that has run before still starts: the majority may need it, and its log may have a policy
+        // that overrides `[seal]`.
+        if lacks_key && is_unused(&self.disk_directory()) {
+            return Err(Failure::Usage(format!(
+                "{} is missing, so nothing would be sealed while this node leads. Copy the gateway key from another node. If the cluster has \
+                 a sealing policy (access.setSealPolicy), delete `auto = true` under [seal] in {} instead",
+                gateway_key_path(&self.place.data).display(),
+                cluster.source
+            )));
+        }
+        Ok(())
+    }
+
+    /// Gives the node this host's disk and network. With `--breakable`, the parent process can inject faults
+    /// into both.
+    fn connect_to_host(&self, settings: &Settings) -> Result<(Seams, Parent), Failure> {
+        let clients = &settings.member.bind_api;
+        let network = listen::HostNetwork::of_node(self.id, settings.cluster_file.as_deref());
+        let mut seams = Seams {
+            disk: Arc::new(FileDisk::new(self.disk_directory())),
+            network: Arc::new(network),
+            clock: Arc::new(SystemClock),
+            entropy: Arc::new(SystemEntropy),
+        };
+        let mut parent = Parent {
+            channel: None,
+            ended: Box::pin(std::future::pending()),
+        };
+
+        if self.breakable && settings.config.genesis.development {
+            let (channel, faults, ends) = ParentChannel::at_standard_input(self.id).map_err(|error| {
+                Failure::Usage(format!("--breakable: standard input is not a socket: {error}"))
+            })?;
+            let members = &settings.config.cluster.nodes;
+            seams.disk = Arc::new(SlowDisk {
+                inner: FileDisk::new(self.disk_directory()),
+                suffered: faults.clone(),
+            });
+            seams.network = Arc::new(CutNetwork {
+                inner: network,
+                suffered: faults,
+                clients: clients.clone(),
+                peers: members.iter().map(|node| (node.peer.clone(), node.id)).collect(),
+            });
+
+            let listening = tokio::spawn(ends);
+            parent.channel = Some(channel);
+            parent.ended = Box::pin(async move { drop(listening.await) });
+        } else if self.until_stdin_ends {
+            parent.ended = Box::pin(stdin_ended());
+        }
+
+        seams.network = Arc::new(ReservingNetwork {
+            inner: seams.network,
+            clients: clients.clone(),
+        });
+        Ok((seams, parent))
+    }
+
+    fn host_monitor(&self, settings: &Settings, log: Arc<LogQueue>, hangup: Signal) -> HostMonitor {
+        let https = settings.options.encryption.https.clone();
+        HostMonitor {
+            directory: self.disk_directory(),
+            members: MemberMonitor::new(settings.cluster_file.clone(), &settings.config.cluster),
+            generated: settings.generated_key.clone(),
+            https: https.zip(settings.https_files.clone()),
+            api: Some(settings.member.api.clone()),
+            log,
+            hangup,
+        }
+    }
+}
+
+/// What a node's flags and files say.
+struct Settings {
+    config: NodeConfig,
+    options: NodeOptions,
+    /// This node's section of the cluster file.
+    member: Member,
+    /// `None` for the built-in one.
+    cluster_file: Option<PathBuf>,
+    https_files: Option<HttpsFiles>,
+    /// The key of the certificate of the node's card. It watches nothing unless the node serves that one.
+    generated_key: Watched,
+}
+
+/// The node's link to the process that started it.
+struct Parent {
+    /// The channel through which it injects faults, if it may.
+    channel: Option<ParentChannel>,
+    /// Completes when the node must stop because its parent is gone.
+    ended: BoxFuture<'static, ()>,
+}
+
+fn warn_of_unspecified_addresses(cluster: &Cluster) {
+    for node in &cluster.nodes {
+        for warning in cards::unspecified(&format!("node {}", node.id), &node.api, &node.peer) {
+            tracing::warn!("{warning}");
+        }
+    }
+}
+
+fn install_handler(kind: SignalKind) -> Result<Signal, Failure> {
+    signal(kind).map_err(|error| Failure::Broken(format!("can't install a signal handler: {error}")))
+}
+
+/// Starts the node on its disk, which is first marked as restored if it is a copy.
+async fn start(settings: Settings, seams: Seams, disk: &Path) -> Result<server::start::Node, Failure> {
+    let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", disk.display()));
+    if let Some(state) = disk_location::detect_copy(disk).map_err(unusable)? {
+        restored::mark(Arc::clone(&seams.disk), state)
+            .await
+            .map_err(unusable)?;
+    }
+
+    let node = start_node(settings.options, settings.config, seams)
+        .await
+        .map_err(|error| not_started(error, disk))?;
+    disk_location::stamp(disk).map_err(unusable)?;
+    Ok(node)
 }
 
 /// Whether no node has run on this disk, which may be a mount point.
