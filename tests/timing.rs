@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::cli::bench::keys;
-use crate::common::gridseal;
 use crate::common::quiet::wait_for_other_tests;
+use crate::common::{Output, gridseal};
 
 #[test]
 #[ignore = "long: run by `.ci/run`"]
@@ -17,7 +17,7 @@ fn gate_a_short_run_answers_in_the_promised_shape() {
     wait_for_other_tests();
     let dir = tempfile::tempdir().expect("a temporary directory");
     let place = dir.path().display().to_string();
-    let (code, out, error) = gridseal(&[
+    let Output { code, stdout, stderr } = gridseal(&[
         "bench",
         "--quick",
         "--seconds",
@@ -32,8 +32,8 @@ fn gate_a_short_run_answers_in_the_promised_shape() {
         &place,
         "--json",
     ]);
-    assert_eq!(code, 0, "{error}");
-    let report: Value = serde_json::from_str(&out).expect("JSON and nothing else");
+    assert_eq!(code, 0, "{stderr}");
+    let report: Value = serde_json::from_str(&stdout).expect("JSON and nothing else");
     assert_eq!(keys(&report), BTreeSet::from(["machine", "floor", "workloads"]));
     let workloads = report["workloads"].as_array().expect("a list");
     assert_eq!(workloads.len(), 4, "{report}");
@@ -95,17 +95,17 @@ fn gate_the_import_experiment_compares_every_value() {
             "--json",
         ])
     };
-    let (code, out, error) = run(crate::common::binary().to_str().expect("a path"));
-    assert_eq!(code, 0, "{error}");
-    let result: Value = serde_json::from_str(&out).expect("JSON");
+    let Output { code, stdout, stderr } = run(crate::common::binary().to_str().expect("a path"));
+    assert_eq!(code, 0, "{stderr}");
+    let result: Value = serde_json::from_str(&stdout).expect("JSON");
     assert_eq!(result["experiments"]["import"]["compared"], 200 * 96);
     assert!(
         result["experiments"]["import"]["snapshot"]["digest_us"].is_u64(),
         "{result}"
     );
-    let (code, _, error) = run("no-such-program");
+    let Output { code, stderr, .. } = run("no-such-program");
     assert!(
-        code == 2 && error.contains("--program no-such-program"),
-        "{error}"
+        code == 2 && stderr.contains("--program no-such-program"),
+        "{stderr}"
     );
 }

@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use crate::cli::up::UpDirectory;
-use crate::common::{Plan, gridseal, python};
+use crate::common::{Output, Plan, gridseal, python};
 
 /// Runs a script in `tests/browser`. It fails without playwright, or without Chromium on the PATH.
 #[track_caller]
@@ -86,8 +86,8 @@ fn external_a_seller_reorders_its_ppas_and_downloads_an_invoice_that_verifies() 
         "browser_merit.py",
         &[&format!("http://{}", cluster.api(1)), &folder],
     );
-    let (code, _, error) = gridseal(&["verify", &proof, &page, "--strict", "--genesis", &genesis]);
-    assert_eq!(code, 0, "{error}");
+    let Output { code, stderr, .. } = gridseal(&["verify", &proof, &page, "--strict", "--genesis", &genesis]);
+    assert_eq!(code, 0, "{stderr}");
 }
 
 #[test]
@@ -114,9 +114,9 @@ fn the_report_of_a_study_opens_anywhere() {
     let folder = tempfile::tempdir().expect("a folder");
     for name in ["street", "island"] {
         let example = folder.path().join(name).display().to_string();
-        assert_eq!(gridseal(&["study", "--example", &example]).0, 0);
-        let (code, _, said) = gridseal(&["study", &format!("{example}/community.toml")]);
-        assert_eq!(code, 0, "{said}");
+        assert_eq!(gridseal(&["study", "--example", &example]).code, 0);
+        let Output { code, stderr, .. } = gridseal(&["study", &format!("{example}/community.toml")]);
+        assert_eq!(code, 0, "{stderr}");
         walk("report.py", &[&format!("{example}/results/report.html")]);
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::common::cluster::SOON;
-use crate::common::{Cluster, Plan, Stopwatch, eventually, gridseal};
+use crate::common::{Cluster, Output, Plan, Stopwatch, eventually, gridseal};
 use serde_json::{Value, json};
 
 /// A cluster with a sealed and certified epoch 1, the proof of one of its seals, and the trusted keys in a
@@ -39,15 +39,19 @@ fn proved() -> (Cluster, Value, String) {
         );
         is_certified.then_some(proof)
     });
-    let (code, keys, error) = gridseal(&["keys", "show", "--jwks", "--data", &cluster.data()]);
-    assert_eq!(code, 0, "{error}");
+    let Output {
+        code,
+        stdout: keys,
+        stderr,
+    } = gridseal(&["keys", "show", "--jwks", "--data", &cluster.data()]);
+    assert_eq!(code, 0, "{stderr}");
     let file = cluster.path("keys.json");
     std::fs::write(&file, keys).expect("the keys");
     let file = file.display().to_string();
     (cluster, proof, file)
 }
 
-fn verify(cluster: &Cluster, proof: &Value, keys: &str) -> (i32, String, String) {
+fn verify(cluster: &Cluster, proof: &Value, keys: &str) -> Output {
     let file = cluster.path("proof.json");
     std::fs::write(&file, proof.to_string()).expect("the proof");
     gridseal(&["verify", &file.display().to_string(), "--keys", keys])
@@ -56,15 +60,15 @@ fn verify(cluster: &Cluster, proof: &Value, keys: &str) -> (i32, String, String)
 #[test]
 fn a_proof_holds_and_every_alteration_of_it_is_found() {
     let (cluster, proof, keys) = proved();
-    let (code, words, error) = verify(&cluster, &proof, &keys);
-    assert_eq!(code, 0, "{error}");
+    let Output { code, stdout, stderr } = verify(&cluster, &proof, &keys);
+    assert_eq!(code, 0, "{stderr}");
     assert!(
-        words.starts_with("VALID: version 0 of the seal of house for epoch 1"),
-        "{words}"
+        stdout.starts_with("VALID: version 0 of the seal of house for epoch 1"),
+        "{stdout}"
     );
     let genesis = format!("{}/genesis.json", cluster.data());
     let file = cluster.path("proof.json").display().to_string();
-    assert_eq!(gridseal(&["verify", &file, "--genesis", &genesis]).0, 0);
+    assert_eq!(gridseal(&["verify", &file, "--genesis", &genesis]).code, 0);
 
     // Whatever is changed, and the part that must be blamed.
     type Alter = fn(&mut Value);
@@ -146,20 +150,20 @@ fn a_proof_holds_and_every_alteration_of_it_is_found() {
         let mut altered = proof.clone();
         alter(&mut altered);
         assert_ne!(altered, proof, "{what}: nothing was altered");
-        let (code, _, error) = verify(&cluster, &altered, &keys);
-        assert_eq!(code, 1, "{what}: {error}");
-        assert!(error.contains(blamed), "{what} is blamed on {error}");
+        let Output { code, stderr, .. } = verify(&cluster, &altered, &keys);
+        assert_eq!(code, 1, "{what}: {stderr}");
+        assert!(stderr.contains(blamed), "{what} is blamed on {stderr}");
     }
     for field in ["cluster", "previous", "root", "state", "voters"] {
         let mut altered = proof.clone();
         altered["header"][field] = flip(&proof["header"][field]);
-        let (code, _, error) = verify(&cluster, &altered, &keys);
-        assert_eq!(code, 1, "header.{field}: {error}");
+        let Output { code, stderr, .. } = verify(&cluster, &altered, &keys);
+        assert_eq!(code, 1, "header.{field}: {stderr}");
     }
     // An unknown member could hide something: refused as well.
     let mut more = proof.clone();
     more["seal"]["remark"] = json!("trust me");
-    assert_eq!(verify(&cluster, &more, &keys).0, 1);
+    assert_eq!(verify(&cluster, &more, &keys).code, 1);
 }
 
 #[test]
@@ -168,30 +172,33 @@ fn only_keys_on_the_verifiers_own_list_count() {
     let mut list: Value = serde_json::from_str(&std::fs::read_to_string(&keys).expect("keys")).expect("JSON");
     // Another cluster's keys: nobody who signed is on the list.
     let other = Plan::nodes(3).prepare();
-    let (_, foreign, _) = gridseal(&["keys", "show", "--jwks", "--data", &other.data()]);
+    let foreign = gridseal(&["keys", "show", "--jwks", "--data", &other.data()]).stdout;
     std::fs::write(&keys, &foreign).expect("write");
-    let (code, _, error) = verify(&cluster, &proof, &keys);
-    assert!(code == 1 && error.contains("not on your list"), "{code} {error}");
+    let Output { code, stderr, .. } = verify(&cluster, &proof, &keys);
+    assert!(
+        code == 1 && stderr.contains("not on your list"),
+        "{code} {stderr}"
+    );
     // A node on the list that did not vote: such a list would let any one of its nodes vote alone.
     let mut longer = list.clone();
     let mut stranger = serde_json::from_str::<Value>(&foreign).expect("JSON")["keys"][0].clone();
     stranger["node"] = json!(9);
     longer["keys"].as_array_mut().expect("keys").push(stranger);
     std::fs::write(&keys, longer.to_string()).expect("write");
-    let (code, _, error) = verify(&cluster, &proof, &keys);
+    let Output { code, stderr, .. } = verify(&cluster, &proof, &keys);
     assert!(
-        code == 1 && error.contains("your list also has {9}"),
-        "{code} {error}"
+        code == 1 && stderr.contains("your list also has {9}"),
+        "{code} {stderr}"
     );
     // One voter missing from the list.
     list["keys"].as_array_mut().expect("keys").pop();
     std::fs::write(&keys, list.to_string()).expect("write");
-    let (code, _, error) = verify(&cluster, &proof, &keys);
-    assert!(code == 1 && error.contains("node 3"), "{code} {error}");
+    let Output { code, stderr, .. } = verify(&cluster, &proof, &keys);
+    assert!(code == 1 && stderr.contains("node 3"), "{code} {stderr}");
     // A file that is no list is the caller's mistake.
     std::fs::write(&keys, "{}").expect("write");
-    assert_eq!(verify(&cluster, &proof, &keys).0, 2);
-    assert_eq!(gridseal(&["verify", "/no/such/file", "--keys", &keys]).0, 2);
+    assert_eq!(verify(&cluster, &proof, &keys).code, 2);
+    assert_eq!(gridseal(&["verify", "/no/such/file", "--keys", &keys]).code, 2);
 }
 
 #[test]
@@ -206,17 +213,17 @@ fn a_proof_of_another_cluster_with_the_same_keys_does_not_hold_for_a_genesis() {
         let [from, to] = [&cluster.data(), &twin].map(|data| format!("{data}/node-{node}/node.key"));
         std::fs::copy(from, to).expect("a key");
     }
-    let (code, _, error) = cluster.cli(&["keys", "init", "--data", &twin]);
-    assert_eq!(code, 0, "{error}");
-    let jwks = |data: &str| gridseal(&["keys", "show", "--jwks", "--data", data]).1;
+    let Output { code, stderr, .. } = cluster.cli(&["keys", "init", "--data", &twin]);
+    assert_eq!(code, 0, "{stderr}");
+    let jwks = |data: &str| gridseal(&["keys", "show", "--jwks", "--data", data]).stdout;
     assert_eq!(jwks(&twin), jwks(&cluster.data()));
     let genesis = format!("{twin}/genesis.json");
-    let (code, _, error) = gridseal(&["verify", &file, "--genesis", &genesis]);
-    assert_eq!(code, 1, "{error}");
+    let Output { code, stderr, .. } = gridseal(&["verify", &file, "--genesis", &genesis]);
+    assert_eq!(code, 1, "{stderr}");
     let genesis = std::fs::read_to_string(&genesis).expect("the genesis");
     let renewed: Value = serde_json::from_str(&genesis).expect("JSON");
     for id in [&proof["header"]["cluster"], &renewed["cluster"]] {
-        assert!(error.contains(id.as_str().expect("an id")), "{id}: {error}");
+        assert!(stderr.contains(id.as_str().expect("an id")), "{id}: {stderr}");
     }
 }
 

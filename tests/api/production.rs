@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, Response};
+use crate::common::{Cluster, Output, Plan, Response};
 use ed25519_dalek::{Signer as _, SigningKey};
 use gridseal::keys::identity;
 use ledger::base::canonical::Canonical as _;
@@ -105,8 +105,8 @@ fn its_admin_changes_the_members() {
         &["remove", "--id", "1"],
     ] {
         let all = [&["member", "--data", &data], arguments].concat();
-        let (code, out, error) = cluster.cli(&all);
-        assert_eq!(code, 0, "{arguments:?}: {out}{error}");
+        let Output { code, stdout, stderr } = cluster.cli(&all);
+        assert_eq!(code, 0, "{arguments:?}: {stdout}{stderr}");
     }
     let leader = cluster.leader(&[2, 3, 4]);
     let status = cluster.status(leader).expect("a status");

@@ -212,7 +212,7 @@ fn only_a_key_that_may_seal_is_told_to() {
 
     for (name, scope) in [("mill", "mill/"), ("all", "*")] {
         let file = laptop.directory.path().join(format!("{name} key"));
-        let (_, key, _) = gridseal(&["keys", "new", &file.display().to_string()]);
+        let key = gridseal(&["keys", "new", &file.display().to_string()]).stdout;
         let grant = json!({"key": key.trim(), "role": "operator", "scope": scope});
         cluster.ok(1, "access.grant", &grant);
     }
@@ -240,8 +240,9 @@ fn only_a_key_that_may_seal_is_told_to() {
 fn a_script_waits_for_up_and_follows_its_hints() {
     let place = UpDirectory::new();
     let directory = place.path("");
-    let (code, said) = place.run_inside("status --wait --timeout 1");
-    assert!(code == 3 && said.contains("no answer"), "{said}");
+    let output = place.run_inside("status --wait --timeout 1");
+    let said = output.text();
+    assert!(output.code == 3 && said.contains("no answer"), "{said}");
 
     let mut up = place.start_inside("up --no-demo");
     assert!(paste(&directory, "gridseal status --wait").contains("leader"));
@@ -259,7 +260,7 @@ fn a_script_waits_for_up_and_follows_its_hints() {
     // This election is the user's own.
     paste(&directory, "gridseal break kill leader && gridseal break mend");
     eventually("status explains the election", SOON, || {
-        let (_, said) = place.run_inside("status");
+        let said = place.run_inside("status").text();
         said.contains("in which faults were injected").then_some(())
     });
 }

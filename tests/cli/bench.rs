@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::common::gridseal;
+use crate::common::{Output, gridseal};
 use serde_json::Value;
 
 pub fn keys(object: &Value) -> BTreeSet<&str> {
@@ -13,9 +13,9 @@ pub fn keys(object: &Value) -> BTreeSet<&str> {
 
 #[test]
 fn a_workload_that_does_not_exist_is_said() {
-    let (code, _, error) = gridseal(&["bench", "--only", "no-such-workload"]);
-    assert_eq!(code, 2, "{error}");
-    assert!(error.contains("--list"), "{error}");
+    let Output { code, stderr, .. } = gridseal(&["bench", "--only", "no-such-workload"]);
+    assert_eq!(code, 2, "{stderr}");
+    assert!(stderr.contains("--list"), "{stderr}");
 }
 
 #[test]
@@ -24,9 +24,9 @@ fn gate_the_forward_experiment_delivers_what_an_import_would() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let place = dir.path().display().to_string();
     let flags = "bench --forward 2 --forward-meters 2 --seconds 1 --json --dir".split(' ');
-    let (code, out, error) = gridseal(&flags.chain([place.as_str()]).collect::<Vec<_>>());
-    assert_eq!(code, 0, "{error}");
-    let result: Value = serde_json::from_str(&out).expect("JSON");
+    let Output { code, stdout, stderr } = gridseal(&flags.chain([place.as_str()]).collect::<Vec<_>>());
+    assert_eq!(code, 0, "{stderr}");
+    let result: Value = serde_json::from_str(&stdout).expect("JSON");
     assert_eq!(result["experiments"]["forward"]["compared"], 2 * 2 * 96);
 }
 
@@ -35,7 +35,7 @@ fn gate_the_forward_experiment_delivers_what_an_import_would() {
 fn gate_the_ppa_experiment_bills_its_corrected_values() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let place = dir.path().display().to_string();
-    let (code, out, error) = gridseal(&[
+    let Output { code, stdout, stderr } = gridseal(&[
         "bench",
         "--import",
         "1",
@@ -44,9 +44,9 @@ fn gate_the_ppa_experiment_bills_its_corrected_values() {
         "--dir",
         &place,
     ]);
-    assert_eq!(code, 0, "{error}");
+    assert_eq!(code, 0, "{stderr}");
 
-    let result: Value = serde_json::from_str(&out).expect("JSON");
+    let result: Value = serde_json::from_str(&stdout).expect("JSON");
     let found = &result["experiments"]["import_ppas"];
     assert_eq!([&found["values"], &found["corrected_values"]], [3 * 96, 96]);
     assert_ne!(found["due"].as_str().expect("an amount"), "0.000000");
@@ -73,9 +73,9 @@ fn gate_the_study_experiment_runs_every_job_at_two_sizes_and_keeps_its_files() {
         &keep,
         "--json",
     ];
-    let (code, out, error) = gridseal(&arguments);
-    assert_eq!(code, 0, "{error}");
-    let report: Value = serde_json::from_str(&out).expect("JSON and nothing else");
+    let Output { code, stdout, stderr } = gridseal(&arguments);
+    assert_eq!(code, 0, "{stderr}");
+    let report: Value = serde_json::from_str(&stdout).expect("JSON and nothing else");
     let rows = report["experiments"]["study"].as_array().expect("a list");
     let timed = rows.iter().filter(|row| row["seconds"].is_f64());
     let jobs: Vec<_> = timed.filter_map(|row| row["job"].as_str()).collect();
@@ -107,7 +107,7 @@ fn gate_the_study_experiment_runs_every_job_at_two_sizes_and_keeps_its_files() {
 fn gate_the_billing_experiment_checks_its_run_and_says_that_the_loop_is_sampled() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let place = dir.path().display().to_string();
-    let (code, out, error) = gridseal(&[
+    let Output { code, stdout, stderr } = gridseal(&[
         "bench",
         "--billing=3",
         "--billing-days=1",
@@ -117,10 +117,10 @@ fn gate_the_billing_experiment_checks_its_run_and_says_that_the_loop_is_sampled(
         &place,
     ]);
     assert!(
-        code == 0 && error.contains("extrapolated from 2 members"),
-        "{error}"
+        code == 0 && stderr.contains("extrapolated from 2 members"),
+        "{stderr}"
     );
-    let report: Value = serde_json::from_str(&out).expect("JSON and nothing else");
+    let report: Value = serde_json::from_str(&stdout).expect("JSON and nothing else");
     let billing = &report["experiments"]["billing"];
     let size = |of: &Value| of["proof_bytes"].as_u64().expect("a size");
     assert!((1..size(&billing["loop"])).contains(&size(billing)), "{billing}");
@@ -130,7 +130,7 @@ fn gate_the_billing_experiment_checks_its_run_and_says_that_the_loop_is_sampled(
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_market_experiment_compares_every_clearing() {
-    let (code, out, error) = gridseal(&[
+    let Output { code, stdout, stderr } = gridseal(&[
         "bench",
         "--market=6",
         "--market-rounds=1",
@@ -138,8 +138,8 @@ fn gate_the_market_experiment_compares_every_clearing() {
         "--market-epoch-ms=10",
         "--json",
     ]);
-    assert_eq!(code, 0, "{error}");
-    let report: Value = serde_json::from_str(&out).expect("JSON and nothing else");
+    assert_eq!(code, 0, "{stderr}");
+    let report: Value = serde_json::from_str(&stdout).expect("JSON and nothing else");
     let market = &report["experiments"]["market"];
     assert_eq!(market["books"][0]["orders"], 6);
     assert_eq!(market["books"][1]["orders"], 600);
@@ -152,9 +152,9 @@ fn gate_the_market_experiment_compares_every_clearing() {
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn the_hostile_key_is_refused_while_another_key_is_served() {
-    let (code, out, error) = gridseal(&["bench", "--hostile-key", "--seconds", "1", "--json"]);
-    assert_eq!(code, 0, "{error}");
-    let report: Value = serde_json::from_str(&out).expect("JSON");
+    let Output { code, stdout, stderr } = gridseal(&["bench", "--hostile-key", "--seconds", "1", "--json"]);
+    assert_eq!(code, 0, "{stderr}");
+    let report: Value = serde_json::from_str(&stdout).expect("JSON");
     let found = &report["experiments"]["hostile_key"];
     assert!(
         found["other_writes"].as_u64() > Some(0) && found["peak_rss_bytes"][2].is_u64(),

@@ -4,16 +4,15 @@ use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, eventually, gridseal};
+use crate::common::{Cluster, Output, Plan, eventually, gridseal};
 
 /// 2026-11-01 00:00 in Berlin.
 const NOVEMBER: u64 = 1_992_764;
 
-pub(super) type Output = (i32, String, String);
-
 #[track_caller]
-pub(super) fn assert_says((code, out, error): Output, expected: i32, parts: &[&str]) {
-    let all = (out + &error).split_whitespace().collect::<Vec<_>>().join(" ");
+pub(super) fn assert_says(output: Output, expected: i32, parts: &[&str]) {
+    let code = output.code;
+    let all = output.text().split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
         code == expected && parts.iter().all(|part| all.contains(part)),
         "expected {expected} and {parts:?}, got {code}: {all}"
@@ -87,7 +86,7 @@ fn trade(cluster: &Cluster, nodes: &[u64], epochs: &[u64], drawn: i64) {
 
 pub(super) fn renew_key(cluster: &mut Cluster, node: u64) {
     let id = node.to_string();
-    let (_, jwk, _) = gridseal(&["keys", "renew", "--id", &id, "--data", &cluster.data(), "--json"]);
+    let jwk = gridseal(&["keys", "renew", "--id", &id, "--data", &cluster.data(), "--json"]).stdout;
     let jwk: Value = serde_json::from_str(&jwk).expect("a JWK");
     assert_says(
         admin(
@@ -437,7 +436,7 @@ fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
     }
     let lax = bill(&cluster, "2026-11", "lax", &["--format", "invoice"]);
     assert!(
-        !lax.1.contains("this release") && !lax.2.contains("this release"),
+        !lax.stdout.contains("this release") && !lax.stderr.contains("this release"),
         "{lax:?}"
     );
     assert_says(lax, 0, &[down, "NOT CONFIRMED"]);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::invoices::run;
 use super::ppa::{book, says};
-use crate::common::{Cluster, Plan};
+use crate::common::{Cluster, Output, Plan};
 
 /// 2020-01-01 00:00 UTC. The tests' epochs count from here.
 const FIRST: u64 = 1_753_152;
@@ -56,13 +56,13 @@ impl<'a> Buyer<'a> {
     /// Sends a bill, and returns its warnings.
     #[track_caller]
     fn pay(&mut self, command: &str) -> Vec<String> {
-        let (code, out, error) = run(self.cluster, &format!("{command} --format json"));
-        assert_eq!(code, 0, "{command}: {error}");
+        let Output { code, stdout, stderr } = run(self.cluster, &format!("{command} --format json"));
+        assert_eq!(code, 0, "{command}: {stderr}");
 
-        let bill: Value = out.parse().expect("JSON");
+        let bill: Value = stdout.parse().expect("JSON");
         let cents = bill["dueRounded"].as_str().expect("an amount").replace('.', "");
         self.paid += cents.parse::<i64>().expect("a number");
-        error
+        stderr
             .lines()
             .filter(|line| line.starts_with("warning"))
             .map(str::to_owned)

@@ -5,13 +5,13 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::bill::{assert_says, path, wait_archived};
-use crate::common::{Cluster, Plan};
+use crate::common::{Cluster, Output, Plan};
 
 /// 2020-01-01 00:00 UTC, which is over a year before any test cluster's founding.
 const FIRST: u64 = 1_753_152;
 const PERIOD: &str = "--from 2020-01-01 --to 2020-01-01T01:00";
 
-fn run(cluster: &Cluster, line: &str) -> (i32, String, String) {
+fn run(cluster: &Cluster, line: &str) -> Output {
     cluster.cli(&Vec::from_iter(line.split(' ')))
 }
 
@@ -59,11 +59,11 @@ fn codes(cluster: &Cluster, asset: &str) -> String {
 /// Checks the amount of the mill's final bill, and returns its warnings and notes.
 #[track_caller]
 fn bill(cluster: &Cluster, due: &str) -> String {
-    let (code, out, error) = run(cluster, &format!("bill mill {PERIOD} --wait --format json"));
-    assert_eq!(code, 0, "{error}");
-    let bill: Value = out.parse().expect("JSON");
-    assert_eq!(bill["due"], format!("{due}0000"), "{error}");
-    error
+    let Output { code, stdout, stderr } = run(cluster, &format!("bill mill {PERIOD} --wait --format json"));
+    assert_eq!(code, 0, "{stderr}");
+    let bill: Value = stdout.parse().expect("JSON");
+    assert_eq!(bill["due"], format!("{due}0000"), "{stderr}");
+    stderr
         .lines()
         .filter(|line| !line.starts_with("Waiting"))
         .collect()
@@ -162,7 +162,11 @@ fn a_complete_bill_may_have_estimates_but_nothing_missing_cleared_or_waiting() {
         let output = cluster.cli(&Vec::from_iter(line.split(' ').chain([name.as_str()])));
 
         let is_written = fs::exists(format!("{name}.proof.json")).expect("a folder");
-        assert_eq!([is_written, !output.1.is_empty()], [code == 0; 2], "{output:?}");
+        assert_eq!(
+            [is_written, !output.stdout.is_empty()],
+            [code == 0; 2],
+            "{output:?}"
+        );
         assert_says(output, code, &[expected]);
     };
     add(cluster, "weir", "mill", json!({}));
@@ -199,7 +203,7 @@ fn a_complete_bill_may_have_estimates_but_nothing_missing_cleared_or_waiting() {
     complete(0, "estimated meter values of `weir` in 1 epoch");
 
     let future = run(cluster, "bill mill --month 2090-01 --complete");
-    assert!(!future.2.contains("lacks"), "{future:?}");
+    assert!(!future.stderr.contains("lacks"), "{future:?}");
     assert_says(future, 1, &["its period hasn't ended"]);
 }
 
@@ -346,7 +350,7 @@ fn a_rivals_cap_that_went_to_a_later_epoch_is_refused_until_it_is_mended() {
         // The mill got the first epoch's energy, which was the inn's.
         let first = format!("bill mill --at {FIRST} --wait --complete --format json");
         let refusal = run(cluster, &first);
-        let advice = refusal.2.clone();
+        let advice = refusal.stderr.clone();
         assert_says(
             refusal,
             1,
@@ -356,8 +360,8 @@ fn a_rivals_cap_that_went_to_a_later_epoch_is_refused_until_it_is_mended() {
         obey(cluster, &advice);
         add(cluster, "weir", "inn", capped("anew"));
         seal(cluster);
-        let (code, out, error) = run(cluster, &first);
-        assert!(code == 0 && out.contains(r#""0.000000""#), "{out}{error}");
+        let Output { code, stdout, stderr } = run(cluster, &first);
+        assert!(code == 0 && stdout.contains(r#""0.000000""#), "{stdout}{stderr}");
         assert_eq!(codes(cluster, "mill"), "");
     }
 }
@@ -491,11 +495,11 @@ fn a_year_is_questioned_unless_its_epoch_has_values() {
             "balancing.setSettlement",
             &json!({"meterId": "mill", "epoch": epoch, "drawn": 1, "label": "meter"}),
         );
-        let (code, _, error) = run(cluster, "bill mill --from 2026 --to 2027");
+        let Output { code, stderr, .. } = run(cluster, "bill mill --from 2026 --to 2027");
         assert_eq!(
-            (code, error.contains("begins at 1970-01-22")),
+            (code, stderr.contains("begins at 1970-01-22")),
             (0, is_questioned),
-            "{error}"
+            "{stderr}"
         );
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::bill::{assert_says, path, verify, wait_archived};
-use crate::common::Plan;
+use crate::common::{Output, Plan};
 
 const FIRST: u64 = 1_992_764;
 
@@ -56,15 +56,15 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
 
         let (from, to) = (FIRST.to_string(), (FIRST + 3).to_string());
         for (buyer, is_told) in [("bakery", true), ("mill", false), ("cafe", false)] {
-            let (code, out, error) = cluster.cli(&["bill", buyer, "--from", &from, "--to", &to]);
+            let Output { code, stdout, stderr } = cluster.cli(&["bill", buyer, "--from", &from, "--to", &to]);
             assert!(
-                code == 0 && out.contains("bought") && !out.contains("estimat"),
-                "{out}{error}"
+                code == 0 && stdout.contains("bought") && !stdout.contains("estimat"),
+                "{stdout}{stderr}"
             );
             assert_eq!(
-                error.contains("estimated meter values of `roof` below `farm` in 2 epoch(s)"),
+                stderr.contains("estimated meter values of `roof` below `farm` in 2 epoch(s)"),
                 is_told,
-                "{buyer}: {error}"
+                "{buyer}: {stderr}"
             );
         }
         let response = cluster.ok(

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::bill::{assert_says, path, verify};
-use crate::common::Plan;
+use crate::common::{Output, Plan};
 
 const EPOCH: u64 = 1_992_764;
 
@@ -33,23 +33,28 @@ fn both_sides_are_told_of_a_contract_that_delivered_nothing() {
             |(meter, drawn)| json!({"meterId": meter, "epoch": EPOCH, "drawn": drawn, "label": "meter"}),
         );
         cluster.ok(1, "balancing.setSettlements", &json!(values));
-        let (_, _, unsealed) = cluster.cli(&["bill", "roof", "--from", &epoch, "--to", &epoch]);
+        let unsealed = cluster
+            .cli(&["bill", "roof", "--from", &epoch, "--to", &epoch])
+            .stderr;
         assert!(
             unsealed.contains("not final") && !unsealed.contains("delivered nothing"),
             "{unsealed}"
         );
         cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": EPOCH}));
         for asset in ["ann", "roof"] {
-            let (code, out, error) = cluster.cli(&[
+            let Output { code, stdout, stderr } = cluster.cli(&[
                 "bill", asset, "--from", &epoch, "--to", &epoch, "--wait", "--out", &name, "--force",
             ]);
-            assert!(code == 0 && !out.contains("delivered nothing"), "{out}{error}");
+            assert!(
+                code == 0 && !stdout.contains("delivered nothing"),
+                "{stdout}{stderr}"
+            );
             let says = [
                 "delivered nothing",
                 "period: sun, from roof to ann. The meter `roof` had no surplus",
             ]
-            .map(|words| error.contains(words));
-            assert_eq!(says, [roof > 0; 2], "{asset}, {roof}: {error}");
+            .map(|words| stderr.contains(words));
+            assert_eq!(says, [roof > 0; 2], "{asset}, {roof}: {stderr}");
             assert_says(verify(&cluster, &["bill.proof.json", "bill.txt"]), 0, &["VALID"]);
         }
     }

@@ -5,7 +5,7 @@ use std::fs;
 
 use super::bill::assert_says;
 use super::invoices::{bill, edit, read, run, verify};
-use crate::common::{Cluster, Plan};
+use crate::common::{Cluster, Output, Plan};
 
 const DAYS: [&str; 2] = ["2024-09-30", "2024-10-01"];
 const FILE: &str = "name = 'elm'\ntime_zone = 'UTC'\nfiles = [{ path = 'm-*.csv', layout = 'layout.toml' }]\n\
@@ -45,9 +45,9 @@ fn apply(cluster: &Cluster, edits: &[(&str, &str)]) {
 
 #[track_caller]
 fn import(cluster: &Cluster, files: &str) -> String {
-    let (code, _, notes) = run(cluster, format!("community import {files}").trim());
-    assert_eq!(code, 0, "{notes}");
-    notes
+    let Output { code, stderr, .. } = run(cluster, format!("community import {files}").trim());
+    assert_eq!(code, 0, "{stderr}");
+    stderr
 }
 
 /// Finn buys 10 kWh a day from Rita, once the files are imported.
@@ -188,9 +188,9 @@ fn gate_doubtful_files_stop_an_import_or_give_a_warning() {
             &DAYS,
             noon(values, "100,0"),
         );
-        let (code, _, notes) = bill(&cluster, "2024-09");
-        let says = ["warning", "m2 has 5.000 kWh there and 30.000 here"].map(|words| notes.contains(words));
-        assert_eq!((code, says), (0, [differs; 2]), "{notes}");
+        let Output { code, stderr, .. } = bill(&cluster, "2024-09");
+        let says = ["warning", "m2 has 5.000 kWh there and 30.000 here"].map(|words| stderr.contains(words));
+        assert_eq!((code, says), (0, [differs; 2]), "{stderr}");
     }
     apply(&cluster, &[("['F']", "['F']\nfrom = '2024-10-01'")]);
     assert_says(

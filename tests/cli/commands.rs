@@ -3,29 +3,31 @@
 use std::time::Duration;
 
 use crate::common::cluster::SOON;
-use crate::common::{Cluster, Plan, Stopwatch, eventually, gridseal};
+use crate::common::{Cluster, JsonOutput, Output, Plan, Stopwatch, eventually, gridseal};
 use serde_json::{Value, json};
 
 fn parse(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{error} in {text:?}"))
 }
 
-fn call(cluster: &Cluster, arguments: &[&str]) -> (i32, Value, String) {
+fn call(cluster: &Cluster, arguments: &[&str]) -> JsonOutput {
     let mut all = vec!["call"];
     all.extend(arguments);
-    let (code, out, error) = cluster.cli(&all);
-    (
-        code,
-        if out.is_empty() { Value::Null } else { parse(&out) },
-        error,
-    )
+    let Output { code, stdout, stderr } = cluster.cli(&all);
+    let json = if stdout.is_empty() {
+        Value::Null
+    } else {
+        parse(&stdout)
+    };
+    JsonOutput { code, json, stderr }
 }
 
 #[test]
 fn call_reaches_any_action_and_tells_refusals_from_silence() {
     let mut cluster = Plan::nodes(3).start();
-    let (code, _, error) = call(&cluster, &["asset.upsert", "assetId=pv", "balancerule.to=house"]);
-    assert_eq!(code, 0, "{error}");
+    let JsonOutput { code, stderr, .. } =
+        call(&cluster, &["asset.upsert", "assetId=pv", "balancerule.to=house"]);
+    assert_eq!(code, 0, "{stderr}");
     let settlement = [
         "balancing.addSettlement",
         "meterId=pv",
@@ -33,12 +35,12 @@ fn call_reaches_any_action_and_tells_refusals_from_silence() {
         "consumption=2.5",
         "label=virtual_1",
     ];
-    let (code, answer, _) = call(&cluster, &settlement);
-    assert_eq!((code, &answer["statement"]["energy"]), (0, &json!(3)), "{answer}");
+    let JsonOutput { code, json, .. } = call(&cluster, &settlement);
+    assert_eq!((code, &json["statement"]["energy"]), (0, &json!(3)), "{json}");
 
     // The same key is the same write.
     let keyed: Vec<&str> = settlement.iter().copied().chain(["--key", "k7"]).collect();
-    let (first, again) = (call(&cluster, &keyed).1, call(&cluster, &keyed).1);
+    let (first, again) = (call(&cluster, &keyed).json, call(&cluster, &keyed).json);
     assert_eq!(first["statement"]["id"], again["statement"]["id"]);
 
     // A batch from a file.
@@ -48,39 +50,41 @@ fn call_reaches_any_action_and_tells_refusals_from_silence() {
         "{\"meterId\":\"pv\",\"epoch\":6,\"consumption\":1,\"label\":\"l\"}\n".repeat(4),
     )
     .expect("write");
-    let (code, answer, error) = call(
+    let JsonOutput { code, json, stderr } = call(
         &cluster,
         &["balancing.addSettlements", &format!("@{}", file.display())],
     );
-    assert_eq!((code, &answer["accepted"]), (0, &json!(4)), "{error}");
+    assert_eq!((code, &json["accepted"]), (0, &json!(4)), "{stderr}");
 
     // That there is nothing is an answer, too.
-    let (_, nothing, _) = cluster.cli(&["call", "metering.lastReading", "meterId=pv"]);
+    let nothing = cluster
+        .cli(&["call", "metering.lastReading", "meterId=pv"])
+        .stdout;
     assert_eq!(nothing, "null\n");
 
     // A refusal is printed, and is exit code 1; a wrong command line is 2.
-    let (code, answer, error) = call(&cluster, &["balancing.seal", "assetId=nobody", "epoch=1"]);
-    assert_eq!((code, &answer["error"]["code"]), (1, &json!("unknown_asset")));
-    assert!(error.contains("404 unknown_asset"), "{error}");
-    assert_eq!(call(&cluster, &["balancing.seal", "epoch"]).0, 2);
-    assert_eq!(call(&cluster, &["seal"]).0, 2);
+    let JsonOutput { code, json, stderr } = call(&cluster, &["balancing.seal", "assetId=nobody", "epoch=1"]);
+    assert_eq!((code, &json["error"]["code"]), (1, &json!("unknown_asset")));
+    assert!(stderr.contains("404 unknown_asset"), "{stderr}");
+    assert_eq!(call(&cluster, &["balancing.seal", "epoch"]).code, 2);
+    assert_eq!(call(&cluster, &["seal"]).code, 2);
 
     // With the first node of the list down, the next is asked; with all of them down, that is said.
     cluster.kill9(1);
-    let (code, answer, error) = call(&cluster, &["balancing.journal", "assetId=pv", "epoch=5"]);
+    let JsonOutput { code, json, stderr } = call(&cluster, &["balancing.journal", "assetId=pv", "epoch=5"]);
     assert_eq!(
-        (code, answer["statements"].as_array().map(Vec::len)),
+        (code, json["statements"].as_array().map(Vec::len)),
         (0, Some(2)),
-        "{error}"
+        "{stderr}"
     );
     for id in [2, 3] {
         cluster.kill9(id);
     }
-    let (code, _, error) = call(
+    let JsonOutput { code, stderr, .. } = call(
         &cluster,
         &["balancing.journal", "assetId=pv", "epoch=5", "--patience", "1"],
     );
-    assert!(code == 3 && error.contains("no answer"), "{code} {error}");
+    assert!(code == 3 && stderr.contains("no answer"), "{code} {stderr}");
 }
 
 #[test]
@@ -110,9 +114,9 @@ fn status_shows_every_node_and_says_who_is_silent() {
     assert_eq!(table.matches("certified").count(), 3, "{table}");
 
     cluster.kill9(3);
-    let (code, out, error) = cluster.cli(&["status", "--json"]);
-    assert_eq!(code, 3, "{error}");
-    let list = parse(&out);
+    let Output { code, stdout, stderr } = cluster.cli(&["status", "--json"]);
+    assert_eq!(code, 3, "{stderr}");
+    let list = parse(&stdout);
     assert_eq!(list.as_array().map(Vec::len), Some(3));
     assert!(
         list[2]["error"].is_string() && list[0]["status"]["applied"].is_u64(),
@@ -131,35 +135,38 @@ fn a_node_refuses_to_start_with_what_does_not_fit_and_says_where() {
         std::fs::write(&file, text.replace(from, to)).expect("write");
         file.display().to_string()
     };
-    let (code, _, error) = start(&altered("epoch_ms = 900000", "epoch_ms = 3600000"));
+    let Output { code, stderr, .. } = start(&altered("epoch_ms = 900000", "epoch_ms = 3600000"));
     assert!(
-        code == 2 && error.contains("epoch_ms is 3600000") && error.contains("genesis.json says 900000"),
-        "{error}"
+        code == 2 && stderr.contains("epoch_ms is 3600000") && stderr.contains("genesis.json says 900000"),
+        "{stderr}"
     );
-    let (code, _, error) = start(&altered("epoch_ms = 900000", "epoch_ms = \"soon\""));
-    assert!(code == 2 && error.contains("altered.toml:1: epoch_ms"), "{error}");
+    let Output { code, stderr, .. } = start(&altered("epoch_ms = 900000", "epoch_ms = \"soon\""));
+    assert!(
+        code == 2 && stderr.contains("altered.toml:1: epoch_ms"),
+        "{stderr}"
+    );
     let node = |id: &str| {
         let (file, data) = (cluster.file(), cluster.data());
         gridseal(&["node", "--id", id, "--cluster", &file, "--data", &data])
     };
-    let (code, _, error) = node("7");
-    assert!(code == 2 && error.contains("no node 7 in "), "{code} {error}");
+    let Output { code, stderr, .. } = node("7");
+    assert!(code == 2 && stderr.contains("no node 7 in "), "{code} {stderr}");
 
     use std::os::unix::fs::PermissionsExt as _;
     let key = cluster.path("data/node-1/node.key");
     std::fs::set_permissions(&key, std::fs::Permissions::from_mode(0o644)).expect("chmod");
-    let (code, _, error) = start(&cluster.file());
-    assert!(code == 2 && error.contains("chmod 600"), "{error}");
+    let Output { code, stderr, .. } = start(&cluster.file());
+    assert!(code == 2 && stderr.contains("chmod 600"), "{stderr}");
     let secret = std::fs::read_to_string(&key).expect("the key");
     let secret = secret.split_whitespace().nth(1).expect("the seed");
-    assert!(!error.contains(secret), "a secret in a message");
+    assert!(!stderr.contains(secret), "a secret in a message");
 }
 
 #[test]
 fn a_second_process_of_a_node_is_refused_with_the_remedy() {
     let cluster = Plan::nodes(1).start();
-    let (code, _, error) = cluster.cli(&["node", "--id", "1", "--data", &cluster.data()]);
-    assert!(code == 2 && error.contains("stop it first"), "{code} {error}");
+    let Output { code, stderr, .. } = cluster.cli(&["node", "--id", "1", "--data", &cluster.data()]);
+    assert!(code == 2 && stderr.contains("stop it first"), "{code} {stderr}");
 }
 
 #[test]
@@ -171,21 +178,21 @@ fn without_a_cluster_that_is_said_at_once_and_a_read_never_took_effect() {
         &["member", "--data", &cluster.data(), "remove", "--id", "1"],
         &["keys", "voters"],
     ] {
-        let (code, _, error) = cluster.cli(command);
+        let Output { code, stderr, .. } = cluster.cli(command);
         assert!(
-            code == 3 && error.contains("is the cluster up?"),
-            "{code} {error}"
+            code == 3 && stderr.contains("is the cluster up?"),
+            "{code} {stderr}"
         );
     }
     // One call would go on trying for 20 s.
     assert!(watch.elapsed() < Duration::from_secs(15), "{:?}", watch.elapsed());
 
     let ask = |action: &str| cluster.cli(&["call", action, "assetId=a", "epoch=1", "--patience", "0"]);
-    let (code, _, error) = ask("balancing.seal");
+    let Output { code, stderr, .. } = ask("balancing.seal");
     // No node accepted a connection, so the write was never sent.
-    assert!(code == 3 && !error.contains("effect"), "{code} {error}");
-    let (code, _, error) = ask("balancing.journal");
-    assert!(code == 3 && !error.contains("effect"), "{code} {error}");
+    assert!(code == 3 && !stderr.contains("effect"), "{code} {stderr}");
+    let Output { code, stderr, .. } = ask("balancing.journal");
+    assert!(code == 3 && !stderr.contains("effect"), "{code} {stderr}");
 }
 
 #[test]
@@ -195,8 +202,9 @@ fn what_is_no_proof_is_another_thing_than_a_proof_that_fails() {
     for (content, expected) in [("", 2), ("proof", 2), ("{}", 1)] {
         std::fs::write(&file, content).expect("write");
         let (file, genesis) = (file.display().to_string(), cluster.path("data/genesis.json"));
-        let (code, _, error) = gridseal(&["verify", &file, "--genesis", &genesis.display().to_string()]);
-        assert_eq!(code, expected, "{content:?}: {error}");
+        let Output { code, stderr, .. } =
+            gridseal(&["verify", &file, "--genesis", &genesis.display().to_string()]);
+        assert_eq!(code, expected, "{content:?}: {stderr}");
     }
 }
 
@@ -208,9 +216,9 @@ fn keys_are_made_once_and_shown_in_public_only() {
         let data = cluster.data();
         all.push(&data);
         all.extend(more);
-        let (code, out, error) = gridseal(&all);
-        assert_eq!(code, 0, "{error}");
-        out
+        let Output { code, stdout, stderr } = gridseal(&all);
+        assert_eq!(code, 0, "{stderr}");
+        stdout
     };
     let (before, all) = (show(&[]), parse(&show(&["--json"])));
     assert_eq!(all["nodes"].as_array().map(Vec::len), Some(2));
@@ -224,12 +232,12 @@ fn keys_are_made_once_and_shown_in_public_only() {
 #[test]
 fn help_is_there_for_every_command() {
     for command in ["up", "node", "call", "status", "verify", "keys", "member"] {
-        let (code, out, _) = gridseal(&[command, "--help"]);
+        let Output { code, stdout, .. } = gridseal(&[command, "--help"]);
         assert_eq!(code, 0, "{command}");
-        assert!(out.len() > 300, "{command}: {out}");
+        assert!(stdout.len() > 300, "{command}: {stdout}");
     }
-    let (code, out, _) = gridseal(&["--help"]);
-    assert!(code == 0 && out.contains("Exit codes"), "{out}");
+    let Output { code, stdout, .. } = gridseal(&["--help"]);
+    assert!(code == 0 && stdout.contains("Exit codes"), "{stdout}");
 }
 
 #[test]

@@ -155,7 +155,7 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
     write(&file, &[sale, STREET, MOVE]);
     let plan = run("community plan");
     let digest = plan
-        .1
+        .stdout
         .split(' ')
         .find(|word| word.len() == 64 && !word.contains('/'))
         .expect("a digest")

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use crate::common::{Cluster, Plan};
+use crate::common::{Cluster, Output, Plan};
 
 /// 1 June 2026, 00:00 UTC.
 const FIRST: u64 = 1_978_080;
@@ -33,13 +33,13 @@ impl Lane {
         self.write("community.toml", &text);
     }
 
-    /// Runs a subcommand that must exit with this code, and returns standard output and standard error.
+    /// Runs a subcommand that must exit with this code.
     #[track_caller]
-    fn run(&self, command: &str, arguments: &[&str], expected: i32) -> (String, String) {
+    fn run(&self, command: &str, arguments: &[&str], expected: i32) -> Output {
         let file = self.0.path("community.toml").display().to_string();
-        let (code, out, notes) = self.0.cli(&[&["community", command, &file], arguments].concat());
-        assert_eq!(code, expected, "{out}{notes}");
-        (out, notes)
+        let output = self.0.cli(&[&["community", command, &file], arguments].concat());
+        assert_eq!(output.code, expected, "{}", output.text());
+        output
     }
 
     /// The energy of each statement of a meter's first four epochs, all of which must be certified.
@@ -73,23 +73,25 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
         lane.write("values.csv", VALUES),
         lane.0.path("layout.toml").display().to_string(),
     );
-    let (code, _, notes) =
+    let Output { code, stderr, .. } =
         crate::common::gridseal(&["import", "--dry-run", "--save-layout", &layout, &values]);
-    assert_eq!(code, 0, "{notes}");
+    assert_eq!(code, 0, "{stderr}");
     lane.set_meters("['old']");
-    let (_, notes) = lane.run("import", &[], 1);
+    let notes = lane.run("import", &[], 1).stderr;
     assert!(notes.contains("Run `gridseal community apply"), "{notes}");
     lane.run("apply", &["--allow-names"], 0);
 
-    let (_, notes) = lane.run("import", &[&lane.write("no-layout.csv", VALUES)], 2);
+    let notes = lane
+        .run("import", &[&lane.write("no-layout.csv", VALUES)], 2)
+        .stderr;
     assert!(notes.contains("--save-layout"), "{notes}");
     let strangers = lane.write("strangers.csv", &VALUES.replace("old,", "other,"));
-    let (_, notes) = lane.run("import", &[&strangers, "--layout", &layout], 2);
+    let notes = lane.run("import", &[&strangers, "--layout", &layout], 2).stderr;
     assert!(notes.contains("has these meters: new, other."), "{notes}");
     assert_eq!(lane.values("old"), json!([[], [], [], []]));
 
-    let (out, notes) = lane.run("import", &["--json"], 0);
-    let summary: Value = serde_json::from_str(&out).expect("JSON");
+    let Output { stdout, stderr, .. } = lane.run("import", &["--json"], 0);
+    let summary: Value = serde_json::from_str(&stdout).expect("JSON");
     assert_eq!(
         json!([summary["new"], summary["unknownMeters"]]),
         json!([2, ["new"]])
@@ -99,7 +101,7 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
         "old: 2 quarter-hours missing",
         "no values of: Ben\n",
     ] {
-        assert!(notes.contains(line), "{line}: {notes}");
+        assert!(stderr.contains(line), "{line}: {stderr}");
     }
     assert_eq!(lane.values("old"), json!([[400], [0], [], []]));
     let assets = lane.0.ok(1, "asset.find", &json!({})).to_string();
@@ -109,22 +111,22 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
         "[{ id = 'old', until = '2026-06-01 00:30' }, { id = 'new', from = '2026-06-01 00:30' }]",
     );
     lane.run("apply", &["--allow-names"], 0);
-    let (out, notes) = lane.run("import", &[], 0);
+    let Output { stdout, stderr, .. } = lane.run("import", &[], 0);
     assert!(
-        out.starts_with("2 values are new, 0 changed, 2 were known"),
-        "{out}"
+        stdout.starts_with("2 values are new, 0 changed, 2 were known"),
+        "{stdout}"
     );
     assert!(
-        !notes.contains("missing") && !notes.contains("not booked"),
-        "{notes}"
+        !stderr.contains("missing") && !stderr.contains("not booked"),
+        "{stderr}"
     );
     assert_eq!(lane.values("new"), json!([[], [], [1500], [500]]));
 
     lane.write("values-ahead.csv", &VALUES.replace("2026", "2076"));
-    let (out, notes) = lane.run("import", &[], 0);
+    let Output { stdout, stderr, .. } = lane.run("import", &[], 0);
     assert!(
-        out.starts_with("0 values are new") && notes.contains("not booked: 4 values"),
-        "{out}{notes}"
+        stdout.starts_with("0 values are new") && stderr.contains("not booked: 4 values"),
+        "{stdout}{stderr}"
     );
 }
 
@@ -133,14 +135,14 @@ fn only_a_named_file_undoes_a_correction() {
     let lane = Lane(Plan::nodes(1).start());
     let values = lane.write("values.csv", VALUES);
     let layout = lane.0.path("layout.toml").display().to_string();
-    let (code, _, notes) =
+    let Output { code, stderr, .. } =
         crate::common::gridseal(&["import", "--dry-run", "--save-layout", &layout, &values]);
-    assert_eq!(code, 0, "{notes}");
+    assert_eq!(code, 0, "{stderr}");
     lane.set_meters("['old', 'new']");
     lane.run("apply", &["--allow-names"], 0);
     lane.run("import", &[], 0);
     let import = |files: &[&str], summary: &str| {
-        let (out, _) = lane.run("import", files, 0);
+        let out = lane.run("import", files, 0).stdout;
         assert!(out.contains(summary), "{out}");
     };
 
@@ -151,7 +153,7 @@ fn only_a_named_file_undoes_a_correction() {
         // Its name sorts before that of the file that it corrects.
         let correction = lane.write("values-corrected.csv", &VALUES.replace(old, new));
         import(&[&correction], " 1 changed");
-        let (_, notes) = lane.run("import", &[], 2);
+        let notes = lane.run("import", &[], 2).stderr;
         assert!(notes.contains(refusal), "{notes}");
         import(&[&correction], " 0 changed");
         import(&[&values], " 1 changed");

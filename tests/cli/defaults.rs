@@ -10,14 +10,14 @@ use serde_json::json;
 use super::bill::assert_says;
 use super::up::UpDirectory;
 use crate::common::http::Request;
-use crate::common::{Plan, gridseal, gridseal_in};
+use crate::common::{Output, Plan, gridseal, gridseal_in};
 
 /// Runs a command line that must succeed in this directory, and returns its standard error.
 #[track_caller]
 fn notes(directory: &Path, line: &str) -> String {
-    let (code, _, error) = gridseal_in(directory, &Vec::from_iter(line.split(' ')));
-    assert_eq!(code, 0, "{line}: {error}");
-    error
+    let Output { code, stderr, .. } = gridseal_in(directory, &Vec::from_iter(line.split(' ')));
+    assert_eq!(code, 0, "{line}: {stderr}");
+    stderr
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn founding_tells_of_a_missing_cluster_file_and_of_another_clusters_files() {
 fn a_joint_founding_names_what_is_fixed_and_overwrites_no_key() {
     let dir = tempfile::tempdir().expect("a directory");
     let run = |line: &str| gridseal_in(dir.path(), &Vec::from_iter(line.split(' ')));
-    let (_, card, _) = run("keys card --name coop --api a:1 --peer a:2");
+    let card = run("keys card --name coop --api a:1 --peer a:2").stdout;
     fs::write(dir.path().join("coop.card"), card).expect("written");
     notes(dir.path(), "keys new --id 1");
     let other = dir.path().join("data/node-1/node.key");
@@ -201,7 +201,7 @@ fn a_forwarder_warns_once_of_its_default_epoch_length() {
         ("data = 'b'\nepoch_seconds = 900\n", false),
     ] {
         fs::write(cluster.path("forward.toml"), format!("{top}{meter}")).expect("written");
-        let (_, _, said) = gridseal_in(&cluster.path(""), &["forward"]);
+        let said = gridseal_in(&cluster.path(""), &["forward"]).stderr;
         assert!(said.contains("recording 1 register"), "{said}");
         assert_eq!(said.contains("doesn't state `epoch_seconds`"), warns, "{said}");
     }
@@ -251,7 +251,7 @@ fn seal_and_bill_take_the_last_epoch() {
 
 #[test]
 fn a_shell_completes_commands_options_and_actions() {
-    let (_, script, _) = gridseal(&["completions", "bash"]);
+    let script = gridseal(&["completions", "bash"]).stdout;
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("script"), script).expect("written");
     for (before, word, completed) in [

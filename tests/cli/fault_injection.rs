@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::up::{UpDirectory, UpProcess};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Response, eventually, gridseal};
+use crate::common::{Output, Response, eventually, gridseal};
 
 fn begin() -> (UpDirectory, UpProcess) {
     begin_with(3)
@@ -19,7 +19,7 @@ fn begin_with(nodes: u64) -> (UpDirectory, UpProcess) {
     (place, up)
 }
 
-fn breaks(place: &UpDirectory, arguments: &[&str]) -> (i32, String, String) {
+fn breaks(place: &UpDirectory, arguments: &[&str]) -> Output {
     let file = place.path("cluster.toml").display().to_string();
     gridseal(&[&["break"], arguments, &["--cluster", &file]].concat())
 }
@@ -60,9 +60,9 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     let (place, _up) = begin_with(nodes);
     let all_agree = format!("are the same on nodes {all}.\n");
     let broken = |arguments: &[&str]| {
-        let (code, said, error) = breaks(&place, arguments);
-        assert_eq!(code, 0, "{arguments:?}: {said}{error}");
-        said
+        let Output { code, stdout, stderr } = breaks(&place, arguments);
+        assert_eq!(code, 0, "{arguments:?}: {stdout}{stderr}");
+        stdout
     };
 
     for (epoch, harm) in [(1, "cut"), (2, "deaf"), (3, "mute")] {
@@ -92,8 +92,8 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     let others = Vec::from_iter((3..=nodes).map(|node| node.to_string()));
     let others = Vec::from_iter(others.iter().map(String::as_str));
     for (last, refusal) in [("1", "must keep running"), ("9", "there is no node 9")] {
-        let (code, _, error) = breaks(&place, &[&["stop"], &others[..], &[last]].concat());
-        assert!(code == 1 && error.contains(refusal), "{error}");
+        let Output { code, stderr, .. } = breaks(&place, &[&["stop"], &others[..], &[last]].concat());
+        assert!(code == 1 && stderr.contains(refusal), "{stderr}");
         assert!(!status(&place, 3).is_null(), "a refused command stops no node");
     }
     broken(&[&["stop", "2"], &others[..]].concat());
@@ -102,8 +102,8 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
     }
     let faults = Request::get(&place.api(1), "/api/break").outcome().ok();
     assert_eq!(faults.get("stopping"), None, "all stopped nodes have exited");
-    let (code, _, error) = breaks(&place, &["stop", "1"]);
-    assert!(code == 1 && error.contains("the last one running"), "{error}");
+    let Output { code, stderr, .. } = breaks(&place, &["stop", "1"]);
+    assert!(code == 1 && stderr.contains("the last one running"), "{stderr}");
     assert!(broken(&["mend"]).starts_with("No faults are injected"));
 
     broken(&["wrong", "2"]);
@@ -128,11 +128,11 @@ fn break_and_mend(nodes: u64, all: &str, without_2: &str) {
 #[test]
 fn the_leader_can_be_named_and_mend_alone_clears_every_kind_of_fault() {
     let (place, _up) = begin();
-    let (code, _, error) = breaks(&place, &["cut"]);
-    assert!(code == 2 && error.contains("needs a node"), "{error}");
+    let Output { code, stderr, .. } = breaks(&place, &["cut"]);
+    assert!(code == 2 && stderr.contains("needs a node"), "{stderr}");
     let said = eventually("the leader is cut off", SOON, || {
-        let (code, said, _) = breaks(&place, &["cut", "leader"]);
-        (code == 0).then_some(said)
+        let Output { code, stdout, .. } = breaks(&place, &["cut", "leader"]);
+        (code == 0).then_some(stdout)
     });
     let names = |node: &usize| {
         said.starts_with(&format!(
@@ -146,10 +146,10 @@ fn the_leader_can_be_named_and_mend_alone_clears_every_kind_of_fault() {
             .filter(|leader| *leader != cut as u64)
     });
     for arguments in [&["deaf", "1", "2", "--json"], &["delay", "2", "3", "--json"]] {
-        assert_eq!(breaks(&place, arguments).0, 0);
+        assert_eq!(breaks(&place, arguments).code, 0);
     }
-    let (_, said, error) = breaks(&place, &["mend", "--json"]);
-    let left: Value = serde_json::from_str(&said).expect(&error);
+    let Output { stdout, stderr, .. } = breaks(&place, &["mend", "--json"]);
+    let left: Value = serde_json::from_str(&stdout).expect(&stderr);
     assert_eq!(left, json!({"nodes": {}, "links": []}));
 }
 
@@ -160,7 +160,7 @@ fn a_call_back_gets_round_no_broken_link() {
     // Only the end that dials knows whose link a connection is, and with a call-back that is the other one.
     for (epoch, harm) in [(1, "cut"), (2, "deaf")] {
         for other in ["1", "2"] {
-            assert_eq!(breaks(&place, &[harm, "3", other]).0, 0);
+            assert_eq!(breaks(&place, &[harm, "3", other]).code, 0);
         }
         eventually("node 3 has no majority", SOON, || {
             (status(&place, 3)["majority"] == false).then_some(())
@@ -169,11 +169,14 @@ fn a_call_back_gets_round_no_broken_link() {
 
         work(&place, 1, epoch);
         eventually("node 3 is named as behind", SOON, || {
-            breaks(&place, &[]).1.contains("Node 3 is behind").then_some(())
+            breaks(&place, &[])
+                .stdout
+                .contains("Node 3 is behind")
+                .then_some(())
         });
         assert_eq!(status(&place, 3)["applied"], applied, "{harm}");
 
-        assert_eq!(breaks(&place, &["mend"]).0, 0);
+        assert_eq!(breaks(&place, &["mend"]).code, 0);
         eventually("node 3 catches up", SOON, || {
             let status = status(&place, 3);
             (status["majority"] == true && status["applied"].as_u64()? > applied).then_some(())
@@ -190,18 +193,18 @@ fn neither_foreign_pages_nor_foreign_names_break_anything() {
             url: format!("http://{}/api/break", place.api(1)),
             ..Request::post(&place.api(1), "a.b", &order)
         };
-        let answer = request.header(name, value).send().expect("an answer");
-        (answer.status, answer.code().to_owned())
+        request.header(name, value).send().expect("an answer")
     };
-    let refused = |code: &str| (403, code.to_owned());
-    assert_eq!(ask("origin", "http://evil.example"), refused("foreign_page"));
-    assert_eq!(ask("sec-fetch-site", "cross-site"), refused("foreign_page"));
+    let assert_refused =
+        |answer: Response, code: &str| assert_eq!((answer.status, answer.code()), (403, code));
+    assert_refused(ask("origin", "http://evil.example"), "foreign_page");
+    assert_refused(ask("sec-fetch-site", "cross-site"), "foreign_page");
     // A name that its owner has pointed at this machine: to the browser it is one origin.
-    assert_eq!(ask("host", "evil.example:3000"), refused("unbreakable"));
-    let (_, said, _) = breaks(&place, &[]);
+    assert_refused(ask("host", "evil.example:3000"), "unbreakable");
+    let said = breaks(&place, &[]).stdout;
     assert!(said.contains("No faults are injected"), "{said}");
     assert_eq!(
-        ask("origin", &format!("http://{}", place.api(1))).0,
+        ask("origin", &format!("http://{}", place.api(1))).status,
         200,
         "the node's own page may"
     );
@@ -212,17 +215,17 @@ fn no_cluster_but_one_for_development_can_be_broken() {
     let place = UpDirectory::in_production();
     let mut up = place.start(&["--no-demo"]);
     up.until("Ctrl-C stops the nodes");
-    let (code, _, error) = breaks(&place, &["cut", "3"]);
+    let Output { code, stderr, .. } = breaks(&place, &["cut", "3"]);
     assert!(
-        code == 1 && error.contains("only a development cluster"),
-        "{error}"
+        code == 1 && stderr.contains("only a development cluster"),
+        "{stderr}"
     );
 }
 
 #[test]
 fn a_lost_response_is_booked_once_and_a_delay_shows_in_the_status() {
     let (place, _up) = begin();
-    assert_eq!(breaks(&place, &["lose", "1"]).0, 0);
+    assert_eq!(breaks(&place, &["lose", "1"]).code, 0);
     let value = json!({"meterId": "roof", "epoch": 1, "consumption": 500, "label": "sun"});
     let write = Request::post(&place.api(1), "balancing.addSettlement", &value).key("once");
     let booked = || {
@@ -238,22 +241,22 @@ fn a_lost_response_is_booked_once_and_a_delay_shows_in_the_status() {
     write.outcome().ok();
     assert_eq!(booked(), Some(1));
 
-    let (_, said, error) = breaks(&place, &["delay", "3", "1", "--ms", "70"]);
+    let Output { stdout, stderr, .. } = breaks(&place, &["delay", "3", "1", "--ms", "70"]);
     assert!(
-        said.contains("between nodes 1 and 3 take 70 ms longer"),
-        "{said}{error}"
+        stdout.contains("between nodes 1 and 3 take 70 ms longer"),
+        "{stdout}{stderr}"
     );
     eventually("node 1 measures the delay", SOON, || {
         (status(&place, 1)["members"][2]["round_trip_ms"].as_u64()? >= 70).then_some(())
     });
     assert!(
         breaks(&place, &["cut", "3", "--ms", "70"])
-            .2
+            .stderr
             .contains("only a delay")
     );
     assert!(
         breaks(&place, &["mend", "1"])
-            .1
+            .stdout
             .contains("No faults are injected")
     );
 }
@@ -277,7 +280,7 @@ fn only_a_development_cluster_relays_calls_and_only_those_of_its_own_trade_panel
     assert_eq!(code(relay(&place, 2, "asset.get")), 422);
     let foreign = relay(&place, 2, "contract.list").header("sec-fetch-site", "cross-site");
     assert_eq!(code(foreign), 403);
-    assert_eq!(breaks(&place, &["kill", "2"]).0, 0);
+    assert_eq!(breaks(&place, &["kill", "2"]).code, 0);
     eventually("node 2 is gone", SOON, || {
         (code(relay(&place, 2, "contract.list")) == 504).then_some(())
     });

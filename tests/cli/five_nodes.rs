@@ -19,9 +19,10 @@ fn says(place: &UpDirectory, line: &str, expected: i32, parts: &[&str]) -> Strin
         &format!("`{line}` ends with {expected} and says {parts:?}"),
         SOON,
         || {
-            let (code, said) = place.run_inside(line);
-            println!("{line}: {code} {said}");
-            (code == expected && parts.iter().all(|part| said.contains(part))).then_some(said)
+            let output = place.run_inside(line);
+            let said = output.text();
+            println!("{line}: {} {said}", output.code);
+            (output.code == expected && parts.iter().all(|part| said.contains(part))).then_some(said)
         },
     )
 }

@@ -8,10 +8,10 @@ use std::thread::{self, JoinHandle};
 
 use serde_json::json;
 
-use super::bill::{Output, assert_says};
+use super::bill::assert_says;
 use crate::common::cluster::SOON;
 use crate::common::parties::Party;
-use crate::common::{Cluster, Plan};
+use crate::common::{Cluster, Output, Plan};
 
 /// 12:00 UTC on the tenth of January, February and March 2016.
 const NOON: [u64; 3] = [1_613_808, 1_616_784, 1_619_568];
@@ -258,8 +258,8 @@ fn a_seller_without_feed_in_gets_a_warning() {
         &["ben sells under an agreement, but has no surplus"],
     );
     book(&cluster, NOON[0], &[("ben", -500)]);
-    let (code, _, notes) = bill(&cluster, "2016-01");
-    assert!(code == 0 && !notes.contains("no surplus"), "{notes}");
+    let Output { code, stderr, .. } = bill(&cluster, "2016-01");
+    assert!(code == 0 && !stderr.contains("no surplus"), "{stderr}");
 }
 
 #[test]
@@ -268,7 +268,7 @@ fn invoices_verify_offline_unless_they_are_edited() {
     book(&cluster, NOON[0], &SUNNY);
     assert_says(bill(&cluster, "2016-01 --final"), 0, &[]);
     let plain = run(&cluster, "bill street/member/ann --month 2016-01");
-    assert!(!plain.1.contains("Amount due"), "{plain:?}");
+    assert!(!plain.stdout.contains("Amount due"), "{plain:?}");
     assert_says(plain, 0, &["NOT FOR PAYMENT", "gridseal community bill"]);
     cluster.kill9(1);
 

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::up::{UpDirectory, UpProcess};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Response, eventually};
+use crate::common::{Output, Response, eventually};
 
 /// The first epoch after a demonstration of four.
 const FIRST: u64 = 1_627_964;
@@ -97,9 +97,10 @@ fn it_resumes_beside_automatic_sealing_and_stops_at_its_limit() {
     place.kill(up);
 
     // With --once it is an error if the demonstration's totals don't fit the contracts' any more.
-    let (code, out, error) = place.up(&["--demo-epochs", "4", "--live", "--live-epochs", "4", "--once"]);
-    assert_eq!(code, 0, "{out}{error}");
-    assert!((out + &error).contains("stopped at its limit of 4 epochs"));
+    let Output { code, stdout, stderr } =
+        place.up(&["--demo-epochs", "4", "--live", "--live-epochs", "4", "--once"]);
+    assert_eq!(code, 0, "{stdout}{stderr}");
+    assert!((stdout + &stderr).contains("stopped at its limit of 4 epochs"));
 
     let _up = start(&place, &["--no-demo", "--live-epochs", "4"]);
     assert_refused(&place, "limit of 4 epochs");
@@ -177,17 +178,17 @@ fn a_cluster_with_its_own_data_is_refused_and_left_alone() {
     call(&place, 1, "asset.upsert", &json!({"assetId": "roof"}));
     place.kill(up);
 
-    let (code, out, error) = place.up(&["--demo-epochs", "4", "--live"]);
+    let Output { code, stdout, stderr } = place.up(&["--demo-epochs", "4", "--live"]);
     assert!(
-        code == 2 && error.contains("data of its own, such as the asset \"roof\""),
-        "{code} {error}"
+        code == 2 && stderr.contains("data of its own, such as the asset \"roof\""),
+        "{code} {stderr}"
     );
-    assert!(!out.contains("tutorial"), "the demonstration ran: {out}");
+    assert!(!stdout.contains("tutorial"), "the demonstration ran: {stdout}");
 
-    let (code, _, error) = UpDirectory::in_production().up(&["--no-demo", "--live"]);
+    let Output { code, stderr, .. } = UpDirectory::in_production().up(&["--no-demo", "--live"]);
     assert!(
-        code == 2 && error.contains("only a development cluster"),
-        "{code} {error}"
+        code == 2 && stderr.contains("only a development cluster"),
+        "{code} {stderr}"
     );
 }
 
@@ -235,13 +236,13 @@ fn the_market_demonstration_settles_an_interrupted_run_and_leaves_an_agents_orde
 #[test]
 fn the_market_demonstration_refuses_an_unknown_house_and_a_cluster_with_long_epochs() {
     let place = UpDirectory::new();
-    assert_eq!(place.up(&["--no-demo", "--once"]).0, 0);
+    assert_eq!(place.up(&["--no-demo", "--once"]).code, 0);
     for (more, reason) in [
         ("--agent=House_21", "expected House_01 to House_20"),
         ("--rules=3", "rules 4 or later"),
         ("--once", "has 900 s; choose a new directory with --data"),
     ] {
-        let (code, _, error) = place.up(&["--market", more]);
-        assert!(code == 2 && error.contains(reason), "{error}");
+        let Output { code, stderr, .. } = place.up(&["--market", more]);
+        assert!(code == 2 && stderr.contains(reason), "{stderr}");
     }
 }

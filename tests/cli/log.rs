@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::bill::{assert_says, path};
 use crate::common::cluster::SOON;
-use crate::common::{Cluster, Plan, eventually, program};
+use crate::common::{Cluster, Output, Plan, eventually, program};
 
 const PERIOD: &str = "--from 2020-01-01 --to 2020-01-01T00:15";
 
@@ -57,9 +57,10 @@ fn trade(cluster: &Cluster) {
 
 #[track_caller]
 pub(super) fn log(cluster: &Cluster, options: &[&str]) -> String {
-    let (code, out, error) = cluster.cli(&[&["log", "--data", &cluster.data()], options].concat());
-    assert_eq!(code, 0, "{out}{error}");
-    out
+    let Output { code, stdout, stderr } =
+        cluster.cli(&[&["log", "--data", &cluster.data()], options].concat());
+    assert_eq!(code, 0, "{stdout}{stderr}");
+    stdout
 }
 
 /// The sentences of the actions that took effect. A busy machine may add retries.
@@ -223,9 +224,12 @@ fn following_ends_with_a_recovery_and_a_backup_has_the_log() {
     assert_eq!(exit.code(), Some(1));
     assert!(read(&cluster, "notes").contains("the cluster was recovered"));
 
-    let has = |out: String| ["kept", "lost", "was recovered"].map(|word| out.contains(word));
-    assert_eq!(has(log(&cluster, &[])), [true, false, true]);
-    assert_eq!(has(log(&cluster, &["--from", &backup])), [true, false, false]);
+    let words_in = |out: String| {
+        let words = ["kept", "lost", "was recovered"].into_iter();
+        Vec::from_iter(words.filter(|word| out.contains(word)))
+    };
+    assert_eq!(words_in(log(&cluster, &[])), ["kept", "was recovered"]);
+    assert_eq!(words_in(log(&cluster, &["--from", &backup])), ["kept"]);
 }
 
 #[test]

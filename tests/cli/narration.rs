@@ -13,8 +13,9 @@ use crate::common::eventually;
 
 #[track_caller]
 fn run(place: &UpDirectory, line: &str) -> String {
-    let (code, said) = place.run_inside(line);
-    assert_eq!(code, 0, "{line}: {said}");
+    let output = place.run_inside(line);
+    let said = output.text();
+    assert_eq!(output.code, 0, "{line}: {said}");
     said
 }
 
@@ -46,7 +47,7 @@ fn a_partition_and_a_miscalculation_are_reported_and_heal_ends_only_the_partitio
     run(&place, "break partition 1 2");
     assert!(run(&place, "break heal").starts_with("Node 3 has injected faults: wrong.\n"));
     for (nodes, code) in [("", 2), (" 1 2 3", 2), (" 1 9", 1)] {
-        assert_eq!(place.run_inside(&format!("break partition{nodes}")).0, code);
+        assert_eq!(place.run_inside(&format!("break partition{nodes}")).code, code);
     }
 }
 

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 
 use super::ppa::says;
 use super::up::UpDirectory;
-use crate::common::Plan;
+use crate::common::{Output, Plan};
 
 #[test]
 fn all_commands_read_an_offset_as_a_zone() {
@@ -24,8 +24,8 @@ fn all_commands_read_an_offset_as_a_zone() {
             format!("ppa list --zone {zone}"),
             format!("import --clear roof --month 2025-01 --zone {zone}"),
         ] {
-            let (code, _, said) = super::invoices::run(cluster, &line);
-            assert!(code != 2, "{line}: {said}");
+            let Output { code, stderr, .. } = super::invoices::run(cluster, &line);
+            assert!(code != 2, "{line}: {stderr}");
         }
         says(
             cluster,
@@ -119,8 +119,9 @@ fn a_misplaced_option_leads_to_the_right_form() {
 
 #[test]
 fn status_without_a_cluster_says_how_to_start_one() {
-    let (code, said) = UpDirectory::new().run_inside("status");
-    assert!(code == 3 && said.contains("`gridseal up`"), "{said}");
+    let output = UpDirectory::new().run_inside("status");
+    let said = output.text();
+    assert!(output.code == 3 && said.contains("`gridseal up`"), "{said}");
 }
 
 #[test]

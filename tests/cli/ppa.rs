@@ -4,16 +4,20 @@
 use serde_json::json;
 
 use super::invoices::run;
-use crate::common::{Cluster, Plan};
+use crate::common::{Cluster, Output, Plan};
 
 #[track_caller]
 pub(super) fn says(cluster: &Cluster, line: &str, code: i32, expected: &str) -> String {
-    let (got, out, error) = run(cluster, line);
+    let Output {
+        code: got,
+        stdout,
+        stderr,
+    } = run(cluster, line);
     assert!(
-        got == code && format!("{out}{error}").contains(expected),
-        "{line}: {got}: {out}{error}"
+        got == code && format!("{stdout}{stderr}").contains(expected),
+        "{line}: {got}: {stdout}{stderr}"
     );
-    out + &error
+    stdout + &stderr
 }
 
 /// The command on a line of its own that begins with these words.

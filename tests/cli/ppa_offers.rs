@@ -11,7 +11,7 @@ use crate::common::{Cluster, Plan};
 fn trading() -> Cluster {
     let cluster = start_keeping_log(Plan::nodes(1));
     for party in ["weir", "mill", "forge"] {
-        let (_, key, _) = run(&cluster, &format!("keys new {party}.key"));
+        let key = run(&cluster, &format!("keys new {party}.key")).stdout;
         cluster.ok(
             1,
             "access.grant",

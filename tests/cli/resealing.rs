@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::bill::{Output, assert_says, path, verify, wait_archived};
+use super::bill::{assert_says, path, verify, wait_archived};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, eventually, gridseal};
+use crate::common::{Cluster, Output, Plan, eventually, gridseal};
 
 /// 2024-03-01 00:00 UTC.
 const MARCH: u64 = 1_899_168;
@@ -130,7 +130,7 @@ fn a_held_firm_contract_is_visible_and_is_sealed_once_it_can_be() {
     audit_factory(&cluster, 0);
     await_amount(&cluster, "wind", "-3.20");
     await_held(0);
-    assert!(!cluster.cli(&["status"]).1.contains("held"));
+    assert!(!cluster.cli(&["status"]).stdout.contains("held"));
 }
 
 #[test]
@@ -156,10 +156,10 @@ fn gate_without_automatic_sealing_a_bill_is_not_final_until_its_period_is_sealed
 
     wait_archived(&cluster, 1, "statements");
     move_meter(&cluster, "new", MARCH + 60);
-    let (code, text, error) = on_day(&cluster, &["bill", "old", "--out", &out]);
+    let Output { code, stdout, stderr } = on_day(&cluster, &["bill", "old", "--out", &out]);
     assert!(
-        code == 0 && text.contains("Covers 60 of 96") && error.contains("not final"),
-        "{text}{error}"
+        code == 0 && stdout.contains("Covers 60 of 96") && stderr.contains("not final"),
+        "{stdout}{stderr}"
     );
     assert_says(
         verify(&cluster, &["old.proof.json", "old.html"]),

@@ -11,7 +11,7 @@ use gridseal::keys::identity;
 use serde_json::{Value, json};
 
 use super::study::{NEIGHBOURS, neighbours};
-use crate::common::{Cluster, Plan, gridseal};
+use crate::common::{Cluster, Output, Plan, gridseal};
 
 const DAY: &str = "\
 Zählpunkt;Datum;Zeit von;Zeit bis;Verbrauch [kWh]
@@ -29,16 +29,16 @@ fn file(cluster: &Cluster, name: &str) -> String {
 }
 
 /// Runs a command, given as words, with the key of this name.
-fn run(cluster: &Cluster, key: &str, command: &str) -> (i32, String, String) {
+fn run(cluster: &Cluster, key: &str, command: &str) -> Output {
     let key = file(cluster, &format!("data/{key}.key"));
     cluster.cli(&command.split(' ').chain(["--key", &key]).collect::<Vec<_>>())
 }
 
 #[track_caller]
 fn ok(cluster: &Cluster, key: &str, command: &str) -> String {
-    let (code, out, error) = run(cluster, key, command);
-    assert_eq!(code, 0, "{command}: {out}{error}");
-    out
+    let Output { code, stdout, stderr } = run(cluster, key, command);
+    assert_eq!(code, 0, "{command}: {stdout}{stderr}");
+    stdout
 }
 
 #[track_caller]
@@ -114,18 +114,19 @@ fn signed_writes_get_the_responses_of_unsigned_ones() {
         let command = format!("call {arguments}");
         let ours = run(&signed, "gateway", &command);
         let theirs = unsigned.cli(&command.split(' ').collect::<Vec<_>>());
-        let [ours, theirs] = [ours, theirs]
-            .map(|(code, out, error)| (code, shape(&serde_json::from_str(&out).expect(&error))));
+        let [ours, theirs] = [ours, theirs].map(|Output { code, stdout, stderr }| {
+            (code, shape(&serde_json::from_str(&stdout).expect(&stderr)))
+        });
         assert_eq!(ours, theirs, "{arguments}");
     }
 
-    let (code, _, error) = signed.cli(&["call", "asset.upsert", "assetId=a"]);
-    assert!(code == 1 && error.contains("--key FILE"), "{error}");
-    let (code, _, error) = run(&signed, "missing", "call asset.upsert assetId=a");
-    assert!(code == 2 && error.contains("missing.key"), "{error}");
+    let Output { code, stderr, .. } = signed.cli(&["call", "asset.upsert", "assetId=a"]);
+    assert!(code == 1 && stderr.contains("--key FILE"), "{stderr}");
+    let Output { code, stderr, .. } = run(&signed, "missing", "call asset.upsert assetId=a");
+    assert!(code == 2 && stderr.contains("missing.key"), "{stderr}");
     let foreign = format!("call asset.upsert assetId=a --node {}", unsigned.api(1));
-    let (code, _, error) = run(&signed, "gateway", &foreign);
-    assert!(code == 2 && error.contains("belongs to cluster"), "{error}");
+    let Output { code, stderr, .. } = run(&signed, "gateway", &foreign);
+    assert!(code == 2 && stderr.contains("belongs to cluster"), "{stderr}");
     let inherited = crate::common::program()
         .args([
             "call",
@@ -139,12 +140,12 @@ fn signed_writes_get_the_responses_of_unsigned_ones() {
         .env("GRIDSEAL_KEY", signed.path("data/gateway.key"))
         .output();
     assert!(inherited.expect("it runs").status.success());
-    let (code, _, error) = run(
+    let Output { code, stderr, .. } = run(
         &signed,
         "gateway",
         "call asset.upsert assetId=b --idempotency-key once",
     );
-    assert!(code == 1 && error.contains("nonce_reused"), "{error}");
+    assert!(code == 1 && stderr.contains("nonce_reused"), "{stderr}");
 }
 
 /// Forwards to a node. `change` gets each piece of a response and whether it answers an envelope; false drops
@@ -246,40 +247,43 @@ fn a_contract_is_confirmed_and_old_values_wait_for_the_buyer() {
         listed.contains("at 0.40 per kWh") && listed.contains(&format!("approve ppa --terms {digest}")),
         "{listed}"
     );
-    let (code, _, error) = run(&cluster, "seller", "approve ppa");
-    assert!(code == 1 && error.contains("needs_both_sides"), "{error}");
-    let (code, _, error) = run(
+    let Output { code, stderr, .. } = run(&cluster, "seller", "approve ppa");
+    assert!(code == 1 && stderr.contains("needs_both_sides"), "{stderr}");
+    let Output { code, stderr, .. } = run(
         &cluster,
         "buyer",
         &format!("approve ppa --terms {}", "0".repeat(64)),
     );
-    assert!(code == 1 && error.contains("other terms"), "{error}");
+    assert!(code == 1 && stderr.contains("other terms"), "{stderr}");
     assert!(ok(&cluster, "buyer", "approve ppa --dry-run").contains("Not signed"));
     let confirmed = ok(&cluster, "buyer", &format!("approve ppa --terms {digest}"));
     assert!(confirmed.contains("Signed, and in effect"), "{confirmed}");
 
     std::fs::write(cluster.path("day.csv"), DAY).expect("written");
     let import = format!("import {}", file(&cluster, "day.csv"));
-    let (code, _, error) = run(&cluster, "meter", &format!("{import} --seal"));
-    assert!(code == 1 && error.contains("`operator` on `*`"), "{error}");
-    let (code, out, error) = run(&cluster, "meter", &import);
+    let Output { code, stderr, .. } = run(&cluster, "meter", &format!("{import} --seal"));
+    assert!(code == 1 && stderr.contains("`operator` on `*`"), "{stderr}");
+    let Output { code, stdout, stderr } = run(&cluster, "meter", &import);
     assert!(
-        code == 1 && out.is_empty() && error.contains("2 values were not booked") && error.contains("`shop`"),
-        "{out}{error}"
+        code == 1
+            && stdout.is_empty()
+            && stderr.contains("2 values were not booked")
+            && stderr.contains("`shop`"),
+        "{stdout}{stderr}"
     );
     let waiting = call(&cluster, "meter", "access.pending");
     let approve = format!(
         "approve {}",
         waiting["actions"][0]["digest"].as_str().expect("a digest")
     );
-    assert!(error.contains(&approve) && ok(&cluster, "buyer", "pending").contains(&approve));
+    assert!(stderr.contains(&approve) && ok(&cluster, "buyer", "pending").contains(&approve));
     let first = ok(&cluster, "buyer", &approve);
     assert!(
         first.contains("250 Wh") && first.contains("not in effect"),
         "{first}"
     );
     assert!(ok(&cluster, "seller", &approve).contains("Signed, and in effect"));
-    assert_eq!(run(&cluster, "seller", &approve).0, 1);
+    assert_eq!(run(&cluster, "seller", &approve).code, 1);
     let sealed = ok(&cluster, "gateway", &format!("{import} --seal"));
     assert!(
         sealed.contains("0 values are new, 0 changed, 2 were known, 2 epochs sealed"),
@@ -299,8 +303,8 @@ fn a_study_is_certified_with_a_key() {
         file(&cluster, "data/study.key"),
     );
     let certify = ["study", &community, "--certify", &cluster.file(), "--key", &key];
-    let (code, _, error) = gridseal(&certify[..4]);
-    assert!(code == 1 && error.contains("--key FILE"), "{error}");
-    let (code, out, error) = gridseal(&certify);
-    assert!(code == 0 && out.contains("Certified"), "{out}{error}");
+    let Output { code, stderr, .. } = gridseal(&certify[..4]);
+    assert!(code == 1 && stderr.contains("--key FILE"), "{stderr}");
+    let Output { code, stdout, stderr } = gridseal(&certify);
+    assert!(code == 0 && stdout.contains("Certified"), "{stdout}{stderr}");
 }

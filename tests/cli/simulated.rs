@@ -5,9 +5,16 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-/// Runs a scenario in which connections to the first node hang. Returns the trace's digest and the program's
-/// output. The program must exit with 7, which skips the slow final checks.
-fn simulate(command: &[&str]) -> (Value, Vec<String>) {
+#[derive(Debug, PartialEq)]
+struct Run {
+    trace_digest: Value,
+    /// What the program printed.
+    lines: Vec<String>,
+}
+
+/// Runs a scenario in which connections to the first node hang. The program must exit with 7, which skips the
+/// slow final checks.
+fn simulate(command: &[&str]) -> Run {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let file = folder.path().join("test.toml");
     let scenario = format!(
@@ -30,7 +37,10 @@ fn simulate(command: &[&str]) -> (Value, Vec<String>) {
         .iter()
         .map(|line| line["text"].as_str().expect("a text").to_owned());
     let lines = lines.collect();
-    (result["report"]["trace"].take(), lines)
+    Run {
+        trace_digest: result["report"]["trace"].take(),
+        lines,
+    }
 }
 
 #[test]
@@ -42,7 +52,7 @@ fn signed_calls_fail_over_in_virtual_time_and_repeat_exactly() {
     "#;
     let [first, second] = [(); 2].map(|()| simulate(&["sh", "-c", script, env!("CARGO_BIN_EXE_gridseal")]));
     assert_eq!(first, second);
-    let (_, lines) = first;
+    let lines = first.lines;
     assert!(
         lines[0].contains("127.0.0.1:1 is not a node of the simulation"),
         "{lines:?}"
@@ -78,5 +88,5 @@ fn external_the_javascript_module_retries_in_virtual_time_and_repeats_exactly() 
     ];
     let [first, second] = [(); 2].map(|()| simulate(&command));
     assert_eq!(first, second);
-    assert_eq!(first.1, ["2100", "true", "1"]);
+    assert_eq!(first.lines, ["2100", "true", "1"]);
 }

@@ -1,6 +1,6 @@
 //! `gridseal study`, as a first-time user runs it.
 
-use crate::common::{Plan, gridseal};
+use crate::common::{Output, Plan, gridseal};
 use serde_json::json;
 
 /// Two roofs with the same claim to Anna, whose turns go by the age of their agreements; and Ben, who gets a
@@ -67,11 +67,11 @@ fn an_example_becomes_a_community_of_ones_own_and_its_report() {
     let folder = tempfile::tempdir().expect("a folder");
     let street = folder.path().join("my street");
     let street = street.to_str().expect("a name");
-    let (code, said, error) = gridseal(&["study", "--example", street]);
-    assert_eq!(code, 0, "{error}");
+    let Output { code, stdout, stderr } = gridseal(&["study", "--example", street]);
+    assert_eq!(code, 0, "{stderr}");
     assert!(
-        said.contains(&format!("study '{street}/community.toml'")),
-        "{said}"
+        stdout.contains(&format!("study '{street}/community.toml'")),
+        "{stdout}"
     );
     let file = format!("{street}/community.toml");
 
@@ -80,23 +80,26 @@ fn an_example_becomes_a_community_of_ones_own_and_its_report() {
         .expect("the example")
         .replace("Twenty houses", "<b>Mine</b>");
     std::fs::write(&file, &mine).expect("written");
-    assert_eq!(gridseal(&["study", "--example", street]).0, 2);
+    assert_eq!(gridseal(&["study", "--example", street]).code, 2);
     assert_eq!(std::fs::read_to_string(&file).expect("it is there"), mine);
 
-    let (code, said, error) = gridseal(&["study", &file]);
-    assert_eq!(code, 0, "{error}");
+    let Output { code, stdout, stderr } = gridseal(&["study", &file]);
+    assert_eq!(code, 0, "{stderr}");
     assert!(
-        error.contains("street.csv: quarter-hours of Europe/Berlin"),
-        "{error}"
+        stderr.contains("street.csv: quarter-hours of Europe/Berlin"),
+        "{stderr}"
     );
-    assert!(said.lines().any(|line| line.starts_with("as agreed  ")), "{said}");
+    assert!(
+        stdout.lines().any(|line| line.starts_with("as agreed  ")),
+        "{stdout}"
+    );
     let report = std::fs::read_to_string(format!("{street}/results/report.html")).expect("the report");
     assert!(report.contains("plotly.js v") && report.contains("\\u003cb>Mine"));
     let members = std::fs::read_to_string(format!("{street}/results/members.csv")).expect("the table");
     // Twenty members in each of the variants, and the heading.
     assert_eq!(members.lines().count(), 20 * 4 + 1);
 
-    let (code, _, error) = {
+    let Output { code, stderr, .. } = {
         std::fs::write(&file, mine.replace("price = \"12 ct\"", "price = \"12 apples\"")).expect("written");
         gridseal(&["study", &file])
     };
@@ -106,10 +109,10 @@ fn an_example_becomes_a_community_of_ones_own_and_its_report() {
         .expect("it is there");
     assert_eq!(code, 2);
     assert!(
-        error.contains(&format!(
+        stderr.contains(&format!(
             "{file}: line {line}: \"12 apples\" is invalid; expected a value such as \"24.5 ct\""
         )),
-        "{error}"
+        "{stderr}"
     );
 }
 
@@ -125,22 +128,22 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
         gridseal(&[&["study", &file, "--certify", &cluster_file], options].concat())
     };
     cluster.wait_until_rules_are_known();
-    let (code, _, said) = certify(&[]);
-    assert!(code == 1 && said.contains("rules adopt 5"), "{said}");
+    let Output { code, stderr, .. } = certify(&[]);
+    assert!(code == 1 && stderr.contains("rules adopt 5"), "{stderr}");
     cluster.adopt_rules(2);
     // Contracts of somebody else make those of the study younger.
     for number in 0..3 {
         let other = json!({"contractId": format!("other {number}"), "assetId": "shop", "partnerId": "café", "direction": "to", "energy": 5});
         cluster.ok(1, "contract.add", &other);
     }
-    let (code, out, said) = certify(&["--day", "2026-06-01"]);
-    assert_eq!(code, 0, "{said}");
-    assert!(out.contains("would have taken other turns"), "{out}");
+    let Output { code, stdout, stderr } = certify(&["--day", "2026-06-01"]);
+    assert_eq!(code, 0, "{stderr}");
+    assert!(stdout.contains("would have taken other turns"), "{stdout}");
     // Two groups, for scarcity changes prices only: 8 times 4 members' draw and need of sharing, 2 roofs, 2
     // agreements, and 4 or 3 shares.
     let agreed = "Certified: 1 June 2026 12:00 to 1 June 2026 14:00. The cluster's seals match the study's figures in all 248 quantities";
-    assert!(out.contains(agreed), "{out}");
-    let command = out
+    assert!(stdout.contains(agreed), "{stdout}");
+    let command = stdout
         .lines()
         .last()
         .expect("a line")
@@ -148,28 +151,36 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
         .expect("the command")
         .1;
     let verify: Vec<&str> = ["verify"].into_iter().chain(command.split(' ')).collect();
-    let (code, valid, said) = gridseal(&verify);
+    let Output { code, stdout, stderr } = gridseal(&verify);
     assert!(
-        code == 0 && valid.contains("All 225 seals") && valid.contains("The 16 bills"),
-        "{valid}{said}"
+        code == 0 && stdout.contains("All 225 seals") && stdout.contains("The 16 bills"),
+        "{stdout}{stderr}"
     );
 
     // The same again, and after a better value.
-    let (code, again, said) = certify(&[]);
-    assert!(code == 0 && again.contains(agreed), "{again}{said}");
+    let Output {
+        code,
+        stdout: again,
+        stderr,
+    } = certify(&[]);
+    assert!(code == 0 && again.contains(agreed), "{again}{stderr}");
     std::fs::write(place("meters.csv"), neighbours().replace(",500,900", ",480,950")).expect("written");
-    let (code, better, said) = certify(&[]);
-    assert!(code == 0 && better.contains(agreed), "{better}{said}");
+    let Output {
+        code,
+        stdout: better,
+        stderr,
+    } = certify(&[]);
+    assert!(code == 0 && better.contains(agreed), "{better}{stderr}");
     let proofs = std::fs::read_to_string(place("results/certificates.ndjson")).expect("the certificates");
-    let (code, valid, said) = gridseal(&verify);
-    assert_eq!(code, 0, "{valid}{said}");
+    let Output { code, stdout, stderr } = gridseal(&verify);
+    assert_eq!(code, 0, "{stdout}{stderr}");
 
     let forged = proofs.replacen("\"energy_in\":", "\"energy_in\":1", 1);
     std::fs::write(place("results/certificates.ndjson"), forged).expect("written");
-    let (code, _, said) = gridseal(&verify);
+    let Output { code, stderr, .. } = gridseal(&verify);
     assert!(
-        code == 1 && said.contains("line ") && said.contains("the proof is invalid"),
-        "{said}"
+        code == 1 && stderr.contains("line ") && stderr.contains("the proof is invalid"),
+        "{stderr}"
     );
 
     // What is somebody else's stays as it is.
@@ -178,15 +189,15 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
         .find(|word| word.ends_with(" / Anna / drawn"))
         .expect("an asset");
     cluster.ok(1, "asset.upsert", &json!({"assetId": taken, "type": "boiler"}));
-    let (code, _, said) = certify(&[]);
+    let Output { code, stderr, .. } = certify(&[]);
     assert!(
-        code == 1 && said.contains("with other values: its type is \"boiler\""),
-        "{said}"
+        code == 1 && stderr.contains("with other values: its type is \"boiler\""),
+        "{stderr}"
     );
-    let (code, _, said) = certify(&["--day", "2026-07-01"]);
+    let Output { code, stderr, .. } = certify(&["--day", "2026-07-01"]);
     assert!(
-        code == 2 && said.contains("cover 1 June 2026 12:00 to 1 June 2026 14:00"),
-        "{said}"
+        code == 2 && stderr.contains("cover 1 June 2026 12:00 to 1 June 2026 14:00"),
+        "{stderr}"
     );
 }
 
@@ -230,10 +241,14 @@ fn results_are_verified_as_a_whole() {
         format!("{}/genesis.json", cluster.data()),
     );
     let expect = |arguments: &[&str], code: i32, words: &str| {
-        let (got, out, error) = gridseal(arguments);
+        let Output {
+            code: got,
+            stdout,
+            stderr,
+        } = gridseal(arguments);
         assert!(
-            got == code && (out.contains(words) || error.contains(words)),
-            "{arguments:?}: {got}\n{out}{error}"
+            got == code && (stdout.contains(words) || stderr.contains(words)),
+            "{arguments:?}: {got}\n{stdout}{stderr}"
         );
     };
     let results = place("results");
@@ -242,8 +257,8 @@ fn results_are_verified_as_a_whole() {
     expect(&["study", &file], 0, "has the tables");
     expect(&["verify", &results], 0, "NOT CERTIFIED");
     verify(1, "NOT CERTIFIED");
-    let (code, _, warning) = gridseal(&["verify", &results, "--since", &file]);
-    assert!(code == 0 && warning.contains("--since is ignored"), "{warning}");
+    let Output { code, stderr, .. } = gridseal(&["verify", &results, "--since", &file]);
+    assert!(code == 0 && stderr.contains("--since is ignored"), "{stderr}");
 
     let certify = || {
         expect(
@@ -343,19 +358,20 @@ fn names_stay_text_and_changed_tariffs_get_a_column() {
     let study = |variant: &str| {
         let text = format!("{NEIGHBOURS}[[variant]]\nname = \"\\u001b[7mcheap\"\n{variant}");
         std::fs::write(&file, text).expect("written");
-        let (code, out, notes) = gridseal(&["study", file.to_str().expect("a name")]);
-        let all = out + &notes;
+        let output = gridseal(&["study", file.to_str().expect("a name")]);
+        let all = output.text();
         assert!(
             all.contains("\\u001b[7mcheap") && !all.contains('\u{1b}'),
             "{all}"
         );
-        (code, all)
+        output
     };
-    let (code, all) = study("tariff = [{ name = 'standard', buy = '10 ct' }]");
-    assert!(code == 0 && all.contains("saved by trading"), "{all}");
+    let output = study("tariff = [{ name = 'standard', buy = '10 ct' }]");
+    let all = output.text();
+    assert!(output.code == 0 && all.contains("saved by trading"), "{all}");
     assert!(
         all.contains("supply-demand: the price follows from `buy` and `sell` in each buyer's own tariff"),
         "{all}"
     );
-    assert_eq!(study("sharing = { price = '1 apple' }").0, 2);
+    assert_eq!(study("sharing = { price = '1 apple' }").code, 2);
 }

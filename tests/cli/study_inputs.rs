@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::study::{NEIGHBOURS, neighbours};
-use crate::common::gridseal_in;
+use crate::common::{Output, gridseal_in};
 
 #[test]
 fn no_result_replaces_or_deletes_an_input() {
@@ -16,8 +16,8 @@ fn no_result_replaces_or_deletes_an_input() {
         &["study", ".", "--out", "."],
         &["study", ".", "--out", "."],
     ] {
-        let (code, _, error) = gridseal_in(folder.path(), arguments);
-        assert_eq!(code, 0, "{error}");
+        let Output { code, stderr, .. } = gridseal_in(folder.path(), arguments);
+        assert_eq!(code, 0, "{stderr}");
     }
 
     // Every file that the study wrote, and those that it would remove.
@@ -28,10 +28,10 @@ fn no_result_replaces_or_deletes_an_input() {
     for (name, input) in names.iter().zip(["meters.csv", "community.toml"].iter().cycle()) {
         let link = path("out").join(name);
         fs::hard_link(path(input), &link).expect("linked");
-        let (code, _, error) = gridseal_in(folder.path(), &["study", ".", "--out", "out"]);
+        let Output { code, stderr, .. } = gridseal_in(folder.path(), &["study", ".", "--out", "out"]);
         assert!(
-            code == 2 && error.contains(&format!("{input}: the study reads")),
-            "{name:?}: {error}"
+            code == 2 && stderr.contains(&format!("{input}: the study reads")),
+            "{name:?}: {stderr}"
         );
         fs::remove_file(link).expect("it is still there");
     }

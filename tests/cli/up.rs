@@ -8,7 +8,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::quiet::Counted;
-use crate::common::{eventually, gridseal};
+use crate::common::{Output, eventually, gridseal};
 use local_cluster::{NodeAddresses, cluster_file, read_log};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
@@ -68,7 +68,7 @@ impl UpDirectory {
     }
 
     /// Runs `up` to its end.
-    pub fn up(&self, more: &[&str]) -> (i32, String, String) {
+    pub fn up(&self, more: &[&str]) -> Output {
         let arguments = self.arguments(more);
         gridseal(&arguments.iter().map(String::as_str).collect::<Vec<_>>())
     }
@@ -106,11 +106,9 @@ impl UpDirectory {
         UpProcess(child.expect("the binary runs"))
     }
 
-    /// Runs a command in this directory, and returns its exit code and all that it printed.
-    pub fn run_inside(&self, line: &str) -> (i32, String) {
-        let output = self.inside(line).output().expect("the binary runs");
-        let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        (output.status.code().unwrap_or(-1), said)
+    /// Runs a command in this directory.
+    pub fn run_inside(&self, line: &str) -> Output {
+        self.inside(line).output().expect("the binary runs").into()
     }
 
     /// Kills `up` with -9, and waits until its nodes have ended by themselves.
@@ -201,11 +199,19 @@ fn figures(out: &str) -> Vec<&str> {
 
 fn proof_holds(place: &Path) {
     let path = |name: &str| place.join("data").join(name).display().to_string();
-    let (code, words, error) = gridseal(&["verify", &path("proof.json"), "--genesis", &path("genesis.json")]);
+    let Output {
+        code,
+        stdout: words,
+        stderr: error,
+    } = gridseal(&["verify", &path("proof.json"), "--genesis", &path("genesis.json")]);
     assert!(code == 0 && words.starts_with("VALID"), "{words}{error}");
 
     let proof = path("proof.json");
-    let (code, same, warning) = gridseal(&[
+    let Output {
+        code,
+        stdout: same,
+        stderr,
+    } = gridseal(&[
         "verify",
         &proof,
         "--genesis",
@@ -215,8 +221,8 @@ fn proof_holds(place: &Path) {
     ]);
     assert_eq!((code, same), (0, words));
     assert!(
-        warning.contains("--since is ignored") && !error.contains("--since"),
-        "{warning}"
+        stderr.contains("--since is ignored") && !error.contains("--since"),
+        "{stderr}"
     );
 }
 
@@ -224,8 +230,12 @@ fn proof_holds(place: &Path) {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_demonstration_runs_once_and_is_found_again() {
     let place = UpDirectory::new();
-    let (code, first, error) = place.up(&["--once", "--demo-epochs", "48"]);
-    assert_eq!(code, 0, "{first}{error}");
+    let Output {
+        code,
+        stdout: first,
+        stderr,
+    } = place.up(&["--once", "--demo-epochs", "48"]);
+    assert_eq!(code, 0, "{first}{stderr}");
     for expected in [
         "production1 → seller1     500 Wh  metered",
         "bigbalancer → seller1     200 Wh  counter",
@@ -239,8 +249,12 @@ fn gate_the_demonstration_runs_once_and_is_found_again() {
     proof_holds(place.dir.path());
     assert!(place.nobody_answers(), "--once leaves nothing behind");
 
-    let (code, second, error) = place.up(&["--once", "--demo-epochs", "48"]);
-    assert_eq!(code, 0, "{second}{error}");
+    let Output {
+        code,
+        stdout: second,
+        stderr,
+    } = place.up(&["--once", "--demo-epochs", "48"]);
+    assert_eq!(code, 0, "{second}{stderr}");
     assert!(second.contains("nothing was booked again"), "{second}");
     assert_eq!(figures(&second), figures(&first));
 }
@@ -297,13 +311,13 @@ fn gate_killed_in_the_middle_it_takes_its_nodes_along_and_goes_on_later_without_
     place.kill(running);
 
     // The figures are compared with the data meter by meter: a value booked twice would not fit.
-    let (code, out, error) = place.up(&["--once", "--demo-epochs", "48"]);
-    assert_eq!(code, 0, "{out}{error}");
+    let Output { code, stdout, stderr } = place.up(&["--once", "--demo-epochs", "48"]);
+    assert_eq!(code, 0, "{stdout}{stderr}");
     assert!(
-        !out.contains("8 160 meter values booked"),
-        "it began anew instead of going on:\n{out}"
+        !stdout.contains("8 160 meter values booked"),
+        "it began anew instead of going on:\n{stdout}"
     );
-    assert_eq!(figures(&out).len(), 7, "{out}");
+    assert_eq!(figures(&stdout).len(), 7, "{stdout}");
     proof_holds(place.dir.path());
 }
 
@@ -330,9 +344,9 @@ fn gate_an_interrupted_set_up_of_the_street_is_completed() {
     running.0.wait().expect("a child");
 
     let [resumed, fresh] = [place, UpDirectory::with_nodes(1)].map(|place| {
-        let (code, out, error) = place.up(&["--once", "--demo-epochs", "2"]);
-        assert_eq!(code, 0, "{out}{error}");
-        out
+        let Output { code, stdout, stderr } = place.up(&["--once", "--demo-epochs", "2"]);
+        assert_eq!(code, 0, "{stdout}{stderr}");
+        stdout
     });
     assert_eq!(figures(&resumed)[..6], figures(&fresh)[..6]);
 }
@@ -360,8 +374,8 @@ fn a_trade_of_a_house_of_the_street_leaves_the_demonstration_intact() {
     running.signal(Signal::INT);
     running.0.wait().expect("a child");
 
-    let (code, out, error) = place.up(&["--once", "--demo-epochs", "2"]);
-    assert_eq!(code, 0, "{out}{error}");
+    let Output { code, stdout, stderr } = place.up(&["--once", "--demo-epochs", "2"]);
+    assert_eq!(code, 0, "{stdout}{stderr}");
 }
 
 #[test]
@@ -375,8 +389,9 @@ fn a_second_start_books_nothing_and_no_start_repeats_the_lessons_rules() {
     };
     let epochs = || ask("balancing.epochs").as_array().map(Vec::len);
     let lesson = || {
-        let (code, log) = place.run_inside("log --asset seller1");
-        assert!(code == 0 && log.contains("seller1"), "{log}");
+        let output = place.run_inside("log --asset seller1");
+        let log = output.text();
+        assert!(output.code == 0 && log.contains("seller1"), "{log}");
         log
     };
 
@@ -406,7 +421,7 @@ fn it_comes_up_again_without_a_node_that_was_removed() {
     running.until("Ctrl-C stops the nodes");
     let path = |name: &str| place.path(name).display().to_string();
     let (cluster, data) = (path("cluster.toml"), path("data"));
-    let (code, out, error) = gridseal(&[
+    let Output { code, stdout, stderr } = gridseal(&[
         "member",
         "--cluster",
         &cluster,
@@ -416,21 +431,21 @@ fn it_comes_up_again_without_a_node_that_was_removed() {
         "--id",
         "3",
     ]);
-    assert_eq!(code, 0, "{out}{error}");
+    assert_eq!(code, 0, "{stdout}{stderr}");
     running.signal(Signal::INT);
     running.0.wait().expect("a child");
 
-    let (code, out, error) = place.up(&["--no-demo", "--once"]);
-    assert_eq!(code, 0, "{out}{error}");
-    assert!(out.contains("2 nodes are ready"), "{out}");
-    assert!(error.contains("Node 3 is not a member"), "{error}");
+    let Output { code, stdout, stderr } = place.up(&["--no-demo", "--once"]);
+    assert_eq!(code, 0, "{stdout}{stderr}");
+    assert!(stdout.contains("2 nodes are ready"), "{stdout}");
+    assert!(stderr.contains("Node 3 is not a member"), "{stderr}");
 }
 
 #[test]
 fn a_node_that_refuses_its_disk_does_not_take_the_others_along() {
     let place = UpDirectory::new();
-    let (code, out, error) = place.up(&["--no-demo", "--once"]);
-    assert_eq!(code, 0, "{out}{error}");
+    let Output { code, stdout, stderr } = place.up(&["--no-demo", "--once"]);
+    assert_eq!(code, 0, "{stdout}{stderr}");
     // Both others are needed for whatever is written from here on.
     let log = |node: u64| place.path(&format!("data/node-{node}/disk/log"));
     let aside = |node: u64| place.path(&format!("log of {node}"));
@@ -465,8 +480,8 @@ fn a_node_that_refuses_its_disk_does_not_take_the_others_along() {
 #[test]
 fn the_last_node_that_works_is_left_alone() {
     let place = UpDirectory::new();
-    let (code, out, error) = place.up(&["--no-demo", "--once"]);
-    assert_eq!(code, 0, "{out}{error}");
+    let Output { code, stdout, stderr } = place.up(&["--no-demo", "--once"]);
+    assert_eq!(code, 0, "{stdout}{stderr}");
     for node in [2, 3] {
         let key = place.path(&format!("data/node-{node}/node.key"));
         std::fs::write(key, "no key").expect("writable");
@@ -487,23 +502,23 @@ fn the_last_node_that_works_is_left_alone() {
 #[test]
 fn nodes_none_of_which_can_start_are_an_error() {
     let place = UpDirectory::new();
-    let (code, out, error) = place.up(&["--no-demo", "--once"]);
-    assert_eq!(code, 0, "{out}{error}");
+    let Output { code, stdout, stderr } = place.up(&["--no-demo", "--once"]);
+    assert_eq!(code, 0, "{stdout}{stderr}");
     for node in 1..=3 {
         let key = place.path(&format!("data/node-{node}/node.key"));
         std::fs::write(key, "no key").expect("writable");
     }
-    let (code, _, error) = place.up(&["--no-demo"]);
-    assert!(code == 4 && error.contains("node.key"), "{code} {error}");
+    let Output { code, stderr, .. } = place.up(&["--no-demo"]);
+    assert!(code == 4 && stderr.contains("node.key"), "{code} {stderr}");
 }
 
 #[test]
 fn the_built_in_cluster_file_can_be_printed() {
-    let (code, out, error) = gridseal(&["up", "--print-cluster"]);
+    let Output { code, stdout, stderr } = gridseal(&["up", "--print-cluster"]);
     assert_eq!(
-        (code, out.as_str()),
+        (code, stdout.as_str()),
         (0, include_str!("../../node/core/server/cluster.toml")),
-        "{error}"
+        "{stderr}"
     );
 }
 
@@ -514,14 +529,14 @@ fn ctrl_c_stops_every_node_and_a_second_cluster_is_refused() {
     running.until("Ctrl-C stops the nodes");
 
     // A second one from the same directory is refused, and so is one whose ports are taken.
-    let (code, _, error) = place.up(&["--no-demo", "--once"]);
+    let Output { code, stderr, .. } = place.up(&["--no-demo", "--once"]);
     assert!(
-        code == 2 && error.contains("up` is running in this directory"),
-        "{code} {error}"
+        code == 2 && stderr.contains("up` is running in this directory"),
+        "{code} {stderr}"
     );
     let elsewhere = place.path("elsewhere").display().to_string();
     let cluster = place.path("cluster.toml").display().to_string();
-    let (code, _, error) = gridseal(&[
+    let Output { code, stderr, .. } = gridseal(&[
         "up",
         "--once",
         "--no-demo",
@@ -530,7 +545,7 @@ fn ctrl_c_stops_every_node_and_a_second_cluster_is_refused() {
         "--data",
         &elsewhere,
     ]);
-    assert!(code == 2 && error.contains("API of node 1"), "{code} {error}");
+    assert!(code == 2 && stderr.contains("API of node 1"), "{code} {stderr}");
 
     running.signal(Signal::INT);
     let status = running.exit_status();
@@ -549,16 +564,18 @@ fn a_new_development_cluster_keeps_its_log_unless_told_otherwise() {
     // The second start changes nothing, whatever its option.
     for (first, second, keeps_log) in [("", " --no-log", true), (" --no-log", "", false)] {
         let dir = UpDirectory::with_nodes(1);
-        assert_eq!(dir.run_inside(&format!("up --once --no-demo{first}")).0, 0);
-        let (code, said) = dir.run_inside(&format!("up --once --no-demo{second}"));
+        assert_eq!(dir.run_inside(&format!("up --once --no-demo{first}")).code, 0);
+        let output = dir.run_inside(&format!("up --once --no-demo{second}"));
+        let said = output.text();
         assert_eq!(
-            (code, said.contains("this one keeps its log")),
+            (output.code, said.contains("this one keeps its log")),
             (0, keeps_log),
             "{said}"
         );
 
-        let (code, said) = dir.run_inside("audit --from data/node-1/disk");
-        assert_eq!(code == 0, keeps_log, "{said}");
+        let output = dir.run_inside("audit --from data/node-1/disk");
+        let said = output.text();
+        assert_eq!(output.code == 0, keeps_log, "{said}");
         assert_eq!(said.contains("doesn't keep its log"), !keeps_log, "{said}");
     }
 }

@@ -1,11 +1,12 @@
 //! Archived epochs can still be read, proved and corrected, survive kill -9, and are transferred to a node
 //! that joins.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, eventually, gridseal};
+use crate::common::{Cluster, Output, Plan, eventually, gridseal};
 use serde_json::{Value, json};
 
 const OPTIONS: &str = "[log]\nsnapshot_after_entries = 40\nkeep_entries = 5\nsegment_bytes = 65536\n\
@@ -62,25 +63,25 @@ fn archived(cluster: &Cluster, ids: &[u64], least: u64) {
     }
 }
 
-/// Everything that can be asked of an epoch.
-fn shown(cluster: &Cluster, id: u64, epoch: u64) -> Vec<Value> {
-    let mut all = Vec::new();
+/// Everything that can be asked of an epoch, by asset and action.
+fn shown(cluster: &Cluster, id: u64, epoch: u64) -> BTreeMap<(&'static str, &'static str), Value> {
+    let mut all = BTreeMap::new();
     for asset in ["pv", "seller", "load"] {
         let of = json!({"assetId": asset, "epoch": epoch});
         for action in ["balancing.journal", "balancing.proof", "balancing.isSealed"] {
-            all.push(cluster.ok(id, action, &of));
+            all.insert((asset, action), cluster.ok(id, action, &of));
         }
         let mut balance = cluster.ok(id, "balancing.sealedBalance", &of);
         // Each node signs its own.
         strip(&mut balance);
-        all.push(balance);
+        all.insert((asset, "balancing.sealedBalance"), balance);
         let mut latest = cluster.ok(
             id,
             "balancing.latestBalances",
             &json!({"assetId": asset, "before": epoch + 1, "n": 2}),
         );
         strip(&mut latest);
-        all.push(latest);
+        all.insert((asset, "balancing.latestBalances"), latest);
     }
     all
 }
@@ -129,7 +130,7 @@ fn gate_a_backup_has_damaged_files_repaired_and_status_counts_the_lost_ones_unti
         let to = cluster.path(name).display().to_string();
         cluster.cli(&["backup", &to, "--id", "1", "--data", &data])
     };
-    assert_eq!(backup("first").0, 0);
+    assert_eq!(backup("first").code, 0);
     let saved = names(&cluster.path("first/archive"));
     let on_node = |id: u64, name: &str| cluster.path(&format!("data/node-{id}/disk/archive/{name}"));
     let read = |path: PathBuf| std::fs::read(path).expect("the file");
@@ -141,20 +142,20 @@ fn gate_a_backup_has_damaged_files_repaired_and_status_counts_the_lost_ones_unti
     damaged[intact.len() / 2] ^= 1;
     std::fs::write(on_node(1, &saved[0]), &damaged).expect("written");
     std::fs::remove_file(on_node(1, &saved[1])).expect("removed");
-    let (code, _, error) = backup("second");
+    let Output { code, stderr, .. } = backup("second");
     assert!(
-        code == 0 && error.matches("has repaired it").count() == 2,
-        "{error}"
+        code == 0 && stderr.matches("has repaired it").count() == 2,
+        "{stderr}"
     );
     assert_eq!(read(cluster.path("second/archive").join(&saved[0])), intact);
 
     for id in cluster.ids() {
         std::fs::write(on_node(id, &saved[0]), &damaged).expect("written");
     }
-    let (code, _, error) = backup("third");
+    let Output { code, stderr, .. } = backup("third");
     assert!(
-        code == 2 && error.contains(&saved[0]) && error.contains("earlier backup"),
-        "{error}"
+        code == 2 && stderr.contains(&saved[0]) && stderr.contains("earlier backup"),
+        "{stderr}"
     );
     assert!(!cluster.path("third").exists());
     let shown = cluster.status_shows(1, &["Node 1 has 1 damaged or missing archive file"]);
@@ -200,7 +201,11 @@ fn gate_all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot
         "{added:?}"
     );
     let corrected = shown(&cluster, 1, 12);
-    assert_eq!(corrected[0]["version"], 1, "{corrected:?}");
+    assert_eq!(
+        corrected[&("pv", "balancing.journal")]["version"],
+        1,
+        "{corrected:?}"
+    );
 
     for id in [1, 2] {
         cluster.kill9(id);
@@ -222,9 +227,9 @@ fn gate_all_nodes_have_the_same_groups_after_a_correction_a_crash_and_a_snapshot
         assert_eq!(shown(&cluster, id, 12), corrected, "node {id}");
     }
     let backup = cluster.path("backup");
-    let (code, out, error) =
+    let Output { code, stdout, stderr } =
         cluster.cli(&["backup", &backup.display().to_string(), "--data", &cluster.data()]);
-    assert_eq!(code, 0, "{out}{error}");
+    assert_eq!(code, 0, "{stdout}{stderr}");
     assert_eq!(names(&backup.join("archive")), expected);
 
     // A group's file is repaired as a whole. Without the restart, the node would answer from the table that
@@ -292,8 +297,12 @@ fn a_signed_reading_after_a_long_gap_is_booked_in_stages_or_not_at_all() {
     let read = |meter: &str, epochs: u64, reading: u64, expected: &str| {
         let time = (FIRST + epochs) * 900_000;
         let command = format!("call metering.updateReading meterId={meter} reading={reading} time={time}");
-        let (_, out, notes) = cluster.cli(&Vec::from_iter(command.split(' ').chain(["--key", &key])));
-        assert!(out.contains(expected) || notes.contains(expected), "{out}{notes}");
+        let Output { stdout, stderr, .. } =
+            cluster.cli(&Vec::from_iter(command.split(' ').chain(["--key", &key])));
+        assert!(
+            stdout.contains(expected) || stderr.contains(expected),
+            "{stdout}{stderr}"
+        );
         cluster.ok(1, "metering.lastReading", &json!({"meterId": meter}))["virtual_0"].clone()
     };
     for meter in ["flat", "imported"] {
@@ -327,12 +336,13 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
     archived(&cluster, &[1, 2, 3], 16);
 
     // As before, on every node, before and after all of them were killed.
-    let proofs = |all: &[Value]| -> Vec<Value> { all.iter().map(|value| value["seal"].clone()).collect() };
+    let proofs = |all: &BTreeMap<_, Value>| Vec::from_iter(all.values().map(|value| value["seal"].clone()));
     for id in cluster.ids() {
         let now = shown(&cluster, id, 2);
         assert_eq!(proofs(&now), proofs(&before), "node {id}");
-        assert_eq!(now[0], before[0]);
-        assert_eq!(now[3], before[3]);
+        for action in ["balancing.journal", "balancing.sealedBalance"] {
+            assert_eq!(now[&("pv", action)], before[&("pv", action)]);
+        }
         assert!(!files(&cluster, id).is_empty());
     }
     let settled = shown(&cluster, 1, 5);
@@ -353,13 +363,13 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
     let proof = cluster.ok(2, "balancing.proof", &json!({"assetId": "seller", "epoch": 5}));
     std::fs::write(cluster.path("proof.json"), proof.to_string()).expect("a file");
     let genesis = cluster.path("data").join("genesis.json").display().to_string();
-    let (code, out, error) = gridseal(&[
+    let Output { code, stdout, stderr } = gridseal(&[
         "verify",
         &cluster.path("proof.json").display().to_string(),
         "--genesis",
         &genesis,
     ]);
-    assert_eq!(code, 0, "{out}{error}");
+    assert_eq!(code, 0, "{stdout}{stderr}");
 
     // A late value and its correction, long after.
     let late = json!({"meterId": "pv", "epoch": 5, "consumption": 7, "label": "late"});
@@ -382,7 +392,7 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
             "balancing.proof",
             &json!({"assetId": "pv", "epoch": 5, "version": 0}),
         );
-        assert_eq!(old["seal"], settled[1]["seal"]);
+        assert_eq!(old["seal"], settled[&("pv", "balancing.proof")]["seal"]);
         eventually("it is thawed for that", SOON, || {
             metric(&cluster, id, "archive_thaws").filter(|thaws| *thaws > 0)
         });
@@ -398,8 +408,8 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
     let add = [
         "member", "--data", &data, "add", "--id", "4", "--peer", &peer, "--key", &key,
     ];
-    let (code, out, error) = cluster.cli(&add);
-    assert_eq!(code, 0, "{out}{error}");
+    let Output { code, stdout, stderr } = cluster.cli(&add);
+    assert_eq!(code, 0, "{stdout}{stderr}");
     cluster.drop_log(&[1, 2, 3]);
     cluster.spawn(4);
     cluster.wait_ready(4);

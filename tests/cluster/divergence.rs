@@ -2,7 +2,7 @@
 
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, eventually};
+use crate::common::{Cluster, Output, Plan, eventually};
 use serde_json::json;
 
 const CORRUPTED: u64 = 2;
@@ -55,14 +55,14 @@ fn exactly_the_falsified_node_falls_out_and_two_go_on_certifying() {
         .to_string();
     assert!(metrics.contains("alarm"), "{metrics}");
     assert!(metrics.contains("gridseal_actor_mismatch 1"), "{metrics}");
-    let (code, table, error) = eventually("all nodes answer `status` in time", SOON, || {
-        Some(cluster.cli(&["status"])).filter(|(_, table, _)| !table.contains("no answer"))
+    let Output { code, stdout, stderr } = eventually("all nodes answer `status` in time", SOON, || {
+        Some(cluster.cli(&["status"])).filter(|output| !output.stdout.contains("no answer"))
     });
-    assert_eq!(code, 1, "{table}{error}");
-    assert!(error.contains("alarm"), "{error}");
-    assert_eq!(table.matches("MISMATCH at").count(), 1, "{table}");
-    assert_eq!(table.matches("30 seals, 0 clearings").count(), 2, "{table}");
-    assert_eq!(table.matches("matched").count(), 2, "{table}");
+    assert_eq!(code, 1, "{stdout}{stderr}");
+    assert!(stderr.contains("alarm"), "{stderr}");
+    assert_eq!(stdout.matches("MISMATCH at").count(), 1, "{stdout}");
+    assert_eq!(stdout.matches("30 seals, 0 clearings").count(), 2, "{stdout}");
+    assert_eq!(stdout.matches("matched").count(), 2, "{stdout}");
     let leader = cluster.leader(&honest);
     assert_ne!(leader, CORRUPTED);
 
@@ -83,7 +83,8 @@ fn a_production_node_refuses_to_falsify_its_ledger() {
     cluster.spawn(1);
     assert_eq!(cluster.wait_exit(1).code(), Some(2));
     assert!(cluster.log(1).contains("GRIDSEAL_TEST_CORRUPT falsifies"));
-    let (code, _, error) = cluster.cli(&["node", "--id", "1", "--wrong", "--data", &cluster.data()]);
-    assert!(code == 2 && error.contains("--wrong falsifies"), "{error}");
+    let Output { code, stderr, .. } =
+        cluster.cli(&["node", "--id", "1", "--wrong", "--data", &cluster.data()]);
+    assert!(code == 2 && stderr.contains("--wrong falsifies"), "{stderr}");
     assert!(!cluster.path("data/node-1/disk").exists());
 }

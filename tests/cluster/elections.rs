@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
-use crate::common::{Plan, eventually, gridseal};
+use crate::common::{Output, Plan, eventually, gridseal};
 
 /// The state that scripted nodes share.
 #[derive(Default)]
@@ -63,7 +63,7 @@ impl Script {
 
     /// Runs a command against three nodes, of which node 1 leads at first. Checks that all scripted responses
     /// were used.
-    fn run(self, arguments: &[&str]) -> (i32, String, String) {
+    fn run(self, arguments: &[&str]) -> Output {
         let script = Arc::new(Mutex::new(Script { leader: 1, ..self }));
         let nodes = [1, 2, 3].map(|node| format!("--node={}", serve(node, Arc::clone(&script))));
         let result = gridseal(&[arguments, &nodes.each_ref().map(String::as_str)].concat());
@@ -109,26 +109,29 @@ fn status_succeeds_only_once_a_majority_confirms_the_leader() {
         }
         .run(&["status", "--json"])
     };
-    let (code, out, error) = status(u32::MAX);
+    let Output { code, stdout, stderr } = status(u32::MAX);
     assert!(
-        code == 3 && out.contains("no leader that a majority has confirmed"),
-        "{code} {out}{error}"
+        code == 3 && stdout.contains("no leader that a majority has confirmed"),
+        "{code} {stdout}{stderr}"
     );
-    let (code, out, error) = status(1);
-    assert!(code == 0 && out.contains("unknown_field"), "{code} {out}{error}");
+    let Output { code, stdout, stderr } = status(1);
+    assert!(
+        code == 0 && stdout.contains("unknown_field"),
+        "{code} {stdout}{stderr}"
+    );
 }
 
 #[test]
 fn a_status_without_a_required_field_is_a_problem() {
     for omitted in ["alarms", "leader", "applied"] {
-        let (code, out, error) = Script {
+        let Output { code, stdout, stderr } = Script {
             omitted,
             ..Script::default()
         }
         .run(&["status"]);
         assert!(
-            code == 3 && out.contains("unreadable") && error.contains(omitted),
-            "{code} {out}{error}"
+            code == 3 && stdout.contains("unreadable") && stderr.contains(omitted),
+            "{code} {stdout}{stderr}"
         );
     }
 }
@@ -151,11 +154,12 @@ fn a_transfer_is_retried_after_an_election_but_not_after_a_refusal() {
             orders,
             ..Script::default()
         };
-        let (code, out, error) = script.run(&["member", "lead", "--id", "3", "--data", &keys.data()]);
+        let Output { code, stdout, stderr } =
+            script.run(&["member", "lead", "--id", "3", "--data", &keys.data()]);
         assert_eq!(
-            (code, out == "node 3 leads\n"),
+            (code, stdout == "node 3 leads\n"),
             (expected, expected == 0),
-            "{case}: {out}{error}"
+            "{case}: {stdout}{stderr}"
         );
     }
 }
@@ -171,7 +175,7 @@ fn admin_commands_wait_for_the_first_election_and_for_one_after_a_restart() {
     ] {
         cluster.spawn(1);
         eventually("node 1 responds", SOON, || cluster.status(1));
-        let (code, out, error) = std::thread::scope(|scope| {
+        let Output { code, stdout, stderr } = std::thread::scope(|scope| {
             let running =
                 scope.spawn(|| gridseal(&[command, &["--cluster", &file, "--data", &data]].concat()));
             eventually("node 1 finds no majority", SOON, || {
@@ -180,7 +184,7 @@ fn admin_commands_wait_for_the_first_election_and_for_one_after_a_restart() {
             cluster.spawn(2);
             running.join().expect("the command runs")
         });
-        assert_eq!(code, 0, "{command:?}: {out}{error}");
+        assert_eq!(code, 0, "{command:?}: {stdout}{stderr}");
         [1, 2].into_iter().for_each(|id| cluster.kill9(id));
     }
 }

@@ -12,7 +12,7 @@ use super::membership::{add_voter, epoch, lead, make_key, member};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
 use crate::common::parties::Parties;
-use crate::common::{Cluster, Plan, StopOnDrop, eventually, gridseal};
+use crate::common::{Cluster, Output, Plan, StopOnDrop, eventually, gridseal};
 
 fn peers(mode: &str) -> String {
     format!("[tls]\npeers = \"{mode}\"\n")
@@ -149,10 +149,10 @@ fn a_jointly_founded_cluster_checks_node_keys_whatever_its_files_say() {
     let [first, second, third] = &mut parties.all;
     let id = third.id.to_string();
     third.kill9();
-    let (code, _, error) = third.run(&["node", "--id", &id, "--peer-tls", "preferred"]);
+    let Output { code, stderr, .. } = third.run(&["node", "--id", &id, "--peer-tls", "preferred"]);
     assert!(
-        code == 2 && error.contains("always requires TLS"),
-        "{code} {error}"
+        code == 2 && stderr.contains("always requires TLS"),
+        "{code} {stderr}"
     );
     third.ok(&["keys", "renew", "--id", &id]);
     fs::remove_file(third.dir.join(format!("data/node-{id}/node.old"))).expect("the registered key");
@@ -190,7 +190,7 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
     cluster.spawn(1);
     cluster.spawn(2);
     let nodes: Value = eventually("each node reaches the other", SOON, || {
-        let nodes: Value = serde_json::from_str(&cluster.cli(&["call", "cluster.nodes"]).1).ok()?;
+        let nodes: Value = serde_json::from_str(&cluster.cli(&["call", "cluster.nodes"]).stdout).ok()?;
         nodes["nodes"][1]["status"]["leader"].is_u64().then_some(nodes)
     });
     let (url, ca) = (format!("https://{}", cluster.api(2)), cluster.path("api.pem"));
@@ -199,7 +199,7 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
     let call =
         |node: &str, more: &[&str]| gridseal(&[&["call", "asset.find", "--node", node], more].concat());
     let trusting = ["--ca", ca.to_str().expect("UTF-8")];
-    assert_eq!(call(&url, &trusting).0, 0);
+    assert_eq!(call(&url, &trusting).code, 0);
     for (node, more, code, message) in [
         (url.clone(), &[][..], 2, "issuer is not trusted"),
         (
@@ -217,12 +217,16 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
         (cluster.api(2), &[], 1, "this port serves HTTPS"),
     ] {
         // A node that stalls during the first handshake is reported as unavailable.
-        let (found, out, error) = eventually("the node answers in time", SOON, || {
-            Some(call(&node, more)).filter(|(found, ..)| *found != 3)
+        let Output {
+            code: found,
+            stdout,
+            stderr,
+        } = eventually("the node answers in time", SOON, || {
+            Some(call(&node, more)).filter(|output| output.code != 3)
         });
         assert!(
-            found == code && (out + &error).contains(message),
-            "{node}: {found} {error}"
+            found == code && (stdout + &stderr).contains(message),
+            "{node}: {found} {stderr}"
         );
     }
 
@@ -241,10 +245,11 @@ fn commands_and_nodes_reach_an_api_that_serves_https() {
         stream.settle((0..3_000).map(settlement).collect(), None).await
     });
     streamed.expect("a response");
-    let (code, out, error) = cluster.cli(&["call", "balancing.balance", "assetId=meter-2999", "epoch:=7"]);
+    let Output { code, stdout, stderr } =
+        cluster.cli(&["call", "balancing.balance", "assetId=meter-2999", "epoch:=7"]);
     assert!(
-        code == 0 && out.contains(r#""meter": "meter-2999""#),
-        "{out}{error}"
+        code == 0 && stdout.contains(r#""meter": "meter-2999""#),
+        "{stdout}{stderr}"
     );
 }
 
@@ -265,8 +270,12 @@ fn a_node_with_unusable_certificate_files_does_not_start() {
         for (flag, name) in ["--https-cert", "--https-key"].iter().zip(files) {
             arguments.push(format!("{flag}={}", cluster.path(name).display()));
         }
-        let (code, _, error) = cluster.cli(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
-        assert!(code == 2 && error.contains(message), "{files:?}: {code} {error}");
+        let Output { code, stderr, .. } =
+            cluster.cli(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
+        assert!(
+            code == 2 && stderr.contains(message),
+            "{files:?}: {code} {stderr}"
+        );
     };
     refused(
         &["api.pem", "api.key"],
@@ -304,7 +313,7 @@ fn sighup_reloads_the_certificate_unless_the_new_one_is_unusable() {
     let https = "https_cert = \"api.pem\"\nhttps_key = \"api.key\"\napi = \"https://";
     fs::write(cluster.file(), text.replace("api = \"", https)).expect("the cluster file");
     cluster.spawn(1);
-    let status = || serde_json::from_str::<Value>(&cluster.cli(&["call", "cluster.status"]).1).ok();
+    let status = || serde_json::from_str::<Value>(&cluster.cli(&["call", "cluster.status"]).stdout).ok();
     let expires = eventually("the expiry is known", SOON, || {
         status()?["host"]["certificate_expires"].as_u64()
     });

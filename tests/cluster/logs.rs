@@ -4,7 +4,7 @@ use serde_json::json;
 
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Plan, eventually};
+use crate::common::{Output, Plan, eventually};
 
 const FILTER: &str = "info,gridseal=debug,openraft=error";
 
@@ -68,8 +68,9 @@ fn signed_writes_are_told_apart() {
         ),
         ("call balancing.sealEpoch epoch=1", "envelope=balancing.sealEpoch"),
     ] {
-        let (code, _, error) = cluster.cli(&Vec::from_iter(call.split(' ').chain(["--key", &key])));
-        assert_eq!(code, 0, "{error}");
+        let Output { code, stderr, .. } =
+            cluster.cli(&Vec::from_iter(call.split(' ').chain(["--key", &key])));
+        assert_eq!(code, 0, "{stderr}");
         eventually("the action is logged", SOON, || {
             has_line(&cluster.log(1), &["action=envelope.submit", logged]).then_some(())
         });

@@ -2,40 +2,43 @@
 //! `status`.
 
 use crate::common::cluster::SOON;
-use crate::common::{Cluster, Plan, eventually, gridseal};
+use crate::common::{Cluster, Output, Plan, eventually, gridseal};
 use serde_json::{Value, json};
 
 pub(super) fn member(cluster: &Cluster, arguments: &[&str]) -> String {
     let data = cluster.data();
     let mut all = vec!["member", "--data", &data];
     all.extend(arguments);
-    let (code, out, error) = cluster.cli(&all);
-    assert_eq!(code, 0, "member {arguments:?}: {out}{error}");
-    out
+    let Output { code, stdout, stderr } = cluster.cli(&all);
+    assert_eq!(code, 0, "member {arguments:?}: {stdout}{stderr}");
+    stdout
 }
 
 /// Runs a `member` command that must end with this code, and returns its error.
 fn refused(cluster: &Cluster, expected: i32, arguments: &[&str]) -> String {
     let data = cluster.data();
-    let (code, out, error) = cluster.cli(&[&["member", "--data", &data], arguments].concat());
-    assert_eq!(code, expected, "member {arguments:?}: {out}{error}");
-    error
+    let Output { code, stdout, stderr } = cluster.cli(&[&["member", "--data", &data], arguments].concat());
+    assert_eq!(code, expected, "member {arguments:?}: {stdout}{stderr}");
+    stderr
 }
 
 /// On a busy machine a transfer of leadership can time out.
 #[track_caller]
 pub(super) fn lead(cluster: &Cluster, id: &str) {
     eventually(&format!("node {id} leads"), SOON, || {
-        let (code, ..) = cluster.cli(&["member", "--data", &cluster.data(), "lead", "--id", id]);
+        let code = cluster
+            .cli(&["member", "--data", &cluster.data(), "lead", "--id", id])
+            .code;
         (code == 0).then_some(())
     });
 }
 
 /// `keys new` or `keys renew`: the public key.
 pub(super) fn make_key(cluster: &Cluster, command: &str, id: &str) -> String {
-    let (code, out, error) = gridseal(&["keys", command, "--id", id, "--data", &cluster.data(), "--json"]);
-    assert_eq!(code, 0, "{error}");
-    let jwk: Value = serde_json::from_str(&out).expect("a JWK");
+    let Output { code, stdout, stderr } =
+        gridseal(&["keys", command, "--id", id, "--data", &cluster.data(), "--json"]);
+    assert_eq!(code, 0, "{stderr}");
+    let jwk: Value = serde_json::from_str(&stdout).expect("a JWK");
     jwk["x"].as_str().expect("x").to_owned()
 }
 
@@ -50,9 +53,9 @@ pub(super) fn add_voter(cluster: &mut Cluster, id: u64) -> String {
     key
 }
 
-fn members(cluster: &Cluster) -> (Value, Value) {
+fn members(cluster: &Cluster) -> Value {
     let list: Value = serde_json::from_str(&member(cluster, &["list", "--json"])).expect("JSON");
-    (list["voters"].clone(), list["learners"].clone())
+    json!({"voters": list["voters"], "learners": list["learners"]})
 }
 
 pub(super) fn epoch(cluster: &Cluster, nodes: &[u64], epoch: u64) {
@@ -69,13 +72,13 @@ fn a_node_joins_gets_a_vote_and_signs_and_an_old_one_leaves() {
     let key = cluster.join(4);
     let peer = cluster.peer(4);
     member(&cluster, &["add", "--id", "4", "--peer", &peer, "--key", &key]);
-    assert_eq!(members(&cluster), (json!([1, 2, 3]), json!([4])));
+    assert_eq!(members(&cluster), json!({"voters": [1, 2, 3], "learners": [4]}));
     cluster.spawn(4);
     cluster.wait_ready(4);
     cluster.certified(&[1, 2, 3, 4], 1);
 
     member(&cluster, &["promote", "--id", "4"]);
-    assert_eq!(members(&cluster), (json!([1, 2, 3, 4]), json!([])));
+    assert_eq!(members(&cluster), json!({"voters": [1, 2, 3, 4], "learners": []}));
     // All four sign. The leader drops signatures beyond the quorum, so one node is down in each round.
     for (down, signers) in [(1, [2, 3, 4]), (2, [1, 3, 4])] {
         cluster.kill9(down);
@@ -86,7 +89,7 @@ fn a_node_joins_gets_a_vote_and_signs_and_an_old_one_leaves() {
     }
 
     member(&cluster, &["remove", "--id", "1"]);
-    assert_eq!(members(&cluster), (json!([2, 3, 4]), json!([])));
+    assert_eq!(members(&cluster), json!({"voters": [2, 3, 4], "learners": []}));
     cluster.kill9(1);
     let rest = [2, 3, 4];
     epoch(&cluster, &rest, 3);
@@ -108,8 +111,15 @@ fn each_proof_holds_against_the_voters_of_its_time(cluster: &Cluster, node: u64)
     let path = |name: &str| cluster.path(name).display().to_string();
     let (proof, now, then) = (path("proof.json"), path("now.json"), path("then.json"));
     let voters = |more: &[&str], file: &str| {
-        let (code, keys, error) = cluster.cli(&[&["keys", "voters"], more].concat());
-        assert!(code == 0 && error.contains("a trusted source"), "{code} {error}");
+        let Output {
+            code,
+            stdout: keys,
+            stderr,
+        } = cluster.cli(&[&["keys", "voters"], more].concat());
+        assert!(
+            code == 0 && stderr.contains("a trusted source"),
+            "{code} {stderr}"
+        );
         std::fs::write(file, keys).expect("the keys");
     };
     let verify = |keys: &str| gridseal(&["verify", &proof, "--keys", keys]);
@@ -119,9 +129,9 @@ fn each_proof_holds_against_the_voters_of_its_time(cluster: &Cluster, node: u64)
         let proved = cluster.ok(node, "balancing.proof", &body);
         std::fs::write(&proof, proved.to_string()).expect("the proof");
         voters(&["--proof", &proof], &then);
-        let (code, words, error) = verify(&then);
-        assert!(code == 0 && words.contains("VALID"), "epoch {epoch}: {error}");
-        assert_eq!(verify(&now).0, by_todays, "epoch {epoch}");
+        let Output { code, stdout, stderr } = verify(&then);
+        assert!(code == 0 && stdout.contains("VALID"), "epoch {epoch}: {stderr}");
+        assert_eq!(verify(&now).code, by_todays, "epoch {epoch}");
     }
 }
 
@@ -129,13 +139,13 @@ fn each_proof_holds_against_the_voters_of_its_time(cluster: &Cluster, node: u64)
 fn what_can_not_be_done_is_refused_in_words() {
     let cluster = Plan::nodes(1).start();
     let data = cluster.data();
-    let (code, _, error) = cluster.cli(&["member", "--data", &data, "promote", "--id", "9"]);
-    assert!(code == 1 && error.contains('9'), "{code} {error}");
+    let Output { code, stderr, .. } = cluster.cli(&["member", "--data", &data, "promote", "--id", "9"]);
+    assert!(code == 1 && stderr.contains('9'), "{code} {stderr}");
     // Another cluster's admin has no say here.
     let other = Plan::nodes(1).prepare().data();
-    let (code, _, error) = cluster.cli(&["member", "--data", &other, "remove", "--id", "1"]);
-    assert!(code == 2 && !error.is_empty(), "{code} {error}");
-    let (code, _, error) = cluster.cli(&[
+    let Output { code, stderr, .. } = cluster.cli(&["member", "--data", &other, "remove", "--id", "1"]);
+    assert!(code == 2 && !stderr.is_empty(), "{code} {stderr}");
+    let Output { code, stderr, .. } = cluster.cli(&[
         "member",
         "add",
         "--id",
@@ -145,7 +155,7 @@ fn what_can_not_be_done_is_refused_in_words() {
         "--key",
         "short",
     ]);
-    assert!(code == 2 && error.contains("--key"), "{code} {error}");
+    assert!(code == 2 && stderr.contains("--key"), "{code} {stderr}");
 }
 
 #[test]
@@ -154,7 +164,7 @@ fn with_one_node_dead_no_change_that_would_stop_the_cluster_is_accepted() {
     cluster.kill9(3);
     for (id, via) in [("2", 1), ("2", 2), ("1", 1)] {
         let api = cluster.api(via);
-        let (code, _, error) = gridseal(&[
+        let Output { code, stderr, .. } = gridseal(&[
             "member",
             "--data",
             &cluster.data(),
@@ -165,8 +175,8 @@ fn with_one_node_dead_no_change_that_would_stop_the_cluster_is_accepted() {
             id,
         ]);
         assert!(
-            code == 1 && error.contains("409 no_majority_left") && error.contains("without [3]"),
-            "{code} {error}"
+            code == 1 && stderr.contains("409 no_majority_left") && stderr.contains("without [3]"),
+            "{code} {stderr}"
         );
     }
     // Nor a vote for a node that isn't running: two of four are no majority.
@@ -176,11 +186,11 @@ fn with_one_node_dead_no_change_that_would_stop_the_cluster_is_accepted() {
         &["add", "--id", "4", "--peer", &cluster.peer(4), "--key", &key],
     );
     assert!(refused(&cluster, 1, &["promote", "--id", "4"]).contains("without [3, 4]"));
-    assert_eq!(members(&cluster), (json!([1, 2, 3]), json!([4])));
+    assert_eq!(members(&cluster), json!({"voters": [1, 2, 3], "learners": [4]}));
     epoch(&cluster, &[1, 2], 1);
     cluster.certified(&[1, 2], 1);
     member(&cluster, &["remove", "--id", "3"]);
-    assert_eq!(members(&cluster), (json!([1, 2]), json!([4])));
+    assert_eq!(members(&cluster), json!({"voters": [1, 2], "learners": [4]}));
 }
 
 #[test]
@@ -298,8 +308,8 @@ fn a_cluster_is_not_founded_by_a_file_that_lacks_a_founder() {
     let mut cluster = Plan::nodes(2).prepare();
     let whole = std::fs::read(cluster.file()).expect("the file");
     cluster.unlist(2);
-    let (code, _, error) = cluster.cli(&["node", "--id", "1", "--data", &cluster.data()]);
-    assert!(code == 2 && error.contains("has no node 2"), "{code} {error}");
+    let Output { code, stderr, .. } = cluster.cli(&["node", "--id", "1", "--data", &cluster.data()]);
+    assert!(code == 2 && stderr.contains("has no node 2"), "{code} {stderr}");
     // The mistake leaves nothing behind that keeps the node from starting.
     std::fs::write(cluster.file(), whole).expect("the file");
     cluster.spawn(1);

@@ -124,11 +124,8 @@ fn a_call_back_passes_the_proxy_but_not_its_cuts() {
 
     rest.iter().for_each(|&peer| cluster.proxy().mend(peer, home));
     has(&[10, 20]);
-    assert_eq!(
-        cluster.proxy().counts().1,
-        0,
-        "every connection began with a hello"
-    );
+    let (_, without_hello) = cluster.proxy().counts();
+    assert_eq!(without_hello, 0, "every connection began with a hello");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, Response, StopOnDrop, eventually};
+use crate::common::{Cluster, Output, Plan, Response, StopOnDrop, eventually};
 
 /// A roof that sells to a flat, both below a house.
 fn build(cluster: &Cluster) {
@@ -139,21 +139,25 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
 fn an_admin_adopts_rules_from_the_command_line() {
     let cluster = Plan::nodes(3).rules(1).in_production().start();
     let data = cluster.data();
-    let (code, _, error) = cluster.cli(&["rules", "adopt", "6", "--data", &data]);
-    assert_eq!(code, 1, "{error}");
+    let Output { code, stderr, .. } = cluster.cli(&["rules", "adopt", "6", "--data", &data]);
+    assert_eq!(code, 1, "{stderr}");
     assert!(
-        error.contains("supports rules 1 to 5, and rules 1 are in force"),
-        "{error}"
+        stderr.contains("supports rules 1 to 5, and rules 1 are in force"),
+        "{stderr}"
     );
     // Each node says first what it knows.
     let said = eventually("all nodes know the newest rules", SOON, || {
-        let (_, said, _) = cluster.cli(&["rules", "show"]);
+        let said = cluster.cli(&["rules", "show"]).stdout;
         said.contains("gridseal rules adopt 5").then_some(said)
     });
     assert!(said.starts_with("Rules 1 are in force."), "{said}");
     cluster.status_shows(0, &["gridseal rules adopt 5"]);
-    let (code, said, error) = cluster.cli(&["rules", "adopt", "5", "--data", &data]);
-    assert_eq!((code, said.as_str()), (0, "Rules 5 are in force.\n"), "{error}");
+    let Output { code, stdout, stderr } = cluster.cli(&["rules", "adopt", "5", "--data", &data]);
+    assert_eq!(
+        (code, stdout.as_str()),
+        (0, "Rules 5 are in force.\n"),
+        "{stderr}"
+    );
     let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 5})).body;
     assert!(unsigned["error"].is_object(), "{unsigned}");
 }
@@ -183,8 +187,12 @@ fn a_new_cluster_works_by_the_newest_rules_from_its_first_write() {
         "balancing.setSettlement",
         &json!({"meterId": "roof", "epoch": 2, "drawn": -7, "label": "day"}),
     );
-    let (code, said, error) = cluster.cli(&["rules", "adopt", "5", "--data", &cluster.data()]);
-    assert_eq!((code, said.as_str()), (0, "Rules 5 are in force.\n"), "{error}");
+    let Output { code, stdout, stderr } = cluster.cli(&["rules", "adopt", "5", "--data", &cluster.data()]);
+    assert_eq!(
+        (code, stdout.as_str()),
+        (0, "Rules 5 are in force.\n"),
+        "{stderr}"
+    );
     cluster.ok(3, "cluster.adoptRules", &json!({"rules": 5}));
     seal(&cluster, 2);
     cluster.certified(&[1, 2, 3], 2);
@@ -199,22 +207,24 @@ fn a_genesis_keeps_the_rules_that_it_was_made_with() {
         ("--rules=2", "starts the cluster with rules 1"),
         ("--rules=6", "1..=5"),
     ] {
-        let (code, _, error) = cluster.cli(&["keys", "init", "--data", &data, option]);
-        assert!(code == 2 && error.contains(expected), "{code} {error}");
+        let Output { code, stderr, .. } = cluster.cli(&["keys", "init", "--data", &data, option]);
+        assert!(code == 2 && stderr.contains(expected), "{code} {stderr}");
     }
-    let (code, _, error) = cluster.cli(&["up", "--data", &data, "--once", "--no-demo", "--rules=2"]);
+    let Output { code, stderr, .. } =
+        cluster.cli(&["up", "--data", &data, "--once", "--no-demo", "--rules=2"]);
     assert!(
-        code == 2 && error.contains("starts the cluster with rules 1"),
-        "{code} {error}"
+        code == 2 && stderr.contains("starts the cluster with rules 1"),
+        "{code} {stderr}"
     );
     for again in [&["keys", "init"][..], &["up", "--once", "--no-demo"]] {
-        let (code, _, error) = cluster.cli(&[again, &["--data", &data]].concat());
-        assert_eq!(code, 0, "{error}");
+        let Output { code, stderr, .. } = cluster.cli(&[again, &["--data", &data]].concat());
+        assert_eq!(code, 0, "{stderr}");
     }
-    let (code, _, error) = cluster.cli(&["up", "--data", &data, "--once", "--no-demo", "--rules=2"]);
+    let Output { code, stderr, .. } =
+        cluster.cli(&["up", "--data", &data, "--once", "--no-demo", "--rules=2"]);
     assert!(
-        code == 0 && error.contains("this one keeps rules 1"),
-        "{code} {error}"
+        code == 0 && stderr.contains("this one keeps rules 1"),
+        "{code} {stderr}"
     );
     cluster.restart(1);
     assert_eq!(cluster.status(1).expect("it answers")["rules"]["in_force"], 1);
@@ -242,7 +252,7 @@ fn rules_3_end_overbuying_and_leave_sealed_epochs_as_they_are() {
         sealed["seals"][0]["contracts"][0]["total"].clone()
     };
     assert_eq!(sold_to_ben(&cluster, 1, 100), 1100);
-    let (_, status, _) = cluster.cli(&["status"]);
+    let status = cluster.cli(&["status"]).stdout;
     assert!(status.contains("Newer rules are recommended"), "{status}");
     cluster.adopt_rules(3);
     assert_eq!(sold_to_ben(&cluster, 2, 100), 100);

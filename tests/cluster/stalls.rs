@@ -7,7 +7,7 @@ use serde_json::json;
 use super::membership::{add_voter, epoch, member};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, eventually, gridseal};
+use crate::common::{Cluster, Output, Plan, eventually, gridseal};
 
 fn add_learner(cluster: &mut Cluster, id: u64) {
     let key = cluster.join(id);
@@ -51,12 +51,12 @@ fn gate_the_remaining_voters_certify_the_last_blocks_once_they_are_endorsed() {
     cluster.restart(1);
     let [bill, proof, genesis] =
         ["bill", "bill.proof.json", "data/genesis.json"].map(|name| cluster.path(name).display().to_string());
-    let (code, _, error) = cluster.cli(&[
+    let Output { code, stderr, .. } = cluster.cli(&[
         "bill", "meter", "--from", "1", "--to", "1", "--wait", "--out", &bill,
     ]);
-    assert_eq!(code, 0, "{error}");
-    let (code, out, error) = gridseal(&["verify", &proof, "--strict", "--genesis", &genesis]);
-    assert_eq!(code, 0, "{out}{error}");
+    assert_eq!(code, 0, "{stderr}");
+    let Output { code, stdout, stderr } = gridseal(&["verify", &proof, "--strict", "--genesis", &genesis]);
+    assert_eq!(code, 0, "{stdout}{stderr}");
 }
 
 #[test]
@@ -111,8 +111,8 @@ fn gate_a_lost_gateway_key_and_the_overdue_epoch_are_reported_until_a_policy_is_
     let admin = cluster.path("data/admin.key").display().to_string();
     let call = |line: &str| {
         let arguments = Vec::from_iter(["call", "--key", &admin].into_iter().chain(line.split(' ')));
-        let (code, out, error) = cluster.cli(&arguments);
-        assert_eq!(code, 0, "{out}{error}");
+        let Output { code, stdout, stderr } = cluster.cli(&arguments);
+        assert_eq!(code, 0, "{stdout}{stderr}");
     };
     call("balancing.setSettlement meterId=roof epoch=7 drawn=5 label=grid");
     assert!(

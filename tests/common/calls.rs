@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::Output;
 use super::cluster::Cluster;
 use super::http::{Request, Response};
 use super::wait::{SOON, eventually};
@@ -152,9 +153,9 @@ impl Cluster {
     pub fn drop_log(&self, ids: &[u64]) {
         let data = self.data();
         for id in ids {
-            let (code, out, error) =
+            let Output { code, stdout, stderr } =
                 self.cli(&["member", "--data", &data, "snapshot", "--id", &id.to_string()]);
-            assert_eq!(code, 0, "{out}{error}");
+            assert_eq!(code, 0, "{stdout}{stderr}");
         }
     }
 
@@ -166,9 +167,9 @@ impl Cluster {
             &format!("status ends with {expected} and shows {parts:?}"),
             SOON,
             || {
-                let (code, out, error) = self.cli(&["status"]);
-                println!("{code} {out}{error}");
-                (code == expected && parts.iter().all(|part| out.contains(part))).then_some(out)
+                let Output { code, stdout, stderr } = self.cli(&["status"]);
+                println!("{code} {stdout}{stderr}");
+                (code == expected && parts.iter().all(|part| stdout.contains(part))).then_some(stdout)
             },
         )
     }

@@ -15,7 +15,7 @@ use tokio::runtime::Runtime;
 use super::http::{Request, Response};
 use super::quiet::Counted;
 pub use super::wait::SOON;
-use super::{binary, eventually, gridseal};
+use super::{Output, binary, eventually, gridseal};
 
 /// What kind of cluster to start.
 #[derive(Debug, Clone)]
@@ -162,7 +162,7 @@ impl Cluster {
     pub fn join(&mut self, id: u64) -> String {
         self.add_node(id, false);
         self.write_file();
-        let (code, out, error) = gridseal(&[
+        let Output { code, stdout, stderr } = gridseal(&[
             "keys",
             "new",
             "--id",
@@ -171,8 +171,8 @@ impl Cluster {
             &self.data(),
             "--json",
         ]);
-        assert_eq!(code, 0, "keys new: {error}");
-        let jwk: Value = serde_json::from_str(&out).expect("a JWK");
+        assert_eq!(code, 0, "keys new: {stderr}");
+        let jwk: Value = serde_json::from_str(&stdout).expect("a JWK");
         jwk["x"].as_str().expect("x").to_owned()
     }
 
@@ -220,11 +220,11 @@ impl Cluster {
         );
         let mut arguments = vec!["keys", "init", "--data", &data];
         // Older builds (GRIDSEAL_BINARY) lack the option, and always begin with rules 1.
-        if rules.is_some() && gridseal(&["keys", "init", "--help"]).1.contains("--rules") {
+        if rules.is_some() && gridseal(&["keys", "init", "--help"]).stdout.contains("--rules") {
             arguments.extend(rules.as_deref());
         }
-        let (code, _, error) = self.cli(&arguments);
-        assert_eq!(code, 0, "keys init: {error}");
+        let Output { code, stderr, .. } = self.cli(&arguments);
+        assert_eq!(code, 0, "keys init: {stderr}");
     }
 
     /// Path of the cluster file.
@@ -269,7 +269,7 @@ impl Cluster {
 
     /// Runs the binary on this cluster: `--cluster FILE` is appended, unless a printed command already has
     /// it.
-    pub fn cli(&self, arguments: &[&str]) -> (i32, String, String) {
+    pub fn cli(&self, arguments: &[&str]) -> Output {
         let file = self.file();
         let mut all = arguments.to_vec();
         if !all.contains(&"--cluster") {

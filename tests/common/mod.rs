@@ -10,12 +10,14 @@
 mod calls;
 pub mod cluster;
 pub mod http;
+mod output;
 pub mod parties;
 pub mod quiet;
 pub mod wait;
 
 pub use cluster::{Cluster, Plan};
 pub use http::Response;
+pub use output::{JsonOutput, Output};
 pub use wait::{StopOnDrop, Stopwatch, eventually};
 
 /// The binary that is tested: the one built with the tests, or the one that GRIDSEAL_BINARY names, to see how
@@ -49,31 +51,27 @@ pub fn python() -> String {
     std::env::var("GRIDSEAL_PYTHON").unwrap_or_else(|_| "python3".to_owned())
 }
 
-/// Runs the binary with these arguments and returns exit code, standard output and standard error.
-pub fn gridseal(arguments: &[&str]) -> (i32, String, String) {
+/// Runs the binary with these arguments.
+pub fn gridseal(arguments: &[&str]) -> Output {
     gridseal_in(std::path::Path::new(ELSEWHERE), arguments)
 }
 
 /// Like [`gridseal`], in another working directory.
-pub fn gridseal_in(directory: &std::path::Path, arguments: &[&str]) -> (i32, String, String) {
+pub fn gridseal_in(directory: &std::path::Path, arguments: &[&str]) -> Output {
     let output = program()
         .current_dir(directory)
         .args(arguments)
         .stdin(std::process::Stdio::null())
         .output()
         .expect("the binary runs");
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
+    let mut output = Output::from(output);
 
     // Whether a command reports its progress depends on the machine's load.
-    let notes = text(&output.stderr);
-    let notes = notes
-        .split_inclusive('\n')
-        .filter(|line| !line.starts_with("Still waiting: "));
-    (
-        output.status.code().unwrap_or(-1),
-        text(&output.stdout),
-        notes.collect(),
-    )
+    let lines = output.stderr.split_inclusive('\n');
+    output.stderr = lines
+        .filter(|line| !line.starts_with("Still waiting: "))
+        .collect();
+    output
 }
 
 /// `cp -a`.

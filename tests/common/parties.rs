@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::cluster::SOON;
 use super::http::{Request, Response};
 use super::quiet::Counted;
-use super::{binary, eventually};
+use super::{Output, binary, eventually};
 
 /// The parties in the order of their nodes, 1 to 3.
 pub const NAMES: [&str; 3] = ["coop", "factory", "grid"];
@@ -42,29 +42,23 @@ impl Party {
         }
     }
 
-    /// Runs the binary in its directory, and returns exit code, standard output and standard error.
-    pub fn run(&self, arguments: &[&str]) -> (i32, String, String) {
+    /// Runs the binary in its directory.
+    pub fn run(&self, arguments: &[&str]) -> Output {
         let mut command = crate::common::program();
         let output = command
             .args(arguments)
             .current_dir(&self.dir)
             .stdin(Stdio::null())
             .output();
-        let output = output.expect("the binary runs");
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        (
-            output.status.code().unwrap_or(-1),
-            text(&output.stdout),
-            text(&output.stderr),
-        )
+        output.expect("the binary runs").into()
     }
 
     /// The standard output of a command that must succeed.
     #[track_caller]
     pub fn ok(&self, arguments: &[&str]) -> String {
-        let (code, out, error) = self.run(arguments);
-        assert_eq!(code, 0, "{arguments:?}: {out}{error}");
-        out
+        let Output { code, stdout, stderr } = self.run(arguments);
+        assert_eq!(code, 0, "{arguments:?}: {stdout}{stderr}");
+        stdout
     }
 
     /// The key in this file of its directory, which is created if necessary. The admin's is `data/admin.key`.

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::differences::assert_unchanged;
 use super::parties::{relocate, run_json};
 use super::{extract, fixtures, fixtures_since};
+use crate::common::Output;
 use crate::common::parties::Party;
 
 /// Runs a check in a copy of each fixture's documents.
@@ -31,9 +32,9 @@ fn read(user: &Party, file: &str) -> String {
 #[track_caller]
 fn verify(user: &Party, arguments: &str, expected_code: i32) -> Value {
     let line = format!("verify --json {arguments}");
-    let (code, out, error) = user.run(&line.split(' ').collect::<Vec<_>>());
-    assert_eq!(code, expected_code, "{line}: {out}{error}");
-    serde_json::from_str(&out).expect("JSON")
+    let Output { code, stdout, stderr } = user.run(&line.split(' ').collect::<Vec<_>>());
+    assert_eq!(code, expected_code, "{line}: {stdout}{stderr}");
+    serde_json::from_str(&stdout).expect("JSON")
 }
 
 #[test]
@@ -66,8 +67,8 @@ fn a_cluster_file_remembers_its_last_accepted_card() {
         let customers = [Party::new(user.dir.join("customer"), 1)];
         relocate(&customers);
         let [customer] = &customers;
-        let (code, out, error) = customer.run(&["member", "add", "older.card", "--id", "1"]);
-        assert!(code == 1 && error.contains("--allow-older"), "{out}{error}");
+        let Output { code, stdout, stderr } = customer.run(&["member", "add", "older.card", "--id", "1"]);
+        assert!(code == 1 && stderr.contains("--allow-older"), "{stdout}{stderr}");
         assert_unchanged(
             "the older card",
             &json!({"node": 1, "checked": false, "missing_admins": null}),

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::differences::assert_unchanged;
 use super::market::with_node;
 use super::parties::{FIRST, check_responses, run, run_json, start};
+use crate::common::Output;
 use crate::common::parties::Party;
 
 /// Seals these epochs, and returns the asset's bill for them.
@@ -71,8 +72,11 @@ fn a_backup_supplies_its_cluster_file() {
     since_0_6(|nodes| {
         let [node] = &*nodes;
         fs::remove_file(node.dir.join("cluster.toml")).expect("the cluster file");
-        let (code, out, error) = node.run(&["recover", "--from", "backup", "--yes"]);
-        assert!(code == 2 && error.contains("backup/cluster.toml"), "{out}{error}");
+        let Output { code, stdout, stderr } = node.run(&["recover", "--from", "backup", "--yes"]);
+        assert!(
+            code == 2 && stderr.contains("backup/cluster.toml"),
+            "{stdout}{stderr}"
+        );
     });
 }
 
@@ -118,13 +122,13 @@ fn a_node_keeps_its_empty_blocks_and_marked_totals() {
         };
         run(node, &reading(FIRST - 1, 0));
         let line = reading(FIRST + 5, 1_200);
-        let (code, out, error) = node.run(&line.split(' ').collect::<Vec<_>>());
-        assert_eq!(code, 1, "{out}{error}");
+        let Output { code, stdout, stderr } = node.run(&line.split(' ').collect::<Vec<_>>());
+        assert_eq!(code, 1, "{stdout}{stderr}");
         // The first of these epochs is marked in the snapshot, and the last in the log.
         assert_unchanged(
             "the refusal",
             &json!({"error": {"code": "covered_by_totals", "first": FIRST, "last": FIRST + 3}}),
-            &serde_json::from_str::<Value>(&out).expect("JSON"),
+            &serde_json::from_str::<Value>(&stdout).expect("JSON"),
         );
         run(node, "audit");
     });

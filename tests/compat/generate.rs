@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::stored::{OPTIONS, responses};
 use super::{adopted, imported, versions};
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, eventually, gridseal};
+use crate::common::{Cluster, Output, Plan, eventually, gridseal};
 
 /// Ids that are odd, and legal.
 const ODD: &[&str] = &[
@@ -126,8 +126,8 @@ fn values(cluster: &Cluster, epoch: u64, turn: &str) {
 
 pub(crate) fn member(cluster: &Cluster, arguments: &[&str]) {
     let data = cluster.data();
-    let (code, out, error) = cluster.cli(&[&["member", "--data", &data], arguments].concat());
-    assert_eq!(code, 0, "member {arguments:?}: {out}{error}");
+    let Output { code, stdout, stderr } = cluster.cli(&[&["member", "--data", &data], arguments].concat());
+    assert_eq!(code, 0, "member {arguments:?}: {stdout}{stderr}");
 }
 
 fn late_and_corrected(cluster: &Cluster, corrected: u64, late: u64) {
@@ -186,9 +186,10 @@ pub(crate) fn fixture(archive: &Path) {
 
     // The second node gets another key.
     let data = cluster.data();
-    let (code, out, error) = gridseal(&["keys", "renew", "--id", "2", "--data", &data, "--json"]);
-    assert_eq!(code, 0, "keys renew: {error}");
-    let key: Value = serde_json::from_str(&out).expect("a JWK");
+    let Output { code, stdout, stderr } =
+        gridseal(&["keys", "renew", "--id", "2", "--data", &data, "--json"]);
+    assert_eq!(code, 0, "keys renew: {stderr}");
+    let key: Value = serde_json::from_str(&stdout).expect("a JWK");
     member(
         &cluster,
         &["key", "--id", "2", "--key", key["x"].as_str().expect("x")],

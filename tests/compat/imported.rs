@@ -1,6 +1,6 @@
 //! The fixture's writes by `gridseal import` and `gridseal study --certify`.
 
-use crate::common::{Cluster, gridseal};
+use crate::common::{Cluster, Output, gridseal};
 
 /// The first epoch of [`METERS`].
 const FIRST: u64 = 1_978_120;
@@ -31,8 +31,8 @@ pub(crate) fn go_on(cluster: &Cluster) {
         &["import", "--seal", &meters, "--node", &cluster.api(1)][..],
         &["study", &community, "--certify", &cluster.file()],
     ] {
-        let (code, out, error) = gridseal(arguments);
-        assert_eq!(code, 0, "{arguments:?}: {out}{error}");
+        let Output { code, stdout, stderr } = gridseal(arguments);
+        assert_eq!(code, 0, "{arguments:?}: {stdout}{stderr}");
     }
 }
 

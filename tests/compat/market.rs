@@ -107,7 +107,7 @@ fn bills_of_rules_4_keep_their_imbalance_in_corrections_under_rules_5() {
         let ([node], last) = (&*nodes, FIRST + 11);
         let period = format!("--from {FIRST} --to {last}");
         eventually("rules 5 are adopted", SOON, || {
-            (node.run(&["rules", "adopt", "5"]).0 == 0).then_some(())
+            (node.run(&["rules", "adopt", "5"]).code == 0).then_some(())
         });
         for epoch in [FIRST, last] {
             run(

@@ -129,8 +129,16 @@ fn extract(archive: &Path, into: &Path) {
     assert!(status.expect("tar runs").success(), "{}", archive.display());
 }
 
-/// The action, parameters and response in each line of a file such as `said.jsonl`.
-fn recorded(file: &Path) -> Vec<(String, Value, Value)> {
+/// A recorded call. In a file it is a JSON array of these fields, in this order.
+#[derive(serde::Deserialize)]
+struct Call {
+    action: String,
+    body: Value,
+    response: Value,
+}
+
+/// The call in each line of a file such as `said.jsonl`.
+fn recorded(file: &Path) -> Vec<Call> {
     let text = std::fs::read_to_string(file).expect("the recorded responses");
     assert!(!text.is_empty(), "{} is empty", file.display());
     text.lines()

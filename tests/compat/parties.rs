@@ -7,11 +7,11 @@ use local_cluster::free_address;
 use serde_json::{Value, json};
 
 use super::differences::assert_unchanged;
-use super::{extract, fixtures, fixtures_since, recorded};
+use super::{Call, extract, fixtures, fixtures_since, recorded};
 use crate::common::cluster::SOON;
-use crate::common::eventually;
 use crate::common::http::Request;
 use crate::common::parties::{NAMES, Parties, Party};
+use crate::common::{Output, eventually};
 
 /// The first epoch with values, 2024-06-01T10:00Z. It is archived in a group.
 pub(super) const FIRST: u64 = 1_908_040;
@@ -45,7 +45,7 @@ pub(super) fn start(parties: &mut [Party]) {
     parties.iter_mut().for_each(Party::wait_ready);
     for party in parties {
         eventually("the ledger's time has caught up", SOON, || {
-            let healthy = party.run(&["status"]).0 == 0;
+            let healthy = party.run(&["status"]).code == 0;
             (healthy && party.now() > ledger::Timestamp::ZERO.plus((FIRST + 96 * 40) * 900_000)).then_some(())
         });
     }
@@ -64,7 +64,12 @@ pub(super) fn run_json(party: &Party, line: &str) -> Value {
 /// Compares a node's responses to `reader` with those in the file.
 pub(super) fn check_responses(node: &Party, reader: &Party, file: &str) {
     let key = reader.key("work.key");
-    for (action, body, response) in recorded(&node.dir.join(file)) {
+    for Call {
+        action,
+        body,
+        response,
+    } in recorded(&node.dir.join(file))
+    {
         let request = Request::post(&node.api, &action, &body).local();
         let current = node.with_token(&key, request).send().expect("a response").ok();
         assert_unchanged(&format!("node {}, {action} {body}", node.id), &response, &current);
@@ -242,10 +247,10 @@ fn a_host_is_restored_with_the_certificates_and_key_files_of_its_backup() {
         relocate(&hosts);
 
         let recover = ["recover", "--from", "../host/backup", "--yes"];
-        let (code, out, error) = new.run(&recover);
+        let Output { code, stdout, stderr } = new.run(&recover);
         assert!(
-            code == 2 && error.contains("backup/certificates.pem"),
-            "{out}{error}"
+            code == 2 && stderr.contains("backup/certificates.pem"),
+            "{stdout}{stderr}"
         );
         fs::copy(backup.join("certificates.pem"), new.dir.join("certificates.pem"))
             .expect("the certificates");

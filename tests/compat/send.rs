@@ -76,7 +76,7 @@ fn first_event(cluster: &Cluster, step: &Step) -> Answer {
         .write_all(request.as_bytes())
         .expect("the request is sent");
     let mut reader = BufReader::new(connection);
-    let (status, _) = head(&mut reader);
+    let status = head(&mut reader).status;
     let mut lines = reader.lines().map_while(Result::ok);
     let mut field = |name: &str| lines.find_map(|line| line.strip_prefix(name).map(str::to_owned));
     Answer {
@@ -93,8 +93,14 @@ fn connect(cluster: &Cluster) -> TcpStream {
     connection
 }
 
-/// Status and headers, the latter with names in small letters.
-fn head(reader: &mut impl std::io::BufRead) -> (String, Vec<(String, String)>) {
+/// The head of an HTTP response.
+struct Head {
+    status: String,
+    /// Their names are in lower case.
+    headers: Vec<(String, String)>,
+}
+
+fn head(reader: &mut impl std::io::BufRead) -> Head {
     let mut lines = reader.lines().map(|line| line.expect("a line"));
     let status = lines.next().expect("a status line");
     let status = status.split(' ').nth(1).expect("a status").to_owned();
@@ -105,7 +111,7 @@ fn head(reader: &mut impl std::io::BufRead) -> (String, Vec<(String, String)>) {
             Some((name.to_lowercase(), value.to_owned()))
         })
         .collect();
-    (status, headers)
+    Head { status, headers }
 }
 
 /// The chunks of a body that was sent in such.
@@ -151,7 +157,7 @@ fn http(cluster: &Cluster, step: &Step) -> Answer {
         .write_all(&[request.as_bytes(), &body].concat())
         .expect("the request is sent");
     let mut reader = BufReader::new(connection);
-    let (status, headers) = head(&mut reader);
+    let Head { status, headers } = head(&mut reader);
     let mut bytes = Vec::new();
     // A node may close the connection of a request that it didn't read to its end.
     let _ = reader.read_to_end(&mut bytes);
@@ -229,7 +235,7 @@ fn stream(cluster: &Cluster, step: &Step) -> Answer {
         .write_all(request.as_bytes())
         .expect("the request is sent");
     let mut reader = BufReader::new(connection.try_clone().expect("a second handle"));
-    let (status, _) = head(&mut reader);
+    let status = head(&mut reader).status;
     let mut answers = Vec::new();
     for frame in step.body.iter().flat_map(|body| body.split('\n')) {
         let frame = hex::decode(frame).expect("hexadecimal digits");

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use super::differences::assert_unchanged;
 use super::market::with_copy;
 use super::parties::{self, FIRST, run};
-use super::{adopted, extract, fixtures, forward, imported, recorded, versions};
+use super::{Call, adopted, extract, fixtures, forward, imported, recorded, versions};
 use crate::common::http::Request;
-use crate::common::{Cluster, Plan, gridseal};
+use crate::common::{Cluster, Output, Plan, gridseal};
 
 /// Small files, so that a little work fills several of each kind.
 pub(crate) const OPTIONS: &str = "[log]\nsegment_bytes = 65536\n[archive]\nafter_epochs = 4\n";
@@ -83,7 +83,12 @@ pub(crate) fn opens(archive: &Path) {
     let recorded = recorded(&cluster.path("said.jsonl"));
     for id in [1, 2] {
         cluster.ok(id, "balancing.late", &json!({}));
-        for (action, body, response) in &recorded {
+        for Call {
+            action,
+            body,
+            response,
+        } in &recorded
+        {
             let current = ask(&cluster, id, action, body);
             assert_unchanged(&format!("node {id}, {action} {body}"), response, &current);
         }
@@ -133,8 +138,11 @@ pub(crate) fn opens(archive: &Path) {
     }
     cluster.drop_log(&[1, 2]);
     cluster.ids().into_iter().for_each(|id| cluster.kill9(id));
-    let (code, out, error) = cluster.cli(&["recover", "--yes", "--data", &cluster.data()]);
-    assert!(code == 0 && !out.contains("has no certificate"), "{out}{error}");
+    let Output { code, stdout, stderr } = cluster.cli(&["recover", "--yes", "--data", &cluster.data()]);
+    assert!(
+        code == 0 && !stdout.contains("has no certificate"),
+        "{stdout}{stderr}"
+    );
 }
 
 /// The proof of a seal holds against keys that the data directory has.
@@ -147,13 +155,13 @@ fn proves(cluster: &Cluster, epoch: u64, by: &str, keys: &str) {
     let file = cluster.path("proof.json");
     std::fs::write(&file, proof.to_string()).expect("the proof");
     let keys = cluster.path("data").join(keys);
-    let (code, out, error) = gridseal(&[
+    let Output { code, stdout, stderr } = gridseal(&[
         "verify",
         &file.display().to_string(),
         by,
         &keys.display().to_string(),
     ]);
-    assert!(code == 0 && out.contains("VALID"), "{out}{error}");
+    assert!(code == 0 && stdout.contains("VALID"), "{stdout}{stderr}");
 }
 
 #[test]
@@ -162,7 +170,12 @@ fn compact_tables_are_read_corrected_and_accepted_by_a_recovery() {
         with_copy(&archive, |nodes| {
             parties::start(nodes);
             let [node] = nodes;
-            for (action, body, response) in recorded(&node.dir.join("said.jsonl")) {
+            for Call {
+                action,
+                body,
+                response,
+            } in recorded(&node.dir.join("said.jsonl"))
+            {
                 let current = Request::post(&node.api, &action, &body)
                     .send()
                     .expect("a response")

@@ -10,9 +10,9 @@ use super::differences::assert_unchanged;
 use super::parties::{FIRST, check_responses, relocate, run, run_json, start};
 use super::{extract, fixtures, recorded};
 use crate::common::cluster::SOON;
-use crate::common::eventually;
 use crate::common::http::Request;
 use crate::common::parties::Party;
+use crate::common::{Output, eventually};
 use crate::forward::Process;
 
 /// Runs a check in a copy of each fixture. The two nodes share a folder, and aren't started.
@@ -95,9 +95,9 @@ fn a_half_booked_reading_is_completed_without_booking_energy_twice() {
             let total = format!(
                 "call --json balancing.setSettlement meterId={meter} epoch={last} drawn=100 label=day flow=drawn"
             );
-            let (code, out, error) = node.run(&total.split(' ').collect::<Vec<_>>());
-            assert_eq!(code, 1, "{out}{error}");
-            let refusal: Value = serde_json::from_str(&out).expect("JSON");
+            let Output { code, stdout, stderr } = node.run(&total.split(' ').collect::<Vec<_>>());
+            assert_eq!(code, 1, "{stdout}{stderr}");
+            let refusal: Value = serde_json::from_str(&stdout).expect("JSON");
             assert_eq!(refusal["error"]["code"], "covered_by_readings", "{refusal}");
 
             let time = (last + 1) * 900_000;
@@ -179,10 +179,7 @@ fn a_forwarder_remembers_its_request_for_consent() {
             forward(Stdio::null(), 1);
             let [first] = requests(node).try_into().expect("one request");
             let earlier = recorded(&node.dir.join("pending.jsonl"));
-            assert!(
-                earlier.iter().any(|(_, asked, _)| asked["digest"] == first),
-                "{first}"
-            );
+            assert!(earlier.iter().any(|call| call.body["digest"] == first), "{first}");
 
             // Another total needs a new request. Only the earlier build's record tells the forwarder which
             // one to withdraw.

@@ -6,25 +6,22 @@ use ledger::Role;
 use serde_json::json;
 
 use super::{bill, command, has_estimates, meter, trading, work};
+use crate::common::Output;
 use crate::common::parties::Party;
 
-/// Forwards readings, each a meter, the epoch at whose start it was taken, and watt-hours. Returns the exit
-/// code and the log.
-pub(super) fn run(party: &Party, config: &str, readings: &[(&str, u64, u64)]) -> (Option<i32>, String) {
+/// Forwards readings, each a meter, the epoch at whose start it was taken, and watt-hours.
+pub(super) fn run(party: &Party, config: &str, readings: &[(&str, u64, u64)]) -> Output {
     let lines: Vec<_> = readings
         .iter()
         .map(|(id, epoch, wh)| format!("{id} {}", json!({"t": epoch * 900, "wh": wh})))
         .collect();
     let input = party.dir.join("lines");
     fs::write(&input, lines.join("\n")).expect("a file");
-    let output = command(party, config)
+    command(party, config)
         .stdin(File::open(input).expect("the file"))
         .output()
-        .expect("it runs");
-    (
-        output.status.code(),
-        String::from_utf8_lossy(&output.stderr).into_owned(),
-    )
+        .expect("it runs")
+        .into()
 }
 
 #[test]
@@ -52,16 +49,16 @@ fn totals_beyond_the_budget_wait_and_are_sent_in_parts_that_fit() {
 
     // An open epoch takes about 3,000 bytes.
     set_budget(1_000);
-    let (code, log) = run(grid, &config, &readings);
-    assert_eq!(code, Some(1), "{log}");
+    let Output { code, stderr, .. } = run(grid, &config, &readings);
+    assert_eq!(code, 1, "{stderr}");
     assert!(
-        log.contains("8 total(s) of coop/roof wait") && log.contains("access.setLimits"),
-        "{log}"
+        stderr.contains("8 total(s) of coop/roof wait") && stderr.contains("access.setLimits"),
+        "{stderr}"
     );
 
     set_budget(16_000);
-    let (code, log) = run(grid, &config, &[]);
-    assert!(code == Some(0) && log.contains("booked 8 total(s)"), "{log}");
+    let Output { code, stderr, .. } = run(grid, &config, &[]);
+    assert!(code == 0 && stderr.contains("booked 8 total(s)"), "{stderr}");
     let bill = bill(coop, "coop/roof", first..first + 8);
     assert!(bill["fedInKwh"] == "0.640" && !has_estimates(&bill), "{bill}");
 }
@@ -90,7 +87,7 @@ fn old_and_refused_totals_wait_until_they_are_released() {
         );
     }
 
-    let (code, log) = forward(&[
+    let Output { code, stderr, .. } = forward(&[
         ("coop/roof", old, 1_000),
         ("coop/roof", old + 3, 1_600),
         ("factory/roof", recent, 50),
@@ -99,32 +96,32 @@ fn old_and_refused_totals_wait_until_they_are_released() {
         ("stranger", recent, 10),
         ("stranger", recent + 1, 15),
     ]);
-    assert_eq!(code, Some(1), "{log}");
+    assert_eq!(code, 1, "{stderr}");
     for part in [
         "3 total(s) of coop/roof wait",
         "1 total(s) of factory/roof wait",
         "1 total(s) of stranger wait",
     ] {
-        assert!(log.contains(part), "{part} in {log}");
+        assert!(stderr.contains(part), "{part} in {stderr}");
     }
     assert_eq!(
         bill(factory, "factory/roof", recent..recent + 2)["drawnKwh"],
         "0.070"
     );
-    assert_eq!(digest(&forward(&[]).1), digest(&log));
+    assert_eq!(digest(&forward(&[]).stderr), digest(&stderr));
     let asked = grid
         .read(&grid.key("work.key"), "access.pending", &json!({"signed": true}))
         .ok();
     assert_eq!(asked["actions"].as_array().map(Vec::len), Some(1), "{asked}");
 
-    let (_, release) = log.split_once("first run `gridseal ").expect(&log);
+    let (_, release) = stderr.split_once("first run `gridseal ").expect(&stderr);
     work(grid, release.split('`').next().expect("a command"));
     parties.grant(&grid.key("work.key"), Role::Metering, "stranger");
     for party in [coop, factory] {
-        work(party, &format!("approve {}", digest(&log)));
+        work(party, &format!("approve {}", digest(&stderr)));
     }
-    let (code, log) = forward(&[]);
-    assert!(code == Some(0) && log.contains("booked 5 total(s)"), "{log}");
+    let Output { code, stderr, .. } = forward(&[]);
+    assert!(code == 0 && stderr.contains("booked 5 total(s)"), "{stderr}");
     let bill = bill(coop, "coop/roof", old..old + 3);
     assert!(bill["fedInKwh"] == "0.600" && has_estimates(&bill), "{bill}");
 }
@@ -136,21 +133,21 @@ fn another_folders_totals_stay_until_they_are_released() {
     let first = coop.now().get() / 900_000 - 30;
     let readings = |wh: u64| Vec::from_iter((0..=4).map(|n| ("coop/roof", first + n, 7_000 + wh * n)));
     let config = meter("coop/roof", true);
-    assert_eq!(run(grid, &config, &readings(550)).0, Some(0));
+    assert_eq!(run(grid, &config, &readings(550)).code, 0);
 
     let config = format!("data = 'second'\n{config}");
-    let (code, log) = run(grid, &config, &readings(120));
+    let Output { code, stderr, .. } = run(grid, &config, &readings(120));
     assert!(
-        code == Some(1) && log.contains("4 total(s) of coop/roof wait"),
-        "{log}"
+        code == 1 && stderr.contains("4 total(s) of coop/roof wait"),
+        "{stderr}"
     );
     assert_eq!(bill(coop, "coop/roof", first..first + 4)["fedInKwh"], "2.200");
 
-    let release = log
+    let release = stderr
         .split('`')
         .find(|part| part.starts_with("replace_folders"))
-        .expect(&log);
-    let (code, log) = run(grid, &format!("{release}\n{config}"), &[]);
-    assert!(code == Some(0) && log.contains("booked 4 total(s)"), "{log}");
+        .expect(&stderr);
+    let Output { code, stderr, .. } = run(grid, &format!("{release}\n{config}"), &[]);
+    assert!(code == 0 && stderr.contains("booked 4 total(s)"), "{stderr}");
     assert_eq!(bill(coop, "coop/roof", first..first + 4)["fedInKwh"], "0.480");
 }

@@ -13,7 +13,7 @@ use super::held::run;
 use super::{Forwarder, bill, command, meter, trading, work};
 use crate::common::cluster::SOON;
 use crate::common::parties::{Parties, Party};
-use crate::common::{copy, eventually};
+use crate::common::{Output, copy, eventually};
 
 /// Recovers the cluster from the directory `backup` of `coop`.
 fn recover(parties: &mut Parties) {
@@ -56,7 +56,7 @@ fn gate_a_running_forwarder_restores_the_bill_after_three_lost_days() {
     };
     let figures = |factory: &Party| {
         let bill = bill(factory, "factory/roof", first..first + 292);
-        ["drawnKwh", "contracts", "remarks"].map(|field| bill[field].clone())
+        json!({"drawnKwh": bill["drawnKwh"], "contracts": bill["contracts"], "remarks": bill["remarks"]})
     };
 
     report(0..=4);
@@ -67,7 +67,7 @@ fn gate_a_running_forwarder_restores_the_bill_after_three_lost_days() {
     report(5..=292);
     forwarder.wait_for("booked_total", 2 * 292);
     let without_loss = figures(factory);
-    assert_eq!(without_loss[0], "73.042");
+    assert_eq!(without_loss["drawnKwh"], "73.042");
 
     recover(&mut parties);
     report(293..=293);
@@ -103,9 +103,9 @@ fn gate_resent_totals_wait_for_a_lost_role_and_a_lost_consent() {
             work(party, &format!("approve {digest}"));
         }
 
-        let (code, log) = run(grid, &config, &[]);
-        assert_eq!(code, Some(0), "{log}");
-        log
+        let Output { code, stderr, .. } = run(grid, &config, &[]);
+        assert_eq!(code, 0, "{stderr}");
+        stderr
     };
 
     coop.ok(&["backup", "backup"]);
@@ -117,22 +117,22 @@ fn gate_resent_totals_wait_for_a_lost_role_and_a_lost_consent() {
         ("new", recent, 10),
         ("new", recent + 1, 15),
     ];
-    release(&parties, &run(grid, &config, &readings).1);
+    release(&parties, &run(grid, &config, &readings).stderr);
 
     recover(&mut parties);
     let [coop, _, grid] = &parties.all;
-    let (code, log) = run(grid, &config, &[]);
-    assert_eq!(code, Some(1), "{log}");
+    let Output { code, stderr, .. } = run(grid, &config, &[]);
+    assert_eq!(code, 1, "{stderr}");
     let since = jiff::Timestamp::from_second((old * 900).cast_signed()).expect("a time");
     for part in [
         &format!("sent 1 total(s) again, of those kept from {since} on"),
         "3 total(s) of coop/roof wait",
         "1 total(s) of new wait",
     ] {
-        assert!(log.contains(part), "{part} in {log}");
+        assert!(stderr.contains(part), "{part} in {stderr}");
     }
 
-    let log = release(&parties, &log);
+    let log = release(&parties, &stderr);
     assert!(log.contains("sent 4 total(s) again"), "{log}");
     assert_eq!(bill(coop, "coop/roof", old..old + 3)["fedInKwh"], "0.600");
 }
@@ -143,7 +143,7 @@ fn a_folder_that_moves_to_another_cluster_warns_and_delivers_only_new_totals() {
     let config = meter("coop/roof", true);
     let first = trial.all[0].now().get() / 900_000 - 20;
     let readings = [("coop/roof", first, 1_000), ("coop/roof", first + 1, 1_250)];
-    assert_eq!(run(&trial.all[2], &config, &readings).0, Some(0));
+    assert_eq!(run(&trial.all[2], &config, &readings).code, 0);
 
     let (production, _network) = trading(900, &[]);
     let [coop, _, grid] = &production.all;
@@ -151,8 +151,8 @@ fn a_folder_that_moves_to_another_cluster_warns_and_delivers_only_new_totals() {
         &trial.all[2].dir.join("forward-data"),
         &grid.dir.join("forward-data"),
     );
-    let (code, log) = run(grid, &config, &[("coop/roof", first + 2, 1_290)]);
-    assert!(code == Some(0) && log.contains("another cluster"), "{log}");
+    let Output { code, stderr, .. } = run(grid, &config, &[("coop/roof", first + 2, 1_290)]);
+    assert!(code == 0 && stderr.contains("another cluster"), "{stderr}");
     assert_eq!(bill(coop, "coop/roof", first..first + 2)["fedInKwh"], "0.040");
 }
 
@@ -162,7 +162,7 @@ fn a_run_with_nothing_to_deliver_succeeds_during_an_outage() {
     let config = meter("coop/roof", true);
     let first = parties.all[0].now().get() / 900_000 - 20;
     let readings = [("coop/roof", first, 1_000), ("coop/roof", first + 1, 1_250)];
-    assert_eq!(run(&parties.all[2], &config, &readings).0, Some(0));
+    assert_eq!(run(&parties.all[2], &config, &readings).code, 0);
 
     parties.all.iter_mut().for_each(Party::kill9);
     let output = command(&parties.all[2], &config)

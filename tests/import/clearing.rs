@@ -3,17 +3,18 @@
 use serde_json::{Value, json};
 
 use super::estimates::{LOCATION, message};
+use super::quantities::Metered;
 use super::{FIRST, Node, table};
 use crate::common::cluster::SOON;
-use crate::common::{eventually, gridseal};
+use crate::common::{JsonOutput, Output, eventually, gridseal};
 
 impl Node {
-    /// Clears the day of [`FIRST`], and returns the counts and the notes.
+    /// Clears the day of [`FIRST`].
     #[track_caller]
-    fn clear(&self, meter_and_options: &str) -> (Value, String) {
+    fn clear(&self, meter_and_options: &str) -> JsonOutput {
         let day = "--from 2025-03-04 --to 2025-03-04 --zone Europe/Vienna";
-        let (out, notes) = self.command(&format!("import --json {day} --clear {meter_and_options}"));
-        (serde_json::from_str(&out).expect("JSON"), notes)
+        self.command(&format!("import --json {day} --clear {meter_and_options}"))
+            .parse()
     }
 
     /// The kWh drawn and fed in on the final bill of the first quarter-hours, and whether it names estimates.
@@ -26,7 +27,7 @@ impl Node {
         assert!(!period["metered"].to_string().contains('#'), "{period}");
         let remarks = period["remarks"].as_array().expect("a list");
         let is_estimated = remarks.iter().any(|remark| remark["remark"] == "estimated");
-        json!([period["drawnKwh"], period["fedInKwh"], is_estimated])
+        json!({"drawn": period["drawnKwh"], "fedIn": period["fedInKwh"], "estimated": is_estimated})
     }
 }
 
@@ -38,19 +39,22 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
     for heading in ["Verbrauch", "Bezug", "Einspeisung"] {
         let options = ["--seal", "--meter", heading];
         let wrong = table(&format!("{heading} (kWh)"), &["0,000", "3,000", "4,000", "5,000"]);
-        let (_, notes) = node.import(&options, &[&wrong]);
+        let notes = node.import(&options, &[&wrong]).notes;
         assert!(notes.contains(&format!("\"{heading}\" ({heading})")), "{notes}");
         assert!(!notes.contains("--clear"), "{notes}");
-        let (_, notes) = node.import(&options, &[&right]);
+        let notes = node.import(&options, &[&right]).notes;
         assert!(notes.contains(&format!("--clear {heading} ")), "{notes}");
 
         for _ in 0..2 {
-            assert_ne!(node.clear(heading).0["cleared"], 0);
-            let (again, _) = node.clear(&format!("{heading} --seal"));
+            assert_ne!(node.clear(heading).json["cleared"], 0);
+            let again = node.clear(&format!("{heading} --seal")).json;
             assert_eq!(again["cleared"], 0);
-            assert_eq!(node.billed(heading, 4), json!(["0.000", "0.000", true]));
+            assert_eq!(
+                node.billed(heading, 4),
+                json!({"drawn": "0.000", "fedIn": "0.000", "estimated": true})
+            );
 
-            let (_, notes) = node.import(&options, &[&right]);
+            let notes = node.import(&options, &[&right]).notes;
             assert!(
                 !notes.contains("--clear") && !notes.contains("set corrected"),
                 "{notes}"
@@ -58,15 +62,21 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
             if heading == "Einspeisung" {
                 // The other direction may have a file of its own, so it stays cleared until the user says
                 // otherwise.
-                assert_eq!(node.billed(heading, 3), json!(["2.001", "0.000", true]));
+                assert_eq!(
+                    node.billed(heading, 3),
+                    json!({"drawn": "2.001", "fedIn": "0.000", "estimated": true})
+                );
                 node.import(&[&options[..], &["--replace-label", heading]].concat(), &[&right]);
             }
             assert_eq!(
                 node.billed(heading, 3),
-                json!(["2.001", "0.000", false]),
+                json!({"drawn": "2.001", "fedIn": "0.000", "estimated": false}),
                 "{heading}"
             );
-            assert_eq!(node.billed(heading, 4), json!(["2.001", "0.000", true]));
+            assert_eq!(
+                node.billed(heading, 4),
+                json!({"drawn": "2.001", "fedIn": "0.000", "estimated": true})
+            );
         }
     }
 }
@@ -80,9 +90,15 @@ fn one_registers_file_leaves_the_other_cleared() {
     node.clear("m");
 
     node.import(&options, &[&high]);
-    assert_eq!(node.billed("m", 2), json!(["1.000", "0.000", true]));
+    assert_eq!(
+        node.billed("m", 2),
+        json!({"drawn": "1.000", "fedIn": "0.000", "estimated": true})
+    );
     node.import(&options, &[&low]);
-    assert_eq!(node.billed("m", 2), json!(["2.000", "0.000", false]));
+    assert_eq!(
+        node.billed("m", 2),
+        json!({"drawn": "2.000", "fedIn": "0.000", "estimated": false})
+    );
 }
 
 #[test]
@@ -91,12 +107,18 @@ fn estimates_refill_cleared_values_and_a_files_own_estimate_of_0_stays_one() {
     node.import(&["--seal"], &[&message(5, true, 0)]);
     let feed_in = table("Einspeisung (kWh)", &["1,000", "1,000"]);
     node.import(&["--seal", "--meter", LOCATION], &[&feed_in]);
-    assert_eq!(node.billed(LOCATION, 2), json!(["0.000", "2.000", true]));
+    assert_eq!(
+        node.billed(LOCATION, 2),
+        json!({"drawn": "0.000", "fedIn": "2.000", "estimated": true})
+    );
 
     node.import(&[], &[&message(6, false, 9)]);
     node.clear(LOCATION);
     node.import(&["--seal"], &[&message(5, true, 3)]);
-    assert_eq!(node.billed(LOCATION, 2), json!(["6.000", "0.000", true]));
+    assert_eq!(
+        node.billed(LOCATION, 2),
+        json!({"drawn": "6.000", "fedIn": "0.000", "estimated": true})
+    );
 }
 
 #[test]
@@ -118,19 +140,22 @@ fn clearing_keeps_and_names_live_values_and_other_periods() {
         FIRST + 96
     ));
 
-    let (counts, notes) = node.clear("mill --keep-label own");
-    assert_eq!(counts, json!({"cleared": 1, "kept": 4, "sealedEpochs": 0}));
+    let cleared = node.clear("mill --keep-label own");
+    let notes = cleared.stderr;
+    assert_eq!(cleared.json, json!({"cleared": 1, "kept": 4, "sealedEpochs": 0}));
     for named in ["\"virtual_1\"", "\"live\"", "\"drawn\"", "\"own\"", "right after"] {
         assert!(notes.contains(named), "{named}: {notes}");
     }
-    assert_eq!(node.metered("mill", 0), [15, 0]);
+    assert_eq!(node.metered("mill", 0), Metered::only_drawn(15));
 
     node.clear("mill --replace-label drawn");
-    assert_eq!(node.metered("mill", 0), [3, 0]);
-    assert_eq!(node.metered("mill", 96), [64, 0]);
-    assert_eq!(node.metered("barn", 0), [32, 0]);
+    assert_eq!(node.metered("mill", 0), Metered::only_drawn(3));
+    assert_eq!(node.metered("mill", 96), Metered::only_drawn(64));
+    assert_eq!(node.metered("barn", 0), Metered::only_drawn(32));
     assert_eq!(
-        node.0.cli(&["import", "--clear", "mil", "--month", "2025-03"]).0,
+        node.0
+            .cli(&["import", "--clear", "mil", "--month", "2025-03"])
+            .code,
         1
     );
 }
@@ -146,8 +171,8 @@ fn clearing_needs_a_period_and_takes_no_files() {
         "import a.csv --from 1 --to 2",
         "import a.csv --month 2025-03",
     ] {
-        let (code, _, error) = gridseal(&Vec::from_iter(line.split(' ')));
-        assert!(code == 2 && error.contains("Usage:"), "{line}: {error}");
+        let Output { code, stderr, .. } = gridseal(&Vec::from_iter(line.split(' ')));
+        assert!(code == 2 && stderr.contains("Usage:"), "{line}: {stderr}");
     }
 }
 
@@ -160,9 +185,11 @@ fn a_call_names_the_label_that_its_value_adds_to() {
         ("drawn=-400Wh label=production", false),
         ("drawn=400Wh label=meter", true),
     ] {
-        let (_, notes) = node.command(&format!(
-            "call balancing.setSettlement meterId=mill epoch={FIRST} {value}"
-        ));
+        let notes = node
+            .command(&format!(
+                "call balancing.setSettlement meterId=mill epoch={FIRST} {value}"
+            ))
+            .stderr;
         assert_eq!(
             notes.contains("900 Wh under the label \"consumption\""),
             is_named,

@@ -1,9 +1,21 @@
 //! Energy counts once, however often and under whichever heading it is imported.
 
+use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{DAY, FIRST, Node, table, write};
-use crate::common::{Plan, gridseal};
+use super::quantities::{Counts, Metered};
+use super::{DAY, FIRST, Imported, Node, table, write};
+use crate::common::{Output, Plan, gridseal};
+
+/// What `import --json` prints.
+#[derive(Debug, PartialEq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Summary {
+    #[serde(flatten)]
+    counts: Counts,
+    late: u64,
+    sealed_epochs: u64,
+}
 
 #[test]
 fn a_file_counts_once_and_better_values_correct() {
@@ -16,19 +28,42 @@ fn a_file_counts_once_and_better_values_correct() {
         arguments.push(file.to_str().expect("a name"));
         cluster.cli(&arguments)
     };
-    let (code, _, said) = import(DAY, &[]);
-    assert!(code == 1 && said.contains("rules adopt 2"), "{said}");
+    let Output { code, stderr, .. } = import(DAY, &[]);
+    assert!(code == 1 && stderr.contains("rules adopt 2"), "{stderr}");
     cluster.adopt_rules(2);
 
-    let counts = |(code, out, said): (i32, String, String)| {
-        assert_eq!(code, 0, "{said}");
-        let counts: Value = serde_json::from_str(&out).expect("JSON");
-        ["new", "changed", "known", "late", "sealedEpochs"]
-            .map(|name| counts[name].as_u64().expect("a number"))
+    let summary = |output: Output| -> Summary {
+        assert_eq!(output.code, 0, "{}", output.stderr);
+        serde_json::from_str(&output.stdout).expect("a summary")
     };
-    assert_eq!(counts(import(DAY, &["--seal"])), [2, 0, 0, 0, 2]);
-    assert_eq!(counts(import(DAY, &["--seal"])), [0, 0, 2, 0, 0]);
-    assert_eq!(counts(import(&DAY.replace("0,25", "0,3"), &[])), [0, 1, 1, 1, 0]);
+    assert_eq!(
+        summary(import(DAY, &["--seal"])),
+        Summary {
+            counts: Counts::only_new(2),
+            late: 0,
+            sealed_epochs: 2
+        }
+    );
+    assert_eq!(
+        summary(import(DAY, &["--seal"])),
+        Summary {
+            counts: Counts::only_known(2),
+            late: 0,
+            sealed_epochs: 0
+        }
+    );
+    assert_eq!(
+        summary(import(&DAY.replace("0,25", "0,3"), &[])),
+        Summary {
+            counts: Counts {
+                new: 0,
+                changed: 1,
+                known: 1
+            },
+            late: 1,
+            sealed_epochs: 0
+        }
+    );
     let meter = "AT0020000000000000000000000099902";
     let journal = cluster.ok(
         1,
@@ -52,35 +87,68 @@ fn another_heading_or_format_is_known_or_a_correction() {
         "Gemessener Verbrauch (kWh);Einspeisung (kWh)",
         &["0,400;0,050", "0,300;0,000"],
     );
-    assert_eq!(node.import(&ha, &[&measured]).0, [4, 0, 0]);
+    assert_eq!(node.import(&ha, &[&measured]).counts, Counts::only_new(4));
     assert_eq!(
         node.import(&ha, &[&table("Verbrauch (kWh)", &["0,400", "0,300"])])
-            .0,
-        [0, 0, 2]
+            .counts,
+        Counts::only_known(2)
     );
-    assert_eq!(node.metered("ha", 0), [400, 50]);
+    assert_eq!(
+        node.metered("ha", 0),
+        Metered {
+            drawn_wh: 400,
+            fed_in_wh: 50
+        }
+    );
 
     let better = table("Bezug (kWh)", &["0,401", "0,300", "0,100"]);
-    let (counts, notes) = node.import(&ha, &[&better]);
-    assert_eq!((counts, node.metered("ha", 0)), ([1, 1, 1], [401, 50]));
+    let Imported { counts, notes } = node.import(&ha, &[&better]);
+    assert_eq!(
+        counts,
+        Counts {
+            new: 1,
+            changed: 1,
+            known: 1
+        }
+    );
+    assert_eq!(
+        node.metered("ha", 0),
+        Metered {
+            drawn_wh: 401,
+            fed_in_wh: 50
+        }
+    );
     assert!(
         notes.contains("\"Gemessener Verbrauch\" in the ledger, 1 value (400 Wh): replaced"),
         "{notes}"
     );
-    assert_eq!(node.import(&ha, &[&better]).0, [0, 0, 3]);
-    assert_eq!(node.import(&ha, &[&measured]).0, [0, 1, 3]);
-    assert_eq!(node.metered("ha", 0), [400, 50]);
+    assert_eq!(node.import(&ha, &[&better]).counts, Counts::only_known(3));
+    assert_eq!(
+        node.import(&ha, &[&measured]).counts,
+        Counts {
+            new: 0,
+            changed: 1,
+            known: 3
+        }
+    );
+    assert_eq!(
+        node.metered("ha", 0),
+        Metered {
+            drawn_wh: 400,
+            fed_in_wh: 50
+        }
+    );
 
     let mscons = "UNA:+,? 'UNB+UNOC:3+9900000000001:500+9900000000002:500+250305:0400+1++TL'UNH+1+MSCONS:D:04B:UN:2.4c'\
                   BGM+7+1+9'UNS+D'NAD+DP'LOC+172+hb'LIN+1'PIA+5+1-1?:1.29.0:SRW'QTY+220:0,400'DTM+163:202503032300?+00:303'\
                   DTM+164:202503032315?+00:303'UNT+10+1'UNZ+1+1'";
-    assert_eq!(node.import(&["--seal"], &[mscons]).0, [1, 0, 0]);
+    assert_eq!(node.import(&["--seal"], &[mscons]).counts, Counts::only_new(1));
     assert_eq!(
         node.import(&["--meter", "hb"], &[&table("Bezug (kWh)", &["0,400"])])
-            .0,
-        [0, 0, 1]
+            .counts,
+        Counts::only_known(1)
     );
-    assert_eq!(node.metered("hb", 0), [400, 0]);
+    assert_eq!(node.metered("hb", 0), Metered::only_drawn(400));
 }
 
 #[test]
@@ -101,13 +169,17 @@ fn a_total_and_its_registers_count_once_in_any_order() {
     for (number, files) in orders.into_iter().enumerate() {
         let (apart, together) = (format!("apart {number}"), format!("together {number}"));
         for file in files {
-            assert_eq!(node.import(&["--meter", &apart], &[file]).0[1], 0, "{number}");
+            assert_eq!(
+                node.import(&["--meter", &apart], &[file]).counts.changed,
+                0,
+                "{number}"
+            );
         }
         node.import(&["--meter", &together], files);
         for meter in [apart, together] {
             assert_eq!(
                 [0, 1].map(|quarter| node.metered(&meter, quarter)),
-                [[400, 0], [300, 0]],
+                [Metered::only_drawn(400), Metered::only_drawn(300)],
                 "{meter}"
             );
         }
@@ -116,8 +188,15 @@ fn a_total_and_its_registers_count_once_in_any_order() {
     for (label, drawn) in [("Bezug", 400), ("Bezug HT", 100), ("Bezug NT", 300)] {
         node.set("twice", label, drawn);
     }
-    assert_eq!(node.import(&["--meter", "twice"], &[&total]).0, [1, 1, 0]);
-    assert_eq!(node.metered("twice", 0), [400, 0]);
+    assert_eq!(
+        node.import(&["--meter", "twice"], &[&total]).counts,
+        Counts {
+            new: 1,
+            changed: 1,
+            known: 0
+        }
+    );
+    assert_eq!(node.metered("twice", 0), Metered::only_drawn(400));
 }
 
 #[test]
@@ -132,7 +211,7 @@ fn a_file_that_sets_a_correction_back_gets_a_warning_under_any_heading() {
             let meter = format!("{wrong}-{right}-{}", headings.join("-"));
             for (step, value) in [wrong, right, wrong].into_iter().enumerate() {
                 let file = table(&format!("{} (kWh)", headings[step]), &["0,500", value]);
-                let (_, notes) = node.import(&["--meter", &meter], &[&file]);
+                let notes = node.import(&["--meter", &meter], &[&file]).notes;
                 let warning = format!("before, at 4 March 2025 00:15 (epoch {}).", FIRST + 1);
                 assert_eq!(notes.contains(&warning), step == 2, "{meter}: {notes}");
             }
@@ -145,7 +224,14 @@ fn a_zero_under_another_label_is_booked_and_reported_as_new() {
     let node = Node::start();
     node.import(&["--meter", "m"], &[&table("Bezug (kWh)", &["0,000", "0,200"])]);
     let better = table("Verbrauch (kWh)", &["0,000", "0,300"]);
-    assert_eq!(node.import(&["--meter", "m"], &[&better]).0, [1, 1, 0]);
+    assert_eq!(
+        node.import(&["--meter", "m"], &[&better]).counts,
+        Counts {
+            new: 1,
+            changed: 1,
+            known: 0
+        }
+    );
 
     let journal = node
         .0
@@ -153,7 +239,10 @@ fn a_zero_under_another_label_is_booked_and_reported_as_new() {
     assert!(journal.to_string().contains("Verbrauch"), "{journal}");
 
     // Values that are reported as known leave the journal as it is.
-    assert_eq!(node.import(&["--meter", "m"], &[&better]).0, [0, 0, 2]);
+    assert_eq!(
+        node.import(&["--meter", "m"], &[&better]).counts,
+        Counts::only_known(2)
+    );
     let again = node
         .0
         .ok(1, "balancing.journal", &json!({"assetId": "m", "epoch": FIRST}));
@@ -166,29 +255,38 @@ fn a_net_file_names_the_other_directions_value_that_it_keeps() {
     node.set("m", "feed-in", -700);
     let net = table("Verbrauch (kWh)", &["1,000", "-0,200", "0,300"]);
     for _ in 0..2 {
-        let (_, notes) = node.import(&["--meter", "m"], &[&net]);
+        let notes = node.import(&["--meter", "m"], &[&net]).notes;
         assert!(
             notes.contains("\"feed-in\" in the ledger, 1 value (700 Wh): kept"),
             "{notes}"
         );
-        assert_eq!(node.metered("m", 0), [1000, 700]);
+        assert_eq!(
+            node.metered("m", 0),
+            Metered {
+                drawn_wh: 1000,
+                fed_in_wh: 700
+            }
+        );
     }
 
     node.import(&["--meter", "m", "--replace-label", "feed-in"], &[&net]);
-    assert_eq!(node.metered("m", 0), [1000, 0]);
+    assert_eq!(node.metered("m", 0), Metered::only_drawn(1000));
 }
 
 #[test]
 fn a_rounded_value_within_a_watt_hour_is_known() {
     let node = Node::start();
     node.set("m", "Verbrauch", 19);
-    let import = |heading, value| node.import(&["--meter", "m"], &[&table(heading, &[value])]).0;
-    assert_eq!(import("Verbrauch (kWh)", "0,01825"), [0, 0, 1]);
-    assert_eq!(import("Bezug (kWh)", "0,01825"), [0, 0, 1]);
-    assert_eq!(node.metered("m", 0), [19, 0]);
+    let import = |heading, value| {
+        node.import(&["--meter", "m"], &[&table(heading, &[value])])
+            .counts
+    };
+    assert_eq!(import("Verbrauch (kWh)", "0,01825"), Counts::only_known(1));
+    assert_eq!(import("Bezug (kWh)", "0,01825"), Counts::only_known(1));
+    assert_eq!(node.metered("m", 0), Metered::only_drawn(19));
     assert_eq!(
         import("Verbrauch (kWh)", "0,018"),
-        [0, 1, 0],
+        Counts::only_changed(1),
         "an exact value corrects"
     );
 }
@@ -202,19 +300,20 @@ fn values_of_other_clients_are_replaced_only_on_request() {
         ("replaced", "--replace-label", 400),
     ] {
         node.set(meter, "virtual_1", 150);
-        let (code, _, error) = node.run(&["--meter", meter], &[&file]);
+        let Output { code, stderr, .. } = node.run(&["--meter", meter], &[&file]);
         assert!(
-            code == 2 && error.contains(&format!("{option} \"virtual_1\"")),
-            "{error}"
+            code == 2 && stderr.contains(&format!("{option} \"virtual_1\"")),
+            "{stderr}"
         );
         assert_eq!(
             [0, 1].map(|quarter| node.metered(meter, quarter)),
-            [[150, 0], [0, 0]]
+            [Metered::only_drawn(150), Metered::only_drawn(0)]
         );
         node.import(&["--meter", meter, option, "virtual_1"], &[&file]);
-        assert_eq!(node.metered(meter, 0), [sum, 0]);
-        let (counts, notes) = node.import(&["--meter", meter], &[&file]);
-        assert_eq!((counts, node.metered(meter, 0)), ([0, 0, 2], [sum, 0]));
+        assert_eq!(node.metered(meter, 0), Metered::only_drawn(sum));
+        let Imported { counts, notes } = node.import(&["--meter", meter], &[&file]);
+        assert_eq!(counts, Counts::only_known(2));
+        assert_eq!(node.metered(meter, 0), Metered::only_drawn(sum));
         assert_eq!(notes.contains("kept, although"), meter == "kept", "{notes}");
     }
 }
@@ -229,12 +328,12 @@ fn one_heading_for_both_directions_overwrites_nothing() {
     );
     node.import(&options("fed-in"), &[&drawn]);
     assert_eq!(
-        node.import(&options("drawn"), &[&drawn]).0,
-        [0, 2, 0],
+        node.import(&options("drawn"), &[&drawn]).counts,
+        Counts::only_changed(2),
         "a wrong direction is corrected"
     );
-    let (code, _, error) = node.run(&options("fed-in"), &[&fed_in]);
-    assert!(code == 2 && error.contains("label = \"NAME\""), "{error}");
+    let Output { code, stderr, .. } = node.run(&options("fed-in"), &[&fed_in]);
+    assert!(code == 2 && stderr.contains("label = \"NAME\""), "{stderr}");
     let layout = write(
         &node.0.path("files"),
         "layout.toml",
@@ -246,7 +345,13 @@ fn one_heading_for_both_directions_overwrites_nothing() {
     );
     assert_eq!(
         [0, 1].map(|quarter| node.metered("m", quarter)),
-        [[400, 0], [300, 50]]
+        [
+            Metered::only_drawn(400),
+            Metered {
+                drawn_wh: 300,
+                fed_in_wh: 50
+            }
+        ]
     );
 }
 
@@ -273,19 +378,31 @@ fn many_meters_are_known_in_whichever_group_they_are() {
     };
     assert_eq!(
         node.import(&["--seal"], &[&file("Verbrauch", "Erzeugung", "0,4;0,1")])
-            .0,
-        [108, 0, 0]
+            .counts,
+        Counts::only_new(108)
     );
     assert_eq!(
-        node.import(&[], &[&file("Bezug", "Einspeisung", "0,4;0,1")]).0,
-        [0, 0, 108]
+        node.import(&[], &[&file("Bezug", "Einspeisung", "0,4;0,1")])
+            .counts,
+        Counts::only_known(108)
     );
     assert_eq!(
-        node.import(&[], &[&file("Bezug", "Einspeisung", "0,4;0,2")]).0,
-        [0, 54, 54]
+        node.import(&[], &[&file("Bezug", "Einspeisung", "0,4;0,2")])
+            .counts,
+        Counts {
+            new: 0,
+            changed: 54,
+            known: 54
+        }
     );
     for meter in &meters {
-        assert_eq!(node.metered(meter, 5), [400, 200]);
+        assert_eq!(
+            node.metered(meter, 5),
+            Metered {
+                drawn_wh: 400,
+                fed_in_wh: 200
+            }
+        );
     }
 }
 
@@ -294,14 +411,14 @@ fn files_of_the_same_name_do_not_overwrite_each_other() {
     let node = Node::start();
     let file = |name: &str, value| write(&node.0.path("files"), name, &table("Verbrauch (kWh)", &[value]));
     let (anna, ben) = (file("anna/export.csv", "0,400"), file("ben/export.csv", "0,150"));
-    for (code, out, error) in [
+    for Output { code, stdout, stderr } in [
         node.0.cli(&["import", &anna, &ben]),
         gridseal(&["import", "--dry-run", "--json", &anna, &ben]),
     ] {
-        assert!(code == 2 && out.is_empty(), "{out}{error}");
+        assert!(code == 2 && stdout.is_empty(), "{stdout}{stderr}");
         assert!(
-            error.contains(&format!("{anna} and {ben} differ")) && error.contains("--meter"),
-            "{error}"
+            stderr.contains(&format!("{anna} and {ben} differ")) && stderr.contains("--meter"),
+            "{stderr}"
         );
     }
     assert_eq!(
@@ -309,16 +426,16 @@ fn files_of_the_same_name_do_not_overwrite_each_other() {
         "unknown_asset"
     );
     for (meter, path) in [("anna", &anna), ("ben", &ben)] {
-        assert_eq!(node.0.cli(&["import", "--meter", meter, path]).0, 0);
+        assert_eq!(node.0.cli(&["import", "--meter", meter, path]).code, 0);
     }
     assert_eq!(
         ["anna", "ben"].map(|meter| node.metered(meter, 0)),
-        [[400, 0], [150, 0]]
+        [Metered::only_drawn(400), Metered::only_drawn(150)]
     );
 
     // Of files with different names the later one counts.
     let revised = file("anna/revised.csv", "0,410");
-    let (code, values, notes) = gridseal(&[
+    let Output { code, stdout, stderr } = gridseal(&[
         "import",
         "--dry-run",
         "--json",
@@ -328,11 +445,11 @@ fn files_of_the_same_name_do_not_overwrite_each_other() {
         &revised,
     ]);
     assert!(
-        code == 0 && notes.contains(&format!("those of {revised} count")),
-        "{notes}"
+        code == 0 && stderr.contains(&format!("those of {revised} count")),
+        "{stderr}"
     );
     assert_eq!(
-        serde_json::from_str::<Value>(&values).expect("one value")["drawn"],
+        serde_json::from_str::<Value>(&stdout).expect("one value")["drawn"],
         410
     );
 }

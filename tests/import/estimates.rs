@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 
+use super::quantities::Counts;
 use super::{FIRST, Node, table, write};
 use crate::common::cluster::SOON;
-use crate::common::{eventually, gridseal};
+use crate::common::{Output, eventually, gridseal};
 
 /// An MSCONS message that was issued on a day of March 2025, with two equal values from [`FIRST`] on.
 pub(super) fn message(day: u8, is_estimate: bool, kwh: u8) -> String {
@@ -35,10 +36,10 @@ fn across_files_a_measured_value_wins_and_then_the_one_issued_later() {
         });
         for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
             let files = order.map(|place| files[place].as_str());
-            let (code, values, notes) =
+            let Output { code, stdout, stderr } =
                 gridseal(&[&["import", "--dry-run", "--json"], options, &files].concat());
-            assert_eq!((code, values.lines().count()), (0, 2), "{notes}");
-            for line in values.lines() {
+            assert_eq!((code, stdout.lines().count()), (0, 2), "{stderr}");
+            for line in stdout.lines() {
                 let value: Value = serde_json::from_str(line).expect("JSON");
                 assert_eq!(
                     json!([value["drawn"], value["estimated"]]),
@@ -70,24 +71,30 @@ fn an_estimate_is_billed_as_one_and_replaces_no_measured_value_unless_asked() {
     // The options and the file; how many values are new, changed and known; the bill's kWh, and whether it
     // names estimates.
     let steps = [
-        (&[][..], estimate(4), [2, 0, 0], "8.000", true),
-        (&[], estimate(4), [0, 0, 2], "8.000", true),
-        (&[], estimate(0), [0, 2, 0], "0.000", true),
-        (&[], measured(0), [0, 2, 0], "0.000", false),
-        (&[], estimate(4), [0, 0, 0], "0.000", false),
-        (&[], measured(1), [0, 2, 0], "2.000", false),
-        (&[], estimate(1), [0, 0, 2], "2.000", false),
-        (asked, estimate(3), [0, 2, 0], "6.000", true),
-        (named, other_label.clone(), [0, 2, 0], "6.000", false),
-        (asked, estimate(5), [0, 2, 0], "10.000", true),
-        (named, other_label, [0, 2, 0], "6.000", false),
-        (&[], estimate(5), [0, 0, 0], "6.000", false),
-        (asked, estimate(5), [0, 2, 0], "10.000", true),
-        (&[], estimate(6), [0, 2, 0], "12.000", true),
+        (&[][..], estimate(4), Counts::only_new(2), "8.000", true),
+        (&[], estimate(4), Counts::only_known(2), "8.000", true),
+        (&[], estimate(0), Counts::only_changed(2), "0.000", true),
+        (&[], measured(0), Counts::only_changed(2), "0.000", false),
+        (&[], estimate(4), Counts::NONE, "0.000", false),
+        (&[], measured(1), Counts::only_changed(2), "2.000", false),
+        (&[], estimate(1), Counts::only_known(2), "2.000", false),
+        (asked, estimate(3), Counts::only_changed(2), "6.000", true),
+        (
+            named,
+            other_label.clone(),
+            Counts::only_changed(2),
+            "6.000",
+            false,
+        ),
+        (asked, estimate(5), Counts::only_changed(2), "10.000", true),
+        (named, other_label, Counts::only_changed(2), "6.000", false),
+        (&[], estimate(5), Counts::NONE, "6.000", false),
+        (asked, estimate(5), Counts::only_changed(2), "10.000", true),
+        (&[], estimate(6), Counts::only_changed(2), "12.000", true),
     ];
     for (step, (options, file, counts, kwh, is_estimated)) in steps.into_iter().enumerate() {
-        let (found, notes) = node.import(&[&["--seal"], options].concat(), &[&file]);
-        assert_eq!(found, counts, "step {step}: {notes}");
+        let imported = node.import(&[&["--seal"], options].concat(), &[&file]);
+        assert_eq!(imported.counts, counts, "step {step}: {}", imported.notes);
         let period = eventually("a final bill", SOON, || {
             let answer = node.0.ok(
                 1,

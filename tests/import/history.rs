@@ -6,11 +6,12 @@ use std::sync::mpsc;
 
 use serde_json::{Value, json};
 
+use super::quantities::SealCounts;
 use super::sealing::two_meters;
 use super::{FIRST, Node, write};
 use crate::common::cluster::SOON;
 use crate::common::http::Request;
-use crate::common::{eventually, gridseal};
+use crate::common::{Output, eventually, gridseal};
 
 /// Changes a node's response to `balancing.metered`.
 type Rewrite = fn(Value) -> (u16, Value);
@@ -43,17 +44,26 @@ fn relay(client: &TcpStream, node: &str, rewrite: Rewrite, actions: &mpsc::Sende
     client.write_all(response.as_bytes()).ok()
 }
 
+/// The result of a command that ran through a proxy.
+struct Observed {
+    code: i32,
+    /// Standard output if it succeeded, and otherwise standard error.
+    text: String,
+    /// The actions that it called.
+    actions: Vec<String>,
+}
+
 impl Node {
     /// A node with 200 sealed epochs of two meters, about half of them archived or more.
     fn with_history() -> Self {
         let node = Node::archiving();
-        assert_eq!(node.seal(&two_meters("0.100"))[3], 200);
+        assert_eq!(node.seal(&two_meters("0.100")).sealed_epochs, 200);
         node.await_archived(100);
         node
     }
 
-    /// Runs a command through a proxy. Returns its exit code, its output and the actions that it called.
-    fn observe(&self, arguments: &[&str], rewrite: Rewrite) -> (i32, String, Vec<String>) {
+    /// Runs a command through a proxy.
+    fn observe(&self, arguments: &[&str], rewrite: Rewrite) -> Observed {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let proxy = format!("--node={}", listener.local_addr().expect("an address"));
         let (node, (sender, actions)) = (self.0.api(1), mpsc::channel());
@@ -63,20 +73,21 @@ impl Node {
                 std::thread::spawn(move || while relay(&client, &node, rewrite, &sender).is_some() {});
             }
         });
-        let (code, out, error) = gridseal(&[arguments, &[&proxy]].concat());
-        (
+        let Output { code, stdout, stderr } = gridseal(&[arguments, &[&proxy]].concat());
+        Observed {
             code,
-            if code == 0 { out } else { error },
-            actions.try_iter().collect(),
-        )
+            text: if code == 0 { stdout } else { stderr },
+            actions: actions.try_iter().collect(),
+        }
     }
 
     /// Runs `gridseal seal` on the history, and returns whether it asked the node to seal anything.
     #[track_caller]
     fn seals_again(&self, expected: &str) -> bool {
         let [from, to] = [FIRST, FIRST + 199].map(|epoch| epoch.to_string());
-        let (code, out, actions) = self.observe(&["seal", "--from", &from, "--to", &to], |body| (200, body));
-        assert!(code == 0 && out.starts_with(expected), "{out}");
+        let Observed { code, text, actions } =
+            self.observe(&["seal", "--from", &from, "--to", &to], |body| (200, body));
+        assert!(code == 0 && text.starts_with(expected), "{text}");
         actions.iter().any(|action| action == "balancing.sealEpochs")
     }
 }
@@ -87,7 +98,15 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
     let node = Node::with_history();
     // The correction goes into a supplement of the archive, and reverses a part of both values.
     let corrected = two_meters("0.100").replacen("0.100", "0.070", 2);
-    assert_eq!(node.seal(&corrected), [0, 2, 2, 1]);
+    assert_eq!(
+        node.seal(&corrected),
+        SealCounts {
+            new: 0,
+            changed: 2,
+            late: 2,
+            sealed_epochs: 1
+        }
+    );
     node.await_archived(0);
     let file = write(&node.0.path("files"), "known.csv", &corrected);
     let nodes: [(&str, Rewrite, bool); 4] = [
@@ -128,10 +147,10 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
         ),
     ];
     for (case, rewrite, reads_journals) in nodes {
-        let (code, out, actions) = node.observe(&["import", &file], rewrite);
+        let Observed { code, text, actions } = node.observe(&["import", &file], rewrite);
         assert!(
-            code == 0 && out.starts_with("0 values are new, 0 changed, 800 were known"),
-            "{case}: {out}"
+            code == 0 && text.starts_with("0 values are new, 0 changed, 800 were known"),
+            "{case}: {text}"
         );
         assert_eq!(
             actions.iter().any(|action| action == "balancing.journal"),
@@ -139,8 +158,8 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
             "{case}"
         );
     }
-    let (code, error, _) = node.observe(&["import", &file], |body| (200, json!([body[1]])));
-    assert!(code != 0 && error.contains("the request didn't name"), "{error}");
+    let Observed { code, text, .. } = node.observe(&["import", &file], |body| (200, json!([body[1]])));
+    assert!(code != 0 && text.contains("the request didn't name"), "{text}");
 }
 
 #[test]
@@ -151,8 +170,8 @@ fn gate_history_stays_up_to_date_after_a_contract_of_others_and_a_restart() {
     let first = FIRST.to_string();
     for (under, expected) in [("seller", 0), ("sellre", 1)] {
         let arguments = ["seal", "--from", &first, "--to", &first, "--under", under];
-        let (code, out, _) = node.observe(&arguments, |body| (200, body));
-        assert_eq!(code, expected, "{out}");
+        let Observed { code, text, .. } = node.observe(&arguments, |body| (200, body));
+        assert_eq!(code, expected, "{text}");
     }
     let terms = json!({"assetId": "barn", "partnerId": "dairy", "direction": "to", "delivery": "matched", "energy": 9});
     node.0.ok(1, "contract.add", &terms);

@@ -4,14 +4,16 @@ mod clearing;
 mod corrections;
 mod estimates;
 mod history;
+mod quantities;
 mod reading;
 mod registers;
 mod resealing;
 mod sealing;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::common::{Cluster, Plan};
+use self::quantities::{Counts, Metered};
+use crate::common::{Cluster, Output, Plan};
 
 const DAY: &str = "\
 Zählpunkt;Datum;Zeit von;Zeit bis;Verbrauch [kWh]
@@ -37,6 +39,12 @@ fn write(folder: &std::path::Path, name: &str, text: &str) -> String {
     path.display().to_string()
 }
 
+/// What a successful import reports.
+struct Imported {
+    counts: Counts,
+    notes: String,
+}
+
 /// A node that works by rules 2.
 struct Node(Cluster);
 
@@ -46,7 +54,7 @@ impl Node {
         Self(cluster)
     }
 
-    fn run(&self, options: &[&str], files: &[&str]) -> (i32, String, String) {
+    fn run(&self, options: &[&str], files: &[&str]) -> Output {
         let paths = files.iter().enumerate();
         let paths: Vec<String> = paths
             .map(|(place, text)| write(&self.0.path("files"), &format!("{place}.csv"), text))
@@ -55,24 +63,23 @@ impl Node {
         self.0.cli(&[&["import", "--json"], options, &paths].concat())
     }
 
-    /// Runs a command line that must succeed, and returns its output and its notes.
+    /// Runs a command line that must succeed.
     #[track_caller]
-    fn command(&self, line: &str) -> (String, String) {
-        let (code, out, notes) = self.0.cli(&Vec::from_iter(line.split(' ')));
-        assert_eq!(code, 0, "{line}: {notes}");
-        (out, notes)
+    fn command(&self, line: &str) -> Output {
+        let output = self.0.cli(&Vec::from_iter(line.split(' ')));
+        assert_eq!(output.code, 0, "{line}: {}", output.stderr);
+        output
     }
 
-    /// How many values were new, changed and known, and the notes.
+    /// Runs an import that must succeed.
     #[track_caller]
-    fn import(&self, options: &[&str], files: &[&str]) -> ([u64; 3], String) {
-        let (code, out, notes) = self.run(options, files);
-        assert_eq!(code, 0, "{notes}");
-        let counts: Value = serde_json::from_str(&out).expect("JSON");
-        (
-            ["new", "changed", "known"].map(|name| counts[name].as_u64().expect("a number")),
-            notes,
-        )
+    fn import(&self, options: &[&str], files: &[&str]) -> Imported {
+        let Output { code, stdout, stderr } = self.run(options, files);
+        assert_eq!(code, 0, "{stderr}");
+        Imported {
+            counts: serde_json::from_str(&stdout).expect("the counts"),
+            notes: stderr,
+        }
     }
 
     /// Books the first quarter-hour as any client can, and as earlier releases imported it.
@@ -82,21 +89,28 @@ impl Node {
     }
 
     /// What a meter drew and fed in during a quarter-hour, over all labels.
-    fn metered(&self, meter: &str, quarter: u64) -> [i64; 2] {
+    fn metered(&self, meter: &str, quarter: u64) -> Metered {
         let journal = self.0.ok(
             1,
             "balancing.journal",
             &json!({"assetId": meter, "epoch": FIRST + quarter}),
         );
-        let mut sums = [0; 2];
+        let mut metered = Metered::default();
         for statement in journal["statements"].as_array().expect("a list") {
             if statement["kind"] == "metered" {
                 let is_back = statement["back"] == true;
                 let energy = statement["energy"].as_i64().expect("a number");
-                sums[usize::from((statement["to"] == meter) == is_back)] +=
-                    if is_back { -energy } else { energy };
+
+                // A statement that takes energy back runs against the flow that it corrects.
+                let is_inbound = statement["to"] == meter;
+                let sum = if is_inbound == is_back {
+                    &mut metered.fed_in_wh
+                } else {
+                    &mut metered.drawn_wh
+                };
+                *sum += if is_back { -energy } else { energy };
             }
         }
-        sums
+        metered
     }
 }

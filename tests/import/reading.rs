@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 
+use super::quantities::Metered;
 use super::{DAY, Node, table, write};
-use crate::common::gridseal;
+use crate::common::{Output, gridseal};
 
 #[test]
 fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
@@ -14,13 +15,13 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
         path.to_str().expect("a name").to_owned()
     };
     let day = file("day.csv", DAY);
-    let (code, values, said) = gridseal(&["import", "--dry-run", "--json", &day]);
-    assert_eq!(code, 0, "{said}");
+    let Output { code, stdout, stderr } = gridseal(&["import", "--dry-run", "--json", &day]);
+    assert_eq!(code, 0, "{stderr}");
     assert!(
-        said.contains("day.csv: quarter-hours of Europe/Vienna, kWh drawn, 1 meter"),
-        "{said}"
+        stderr.contains("day.csv: quarter-hours of Europe/Vienna, kWh drawn, 1 meter"),
+        "{stderr}"
     );
-    let values: Vec<Value> = values
+    let values: Vec<Value> = stdout
         .lines()
         .map(|line| serde_json::from_str(line).expect("JSON"))
         .collect();
@@ -31,13 +32,13 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
         "use.csv",
         "time,use (kWh)\n2026-06-01 00:00,0.1\n2026-06-01 00:15,0.2\n",
     );
-    let (code, _, said) = gridseal(&["import", "--dry-run", &unclear]);
+    let Output { code, stderr, .. } = gridseal(&["import", "--dry-run", &unclear]);
     assert!(
-        code == 2 && said.contains("\ntime_zone = \"?\"") && said.contains("\nstamp = \"?\""),
-        "{said}"
+        code == 2 && stderr.contains("\ntime_zone = \"?\"") && stderr.contains("\nstamp = \"?\""),
+        "{stderr}"
     );
-    let (code, _, said) = gridseal(&["import", "--dry-run", "--time-zone", "UTC", &unclear]);
-    assert_eq!(code, 0, "{said}");
+    let Output { code, stderr, .. } = gridseal(&["import", "--dry-run", "--time-zone", "UTC", &unclear]);
+    assert_eq!(code, 0, "{stderr}");
 
     let bad = file(
         "bad.csv",
@@ -49,21 +50,21 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
                 .replace("00:15;00:30;0,25", "00:30;00:45;kaputt")
         ),
     );
-    let (code, values, said) = gridseal(&["import", "--dry-run", "--json", &bad]);
+    let Output { code, stdout, stderr } = gridseal(&["import", "--dry-run", "--json", &bad]);
     assert!(
-        code == 2 && values.is_empty() && said.contains("bad.csv: line 4: \"kaputt\""),
-        "{said}"
+        code == 2 && stdout.is_empty() && stderr.contains("bad.csv: line 4: \"kaputt\""),
+        "{stderr}"
     );
-    let (code, values, _) = gridseal(&["import", "--dry-run", "--json", "--skip-bad", &bad]);
-    assert_eq!((code, values.lines().count()), (0, 2));
-    assert!(said.contains("--skip-bad"), "{said}");
+    let Output { code, stdout, .. } = gridseal(&["import", "--dry-run", "--json", "--skip-bad", &bad]);
+    assert_eq!((code, stdout.lines().count()), (0, 2));
+    assert!(stderr.contains("--skip-bad"), "{stderr}");
 
     let row = DAY.lines().last().expect("a row").replace("0,25", "0,75") + "\n";
     let many = file("many.csv", &format!("{DAY}{}", row.repeat(6)));
-    let (code, _, said) = gridseal(&["import", "--dry-run", &many]);
+    let Output { code, stderr, .. } = gridseal(&["import", "--dry-run", &many]);
     assert!(
-        code == 2 && said.contains("5 more") && !said.contains("--skip-bad"),
-        "{said}"
+        code == 2 && stderr.contains("5 more") && !stderr.contains("--skip-bad"),
+        "{stderr}"
     );
 }
 
@@ -80,19 +81,24 @@ fn an_import_and_its_dry_run_total_overlapping_files_once() {
         [("a.csv", &first), ("b.csv", &corrected)].map(|(name, text)| write(folder.path(), name, text));
     let paths = paths.each_ref().map(String::as_str);
     for files in [&paths[..], &paths[1..]] {
-        let (code, out, notes) = gridseal(&[&["import", "--dry-run"], &options[..], files].concat());
-        assert_eq!((code, out.as_str()), (0, ""), "{notes}");
+        let Output { code, stdout, stderr } =
+            gridseal(&[&["import", "--dry-run"], &options[..], files].concat());
+        assert_eq!((code, stdout.as_str()), (0, ""), "{stderr}");
         // The series' total, and its mean power in the first hours of the local day.
-        assert!(notes.contains(TOTAL) && notes.contains("9.000  12.00"), "{notes}");
+        assert!(
+            stderr.contains(TOTAL) && stderr.contains("9.000  12.00"),
+            "{stderr}"
+        );
     }
 
     let node = Node::start();
-    let (_, notes) = node.import(&options, &[&first, &corrected]);
+    let notes = node.import(&options, &[&first, &corrected]).notes;
     assert!(notes.contains(TOTAL), "{notes}");
 
-    let (out, _) =
-        node.command("import --clear mill --from 2025-03-04T00:00 --to 2025-03-04T01:00 --zone UTC-6");
-    assert_eq!(node.metered("mill", 7 * 4), [0, 0]);
+    let out = node
+        .command("import --clear mill --from 2025-03-04T00:00 --to 2025-03-04T01:00 --zone UTC-6")
+        .stdout;
+    assert_eq!(node.metered("mill", 7 * 4), Metered::only_drawn(0));
     assert!(out.starts_with("Cleared"), "{out}");
 }
 
@@ -105,7 +111,7 @@ fn a_dry_run_shortens_its_table_but_not_its_total() {
     );
     let folder = tempfile::tempdir().expect("a folder");
 
-    let (_, _, notes) = gridseal(&["import", "--dry-run", &write(folder.path(), "a.csv", &text)]);
+    let notes = gridseal(&["import", "--dry-run", &write(folder.path(), "a.csv", &text)]).stderr;
     assert_eq!(notes.matches("flat").count(), 20, "{notes}");
     assert!(
         notes.contains("the first 20 series") && notes.contains("0.465 kWh were drawn"),
@@ -129,10 +135,10 @@ fn what_is_missing_or_too_much_is_named() {
     ];
     std::fs::write(&file, format!("{heading}\n{}", rows.concat())).expect("written");
     let import = |options: &[&str]| {
-        let (code, _, said) =
+        let Output { code, stderr, .. } =
             gridseal(&[&["import", "--dry-run", file.to_str().expect("a name")], options].concat());
-        assert_eq!(code, 0, "{said}");
-        said
+        assert_eq!(code, 0, "{stderr}");
+        stderr
     };
     let said = import(&[]);
     for line in [
@@ -153,9 +159,9 @@ fn text_from_a_file_sends_no_commands_to_the_terminal() {
     let file = write(folder.path(), "a\u{1b}[2J.csv", &text);
     let missing = file.replace(".csv", ".txt");
     for (path, expected) in [(&file, 0), (&missing, 2)] {
-        let (code, out, notes) = gridseal(&["import", "--dry-run", "--json", path]);
-        assert!(code == expected && notes.contains("a\\u001b[2J"), "{notes}");
-        assert!(!(out + &notes).contains(['\u{1b}', '\u{9b}']), "{notes}");
+        let Output { code, stdout, stderr } = gridseal(&["import", "--dry-run", "--json", path]);
+        assert!(code == expected && stderr.contains("a\\u001b[2J"), "{stderr}");
+        assert!(!(stdout + &stderr).contains(['\u{1b}', '\u{9b}']), "{stderr}");
     }
 }
 
@@ -164,12 +170,13 @@ fn the_summary_names_both_years_and_what_was_skipped() {
     let folder = tempfile::tempdir().expect("a folder");
     let text = "Von;Bis;Verbrauch (kWh);Blindarbeit (kvarh)\n30.03.2023 12:00;30.03.2023 12:15;0,100;0,5\n\
                 30.03.2025 12:00;30.03.2025 12:15;0,200;0,5\n";
-    let (code, _, notes) = gridseal(&["import", "--dry-run", &write(folder.path(), "a.csv", text)]);
+    let Output { code, stderr, .. } =
+        gridseal(&["import", "--dry-run", &write(folder.path(), "a.csv", text)]);
     assert!(
-        code == 0 && notes.contains("30 Mar 2023 to 30 Mar 2025"),
-        "{notes}"
+        code == 0 && stderr.contains("30 Mar 2023 to 30 Mar 2025"),
+        "{stderr}"
     );
-    assert!(notes.contains("not taken: Blindarbeit"), "{notes}");
+    assert!(stderr.contains("not taken: Blindarbeit"), "{stderr}");
 }
 
 #[test]
@@ -178,10 +185,10 @@ fn a_saved_layout_serves_strict_imports_and_studies() {
     let [day, layout, community] =
         ["day.csv", "layout.toml", "c.toml"].map(|name| folder.path().join(name).display().to_string());
     let run = |arguments: &[&str], expected, words: &str| {
-        let (code, out, said) = gridseal(arguments);
+        let Output { code, stdout, stderr } = gridseal(arguments);
         assert!(
-            code == expected && format!("{out}{said}").contains(words),
-            "{arguments:?}: {out}{said}"
+            code == expected && format!("{stdout}{stderr}").contains(words),
+            "{arguments:?}: {stdout}{stderr}"
         );
     };
     let terms = "name = 'c'\nfiles = [{ path = 'day.csv' }]\ntariff = [{ name = 't', buy = '100 ct' }]\n\
@@ -218,10 +225,10 @@ fn a_layout_that_is_saved_without_guessing_leaves_its_guesses_open() {
         folder.path().join("layout.toml").display().to_string(),
     );
     let run = |options: &[&str], expected, words: &str| {
-        let (code, out, said) = gridseal(&[&["import", "--no-guess", &day], options].concat());
+        let Output { code, stdout, stderr } = gridseal(&[&["import", "--no-guess", &day], options].concat());
         assert!(
-            code == expected && format!("{out}{said}").contains(words),
-            "{options:?}: {out}{said}"
+            code == expected && format!("{stdout}{stderr}").contains(words),
+            "{options:?}: {stdout}{stderr}"
         );
     };
     run(&["--dry-run"], 2, "0.350 kWh at stake: use --time-zone");
@@ -267,11 +274,15 @@ fn a_counter_continues_across_the_files_of_an_import_and_a_study() {
         "--max-kw=2",
         "--meter=m",
     ];
-    let (code, out, said) = gridseal(&[&options[..], &[&file(2), &file(1)]].concat());
+    let Output { code, stdout, stderr } = gridseal(&[&options[..], &[&file(2), &file(1)]].concat());
     assert_eq!(
-        (code, out.matches("\"drawn\":300,").count(), out.lines().count()),
+        (
+            code,
+            stdout.matches("\"drawn\":300,").count(),
+            stdout.lines().count()
+        ),
         (0, 7, 8),
-        "{out}{said}"
+        "{stdout}{stderr}"
     );
     let layout = "counter = true\nmeter = 'm'";
     let (reading, _) = study::MeterTable::read_with_warnings(&[folder.path().join("*.csv")], layout, None)

@@ -1,28 +1,27 @@
 //! Imports for a meter that also sends register readings.
 
 use std::fs::File;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
+use super::quantities::Metered;
 use super::{FIRST, Node, table, write};
 use crate::common::cluster::SOON;
-use crate::common::copy;
+use crate::common::{Output, copy};
 
 const REPLACE: [&str; 4] = ["--meter", "m", "--replace-label", "virtual_2"];
 const REPLACE_DRAWN: [&str; 4] = ["--meter", "m", "--replace-label", "drawn"];
 
 impl Node {
-    /// Sends a reading at the start of a quarter-hour, and returns the exit code and all output.
-    fn read(&self, quarter: u64, value: u64) -> (i32, String) {
+    /// Sends a reading at the start of a quarter-hour.
+    fn read(&self, quarter: u64, value: u64) -> Output {
         let (time, value) = (
             format!("time={}", (FIRST + quarter) * 900_000),
             format!("reading={value}"),
         );
-        let (code, out, notes) = self
-            .0
-            .cli(&["call", "metering.updateReading", "meterId=m", &time, &value]);
-        (code, out + &notes)
+        self.0
+            .cli(&["call", "metering.updateReading", "meterId=m", &time, &value])
     }
 
     /// Forwards readings at the starts of quarter-hours, and returns the exit code.
@@ -50,17 +49,17 @@ impl Node {
     #[track_caller]
     fn refuses(&self, options: &[&str], file: &str, reason: &str) {
         let before = self.drawn::<6>();
-        let (code, _, error) = self.run(options, &[file]);
-        assert!(code == 2 && error.contains(reason), "{code}: {error}");
+        let Output { code, stderr, .. } = self.run(options, &[file]);
+        assert!(code == 2 && stderr.contains(reason), "{code}: {stderr}");
         assert_eq!(self.drawn(), before);
     }
 
     fn drawn<const N: usize>(&self) -> [i64; N] {
-        std::array::from_fn(|quarter| self.metered("m", quarter as u64)[0])
+        std::array::from_fn(|quarter| self.metered("m", quarter as u64).drawn_wh)
     }
 
-    /// The first and last quarter-hours of the estimates on the bill of the first six.
-    fn billed_estimates(&self) -> Vec<[u64; 2]> {
+    /// The quarter-hours of the estimates on the bill of the first six.
+    fn billed_estimates(&self) -> Vec<RangeInclusive<u64>> {
         for epoch in FIRST..FIRST + 6 {
             self.0.ok(1, "balancing.sealEpoch", &json!({"epoch": epoch}));
         }
@@ -76,9 +75,10 @@ impl Node {
             .as_array()
             .expect("a list")
             .iter();
+        let quarter = |epoch: &Value| epoch.as_u64().expect("an epoch") - FIRST;
         remarks
             .filter(|span| span["remark"] == "estimated")
-            .map(|span| ["first", "last"].map(|edge| span[edge].as_u64().expect("an epoch") - FIRST))
+            .map(|span| quarter(&span["first"])..=quarter(&span["last"]))
             .collect()
     }
 }
@@ -91,18 +91,19 @@ fn a_reading_over_imported_values_is_refused_with_the_command_that_continues() {
         &["--meter", "m"],
         &[&table("Verbrauch (kWh)", &["0,400", "0,300"])],
     );
-    let (code, said) = node.read(2, 1700);
-    assert_eq!(code, 1, "{said}");
+    let output = node.read(2, 1700);
+    let said = output.text();
+    assert_eq!(output.code, 1, "{said}");
     let command = said
         .split('`')
         .find_map(|part| part.split_once(" call "))
         .expect(&said)
         .1;
-    let (code, _, said) = node
+    let Output { code, stderr, .. } = node
         .0
         .cli(&Vec::from_iter(["call"].into_iter().chain(command.split(' '))));
-    assert_eq!(code, 0, "{said}");
-    assert_eq!(node.read(3, 1750).0, 0);
+    assert_eq!(code, 0, "{stderr}");
+    assert_eq!(node.read(3, 1750).code, 0);
     assert_eq!(node.drawn(), [400, 300, 50]);
 }
 
@@ -111,7 +112,7 @@ fn a_spread_reading_is_an_estimate_until_the_whole_gap_is_imported() {
     let node = Node::start();
     node.read(0, 0);
     node.read(6, 600);
-    assert_eq!(node.billed_estimates(), [[0, 5]]);
+    assert_eq!(node.billed_estimates(), [0..=5]);
     let rows = ["0,400", "0,100", "0,100", "0,000", "0,000", "0,000"];
     let [part, whole] = [&rows[..2], &rows].map(|rows| table("Verbrauch (kWh)", rows));
     for (options, file, expected) in [
@@ -123,7 +124,7 @@ fn a_spread_reading_is_an_estimate_until_the_whole_gap_is_imported() {
     }
     node.import(&REPLACE, &[&whole]);
     assert_eq!(node.drawn(), [400, 100, 100, 0, 0, 0]);
-    assert_eq!(node.billed_estimates(), [[0; 2]; 0]);
+    assert_eq!(node.billed_estimates(), []);
 }
 
 #[test]
@@ -132,10 +133,10 @@ fn a_part_of_zero_is_replaced_only_on_request() {
     node.read(0, 0);
     node.read(1, 0);
     let file = table("Verbrauch (kWh)", &["0,400", "0,300"]);
-    let (code, _, error) = node.run(&REPLACE[..2], &[&file]);
+    let Output { code, stderr, .. } = node.run(&REPLACE[..2], &[&file]);
     assert!(
-        code == 1 && error.contains("--replace-label virtual_2"),
-        "{error}"
+        code == 1 && stderr.contains("--replace-label virtual_2"),
+        "{stderr}"
     );
     node.import(&REPLACE, &[&file]);
     assert_eq!(node.drawn(), [400, 300]);
@@ -152,10 +153,19 @@ fn the_other_direction_and_energy_declared_separate_add_to_readings() {
         &[&file("Verbrauch (kWh)")],
     );
     node.import(&["--meter", "m"], &[&file("Einspeisung (kWh)")]);
-    assert_eq!(node.read(2, 30).0, 0);
+    assert_eq!(node.read(2, 30).code, 0);
     assert_eq!(
         [0, 1].map(|quarter| node.metered("m", quarter)),
-        [[410, 400], [320, 300]]
+        [
+            Metered {
+                drawn_wh: 410,
+                fed_in_wh: 400
+            },
+            Metered {
+                drawn_wh: 320,
+                fed_in_wh: 300
+            }
+        ]
     );
 }
 
@@ -192,7 +202,7 @@ fn a_forwarder_books_only_what_an_import_has_left_of_a_gap() {
         node.import(options, &[&logged(2..4)]);
         assert_eq!(node.forward(label, &[(0, 1_000), (6, 1_600)]), Some(code));
         assert_eq!(node.drawn(), [130, 130, 30, 50, 130, 130]);
-        assert_eq!(node.billed_estimates(), [[0, 1], [4, 5]]);
+        assert_eq!(node.billed_estimates(), [0..=1, 4..=5]);
         node.refuses(options, &logged(0..2), "140 Wh would be billed twice");
         node.import(options, &[&logged(0..6)]);
         assert_eq!(node.forward(label, &[]), Some(code));
@@ -254,12 +264,12 @@ fn a_forwarders_totals_are_never_offered_to_be_kept_beside_the_files() {
         Some(0)
     );
     let file = table("Verbrauch (kWh)", &["0,910", "0,910"]);
-    let (code, _, error) = node.run(&["--meter", "m"], &[&file]);
+    let Output { code, stderr, .. } = node.run(&["--meter", "m"], &[&file]);
     assert!(
-        code == 2 && error.contains("gridseal forward`") && !error.contains("--keep-label"),
-        "{error}"
+        code == 2 && stderr.contains("gridseal forward`") && !stderr.contains("--keep-label"),
+        "{stderr}"
     );
-    let (code, _, notes) = node.run(&["--meter", "m", "--replace-label", "main"], &[&file]);
-    assert!(code == 0 && !notes.contains("--keep-label"), "{notes}");
+    let Output { code, stderr, .. } = node.run(&["--meter", "m", "--replace-label", "main"], &[&file]);
+    assert!(code == 0 && !stderr.contains("--keep-label"), "{stderr}");
     assert_eq!(node.drawn(), [910, 910]);
 }

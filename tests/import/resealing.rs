@@ -23,7 +23,7 @@ fn a_capped_pool_is_resealed_only_in_epochs_that_have_changed() {
 
     let seal = || {
         node.command(&format!("seal --from {FIRST} --to {} --time-zone UTC", FIRST + 3))
-            .0
+            .stdout
     };
     let delivered = || node.0.ok(1, "contract.get", &json!({"contractId": "open"}))["balanced"].clone();
     assert!(seal().starts_with("4 of 4"));
@@ -47,16 +47,21 @@ fn sealing_warns_of_years_that_are_read_as_empty_epochs() {
     for _ in 0..2 {
         assert!(
             node.command("seal --from 2026 --to 2027")
-                .1
+                .stderr
                 .contains("begins at 1970-01-22")
         );
     }
     assert!(
         !node
             .command("seal --from 1934492 --to 1934493")
-            .1
+            .stderr
             .contains("warning")
     );
     node.command("call balancing.setSettlement meterId=mill epoch=2027 drawn=1kWh label=meter");
-    assert!(!node.command("seal --from 2026 --to 2027").1.contains("warning"));
+    assert!(
+        !node
+            .command("seal --from 2026 --to 2027")
+            .stderr
+            .contains("warning")
+    );
 }

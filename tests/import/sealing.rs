@@ -1,10 +1,11 @@
 //! `import --seal`.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
+use super::quantities::{Metered, SealCounts};
 use super::{FIRST, Node};
 use crate::common::cluster::SOON;
-use crate::common::{Plan, eventually};
+use crate::common::{Output, Plan, eventually};
 
 /// A file in which `seller` feeds in and `buyer` draws so many kWh in each of 200 quarter-hours from
 /// [`FIRST`] on.
@@ -26,12 +27,11 @@ impl Node {
         Self(cluster)
     }
 
-    /// Imports with `--seal`; returns the numbers of new, changed and late values and of sealed epochs.
-    pub(super) fn seal(&self, file: &str) -> [u64; 4] {
-        let (code, out, notes) = self.run(&["--seal"], &[file]);
-        assert_eq!(code, 0, "{notes}");
-        let counts: Value = serde_json::from_str(&out).expect("JSON");
-        ["new", "changed", "late", "sealedEpochs"].map(|name| counts[name].as_u64().expect("a number"))
+    /// Imports with `--seal`.
+    pub(super) fn seal(&self, file: &str) -> SealCounts {
+        let Output { code, stdout, stderr } = self.run(&["--seal"], &[file]);
+        assert_eq!(code, 0, "{stderr}");
+        serde_json::from_str(&stdout).expect("the counts")
     }
 
     fn add_contract(&self, cap: Option<u64>) {
@@ -61,11 +61,11 @@ impl Node {
 fn seals_share_blocks_unless_they_correct_an_archived_day() {
     let node = Node::start();
     node.0.wait_until_rules_are_known();
-    assert_eq!(node.seal(&two_meters("0.100"))[3], 200);
+    assert_eq!(node.seal(&two_meters("0.100")).sealed_epochs, 200);
     let first = node.0.certified(&[1], 1).len();
     assert!(first < 200, "{first} blocks");
 
-    assert_eq!(node.seal(&two_meters("0.090"))[3], 200);
+    assert_eq!(node.seal(&two_meters("0.090")).sealed_epochs, 200);
     // Only the first of the three days is old enough for the archive.
     let corrections = node.0.certified(&[1], 1).len() - first;
     assert!((96..200).contains(&corrections), "{corrections} blocks");
@@ -75,7 +75,7 @@ fn seals_share_blocks_unless_they_correct_an_archived_day() {
 fn a_lifetime_cap_is_spent_on_the_earliest_epochs() {
     let node = Node::start();
     node.add_contract(Some(100 * 60 + 7));
-    assert_eq!(node.seal(&two_meters("0.100"))[3], 200);
+    assert_eq!(node.seal(&two_meters("0.100")).sealed_epochs, 200);
     let expected = [vec![60; 100], vec![7], vec![0; 99]].concat();
     assert_eq!(
         (0..200)
@@ -90,7 +90,7 @@ fn a_lifetime_cap_is_spent_on_the_earliest_epochs() {
 fn gate_a_repeated_import_seals_only_what_changed_since() {
     let node = Node::archiving();
     let file = two_meters("0.100");
-    assert_eq!(node.seal(&file)[3], 200);
+    assert_eq!(node.seal(&file).sealed_epochs, 200);
     let blocks = node.0.certified(&[1], 200);
     assert!(
         blocks.iter().all(|block| block["count"] == 2),
@@ -103,18 +103,25 @@ fn gate_a_repeated_import_seals_only_what_changed_since() {
             .expect("an index")
     };
     let before = applied();
-    assert_eq!(node.seal(&file), [0; 4]);
+    assert_eq!(node.seal(&file), SealCounts::only_sealed(0));
     assert!(applied() < before + 10, "no epoch goes through the log again");
 
     // More archived epochs than one request may correct.
     node.await_archived(100);
-    let (counts, _) = node.import(&[], &[&two_meters("0.090")]);
-    assert_eq!(counts[1], 400);
-    assert_eq!(node.seal(&two_meters("0.090")), [0, 0, 0, 200]);
-    assert_eq!(node.seal(&two_meters("0.080")), [0, 400, 400, 200]);
+    assert_eq!(node.import(&[], &[&two_meters("0.090")]).counts.changed, 400);
+    assert_eq!(node.seal(&two_meters("0.090")), SealCounts::only_sealed(200));
+    assert_eq!(
+        node.seal(&two_meters("0.080")),
+        SealCounts {
+            new: 0,
+            changed: 400,
+            late: 400,
+            sealed_epochs: 200
+        }
+    );
 
     node.add_contract(None);
-    assert_eq!(node.seal(&two_meters("0.080")), [0, 0, 0, 200]);
+    assert_eq!(node.seal(&two_meters("0.080")), SealCounts::only_sealed(200));
     assert_eq!([0, 199].map(|quarter| node.delivered(quarter)), [60, 60]);
 }
 
@@ -130,7 +137,7 @@ fn gate_a_meter_that_is_new_to_over_a_week_of_sealed_epochs_gets_advice() {
             file += &format!("{start},{energy}\n");
         }
 
-        let (_, notes) = node.import(&["--seal", "--meter", meter], &[&file]);
+        let notes = node.import(&["--seal", "--meter", meter], &[&file]).notes;
         notes
             .lines()
             .find(|line| line.contains("seal once"))
@@ -162,13 +169,16 @@ fn an_import_that_stopped_at_a_held_epoch_can_be_repeated() {
     node.0.ok(1, "balancing.setSettlement", &total);
     set_rule(1);
     let file = two_meters("0.100");
-    let (code, _, error) = node.run(&["--seal"], &[&file]);
+    let Output { code, stderr, .. } = node.run(&["--seal"], &[&file]);
     let held = "the epoch at 2025-03-04T16:30Z could not be sealed completely";
-    assert!(code == 1 && error.contains(held), "{error}");
+    assert!(code == 1 && stderr.contains(held), "{stderr}");
     set_rule(0);
-    assert_eq!(node.seal(&file)[1..], [0, 0, 130]);
+    let repeated = node.seal(&file);
+    assert_eq!(repeated.changed, 0);
+    assert_eq!(repeated.late, 0);
+    assert_eq!(repeated.sealed_epochs, 130);
     assert_eq!(
         [71, 199].map(|quarter| node.metered("buyer", quarter)),
-        [[100, 0]; 2]
+        [Metered::only_drawn(100); 2]
     );
 }

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::{book_and_await_proof, clerk};
 use crate::common::cluster::SOON;
 use crate::common::parties::Parties;
-use crate::common::{Plan, eventually};
+use crate::common::{Output, Plan, eventually};
 
 #[test]
 #[ignore = "long: run by `.ci/run`"]
@@ -30,7 +30,7 @@ fn gate_a_node_that_caught_up_from_a_snapshot_has_the_whole_log() {
     // A leader keeps what a follower lacks until it steps down.
     for id in ["1", "2"] {
         eventually("a transfer", SOON, || {
-            (coop.run(&["member", "lead", "--id", id]).0 == 0).then_some(())
+            (coop.run(&["member", "lead", "--id", id]).code == 0).then_some(())
         });
     }
     grid.spawn();
@@ -50,8 +50,8 @@ fn gate_a_node_that_caught_up_from_a_snapshot_has_the_whole_log() {
         .map(|entry| entry.expect("an entry").path())
         .find(|path| path.extension() == Some("gz".as_ref()));
     fs::write(chunk.expect("a full chunk"), "other").expect("written");
-    let (code, _, error) = grid.run(&["audit", "--from", "backup"]);
-    assert!(code == 1 && error.contains("log-00000000"), "{error}");
+    let Output { code, stderr, .. } = grid.run(&["audit", "--from", "backup"]);
+    assert!(code == 1 && stderr.contains("log-00000000"), "{stderr}");
 }
 
 type Log = Vec<(u64, Record)>;
@@ -157,7 +157,10 @@ fn a_log_that_one_node_cuts_short_fails_the_audit() {
     let mut cluster = Plan::nodes(1).prepare();
     let data = cluster.data();
     fs::remove_dir_all(&data).expect("the genesis without a log");
-    assert_eq!(cluster.cli(&["keys", "init", "--keep-log", "--data", &data]).0, 0);
+    assert_eq!(
+        cluster.cli(&["keys", "init", "--keep-log", "--data", &data]).code,
+        0
+    );
     cluster.restart(1);
     let seal = |epoch: usize| {
         cluster.settle_and_seal(
@@ -172,14 +175,14 @@ fn a_log_that_one_node_cuts_short_fails_the_audit() {
     };
     seal(1);
     let mut chunk = cluster.ok(1, "audit.log", &json!({"chunk": 0}));
-    assert_eq!(audit(&chunk).0, 0);
+    assert_eq!(audit(&chunk).code, 0);
     seal(2);
     for withheld_from in [Value::Null, json!(1000)] {
         chunk["withheld_from"] = withheld_from;
-        let (code, out, error) = audit(&chunk);
+        let Output { code, stdout, stderr } = audit(&chunk);
         assert!(
-            code == 1 && error.contains("but one is certified"),
-            "{out}{error}"
+            code == 1 && stderr.contains("but one is certified"),
+            "{stdout}{stderr}"
         );
     }
 
@@ -194,9 +197,9 @@ fn a_log_that_one_node_cuts_short_fails_the_audit() {
         .and_then(ledger::crypto::jws::base64url_decode);
     let records = record::unpack(&content.expect("base64url")).expect("a chunk");
     let next = records.last().expect("a record").0 + 1;
-    let (_, out, error) = audit(&chunk);
+    let Output { stdout, stderr, .. } = audit(&chunk);
     assert!(
-        out.contains(&format!("Not audited: the entries from {next} on")),
-        "{out}{error}"
+        stdout.contains(&format!("Not audited: the entries from {next} on")),
+        "{stdout}{stderr}"
     );
 }

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::common::Output;
 use crate::common::parties::{Parties, Party};
 
 #[track_caller]
@@ -30,10 +31,10 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
     ] {
         let key = format!("key={}", ok(party, "keys new own.key").trim());
         let grant = format!("call access.grant {key} role={role} scope={scope} --key data/admin.key");
-        let (code, _, notice) = coop.run(&grant.split(' ').collect::<Vec<_>>());
+        let Output { code, stderr, .. } = coop.run(&grant.split(' ').collect::<Vec<_>>());
         assert!(
-            code == 0 && notice.contains("not in effect: it waits for 1 more admin"),
-            "{notice}"
+            code == 0 && stderr.contains("not in effect: it waits for 1 more admin"),
+            "{stderr}"
         );
         let approved = follow(factory, "data/admin.key", "approve");
         assert!(
@@ -71,10 +72,10 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
         "--key",
         "own.key",
     ];
-    let (code, out, notes) = grid.run(&import);
+    let Output { code, stdout, stderr } = grid.run(&import);
     assert!(
-        code == 0 && out.contains("2 values are new") && notes.contains("the nodes seal"),
-        "{out}{notes}"
+        code == 0 && stdout.contains("2 values are new") && stderr.contains("the nodes seal"),
+        "{stdout}{stderr}"
     );
     assert!(
         grid.ok(&import)
@@ -89,6 +90,6 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
     let journal: Value = serde_json::from_str(&ok(factory, &read)).expect("JSON");
     assert_eq!(journal["statements"][0]["energy"], 100);
     let status: Value =
-        serde_json::from_str(&grid.run(&["status", "--json", "--key", "own.key"]).1).expect("JSON");
+        serde_json::from_str(&grid.run(&["status", "--json", "--key", "own.key"]).stdout).expect("JSON");
     assert_eq!(status[2]["status"]["node"], 3);
 }

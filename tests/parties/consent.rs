@@ -6,18 +6,23 @@ use gridseal::keys::identity;
 use ledger::Role;
 use serde_json::Value;
 
+use crate::common::Output;
 use crate::common::parties::{Parties, Party};
 
-/// The exit code and all output of a command that is signed with the party's key.
-fn run(party: &Party, command: &str) -> (i32, String) {
-    let (code, out, error) = party.run(&Vec::from_iter(command.split(' ').chain(["--key", "own.key"])));
-    (code, out + &error)
+/// Runs a command that is signed with the party's key.
+fn run(party: &Party, command: &str) -> Output {
+    party.run(&Vec::from_iter(command.split(' ').chain(["--key", "own.key"])))
 }
 
 #[track_caller]
 fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
-    let (got, text) = run(party, command);
-    assert!(got == code && text.contains(expected), "{command}: {got}: {text}");
+    let output = run(party, command);
+    let text = output.text();
+    assert!(
+        output.code == code && text.contains(expected),
+        "{command}: {}: {text}",
+        output.code
+    );
     text
 }
 
@@ -209,8 +214,9 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
         0,
         "Amount due: 0.50",
     );
-    let (code, out, error) = factory.run(&["verify", "band.proof.json", "--genesis", "data/genesis.json"]);
-    assert!(code == 0 && out.contains("coop/band@2"), "{out}{error}");
+    let Output { code, stdout, stderr } =
+        factory.run(&["verify", "band.proof.json", "--genesis", "data/genesis.json"]);
+    assert!(code == 0 && stdout.contains("coop/band@2"), "{stdout}{stderr}");
     only_an_auditor_finds_who_signed_the_price(&parties);
 
     says(coop, &format!("ppa add rest {sides}"), 0, "after its approval");

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 
 use super::hosts::{Running, refused};
 use crate::common::cluster::SOON;
-use crate::common::eventually;
 use crate::common::parties::Party;
+use crate::common::{Output, eventually};
 
 const HOME: &[&str] = &["--dial-out"];
 const SERVER: &[&str] = &["--host", "127.0.0.1"];
@@ -57,13 +57,13 @@ fn found(dir: &Path, coop: &[&str], warning: &str) -> [Party; 3] {
         with_card(dir, "villa", 3, HOME),
     ];
     for party in &parties {
-        let (code, _, error) = party.run(&[&["keys", "genesis"], &CARDS[..]].concat());
-        assert!(code == 0 && error.contains(warning), "{error}");
+        let Output { code, stderr, .. } = party.run(&[&["keys", "genesis"], &CARDS[..]].concat());
+        assert!(code == 0 && stderr.contains(warning), "{stderr}");
         let hosts_line = format!("127.0.0.1 {}.dial-out.localhost", name_of(party));
         assert_eq!(
-            error.contains(&hosts_line),
+            stderr.contains(&hosts_line),
             party.id != 2 || coop == HOME,
-            "{error}"
+            "{stderr}"
         );
     }
     parties
@@ -73,8 +73,8 @@ fn found(dir: &Path, coop: &[&str], warning: &str) -> [Party; 3] {
 #[track_caller]
 fn healthy(party: &Party, expected: &str) -> String {
     eventually(&format!("{} sees {expected:?}", name_of(party)), SOON, || {
-        let (code, out, _) = party.run(&["status"]);
-        (code == 0 && out.contains(expected)).then_some(out)
+        let Output { code, stdout, .. } = party.run(&["status"]);
+        (code == 0 && stdout.contains(expected)).then_some(stdout)
     })
 }
 
@@ -88,7 +88,7 @@ fn a_card_has_one_kind_of_address_and_founding_warns_if_no_node_is_reachable() {
         &["--api-port", "4000"],
     ] {
         let arguments = [&["keys", "card", "--name", "shop", "--dial-out"], flags].concat();
-        assert_eq!(shop.run(&arguments).0, 2, "{flags:?}");
+        assert_eq!(shop.run(&arguments).code, 2, "{flags:?}");
     }
     assert!(!shop.dir.join("data").exists());
 
@@ -181,7 +181,11 @@ fn gate_a_home_that_opens_its_ports_takes_over_from_a_lost_server() {
     villa.ok(&add);
     let _barn = Running::start(barn, &[]);
     eventually("the homes elect a leader", SOON, || {
-        villa.run(&["member", "list"]).1.contains("leads").then_some(())
+        villa
+            .run(&["member", "list"])
+            .stdout
+            .contains("leads")
+            .then_some(())
     });
 
     for arguments in [&add[..], &["member", "remove", "--id", "2"]] {
@@ -233,9 +237,9 @@ fn gate_a_copied_server_is_the_problem_that_status_reports() {
     let _server = Running::start(coop, &[]);
     for party in &parties {
         eventually("the wait is the reported problem", SOON, || {
-            let (code, out, error) = party.run(&["status"]);
-            let is_named = code == 3 && error.contains("node 2 was started from a copy");
-            (is_named && !out.contains("nodes that are down")).then_some(())
+            let Output { code, stdout, stderr } = party.run(&["status"]);
+            let is_named = code == 3 && stderr.contains("node 2 was started from a copy");
+            (is_named && !stdout.contains("nodes that are down")).then_some(())
         });
     }
 
@@ -276,8 +280,8 @@ fn gate_status_asks_for_the_missing_server_while_the_other_one_lags_behind_the_h
     drop(leading);
     let _lagging = Running::start(mill, &[]);
     let out = eventually("the lagging server is the reported problem", SOON, || {
-        let (code, out, error) = barn.run(&["status"]);
-        (code == 3 && error.contains("node 3 can't be elected")).then_some(out)
+        let Output { code, stdout, stderr } = barn.run(&["status"]);
+        (code == 3 && stderr.contains("node 3 can't be elected")).then_some(stdout)
     });
     let words = Vec::from_iter(out.split_whitespace()).join(" ");
     assert!(

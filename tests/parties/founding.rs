@@ -7,6 +7,7 @@ use ledger::Action;
 use serde_json::{Value, json};
 
 use super::{book_and_await_proof, clerk};
+use crate::common::Output;
 use crate::common::parties::{Parties, Party};
 
 #[test]
@@ -48,11 +49,11 @@ fn every_party_gets_the_same_files_and_holds_only_its_own_secrets() {
         (&customer, &["../coop/data/admin.key"], "a secret key, not a card"),
         (coop, &cards[..2], "another fingerprint"),
     ] {
-        let (code, _, error) = genesis(party, arguments);
-        assert!(code == 2 && error.contains(expected), "{arguments:?}: {error}");
+        let Output { code, stderr, .. } = genesis(party, arguments);
+        assert!(code == 2 && stderr.contains(expected), "{arguments:?}: {stderr}");
     }
     assert_eq!(fs::read_dir(&customer.dir).expect("its directory").count(), 0);
-    assert_eq!(genesis(&customer, &cards).0, 0);
+    assert_eq!(genesis(&customer, &cards).code, 0);
     assert_eq!(customer.genesis(), coop.genesis());
 }
 
@@ -80,8 +81,8 @@ fn one_admin_changes_nothing_and_a_replaced_admin_does_not_count() {
         ["member", "remove", "--id", "3"],
         ["member", "snapshot", "--id", "2"],
     ] {
-        let (code, _, error) = grid.run(&command);
-        assert_eq!(code, 1, "{command:?}: {error}");
+        let Output { code, stderr, .. } = grid.run(&command);
+        assert_eq!(code, 1, "{command:?}: {stderr}");
     }
     assert!(
         factory
@@ -105,11 +106,12 @@ fn a_recovery_needs_a_majority_and_the_log_stays_auditable() {
     assert!(coop.ok(&recover).contains("Nothing is recovered yet"));
     let signed = [&recover[..], &["--signed", "data/recovery.json"]].concat();
     assert_eq!(
-        coop.run(&["recover", "--sign", "data/recovery.json", "--yes"]).0,
+        coop.run(&["recover", "--sign", "data/recovery.json", "--yes"])
+            .code,
         2
     );
-    let (code, _, error) = coop.run(&signed);
-    assert!(code == 1 && error.contains("1 more admin"), "{error}");
+    let Output { code, stderr, .. } = coop.run(&signed);
+    assert!(code == 1 && stderr.contains("1 more admin"), "{stderr}");
     factory.ok(&["recover", "--sign", "../coop/data/recovery.json", "--yes"]);
     assert!(coop.ok(&signed).contains("Generation 1"));
     for party in [factory, grid] {

@@ -11,7 +11,7 @@ use super::renewal::remove_records;
 use crate::common::cluster::SOON;
 use crate::common::http::{Request, Response};
 use crate::common::parties::Party;
-use crate::common::{copy, eventually};
+use crate::common::{Output, copy, eventually};
 
 fn listens_at(party: &Party, id: u64) -> String {
     let cluster = Cluster::read(&party.dir.join("cluster.toml")).expect("valid");
@@ -47,10 +47,10 @@ fn only_the_own_node_with_a_certificate_for_a_dns_name_listens_on_all_addresses(
         let coop = Party::new(dir.path().join(number.to_string()), 1);
         make_card(&coop, "coop", flags);
         for is_new in [true, false] {
-            let (code, _, notes) = coop.run(&["keys", "genesis", "../coop.card", "../mill.card"]);
-            assert_eq!(code, 0, "{notes}");
+            let Output { code, stderr, .. } = coop.run(&["keys", "genesis", "../coop.card", "../mill.card"]);
+            assert_eq!(code, 0, "{stderr}");
             assert_eq!(
-                notes.contains("listens on all"),
+                stderr.contains("listens on all"),
                 is_new && expected.contains("[::]")
             );
             assert_eq!(listens_at(&coop, 1), expected);
@@ -129,7 +129,11 @@ fn a_backup_has_no_private_key_and_restores_a_host_with_the_files_that_it_names(
     fs::write(coop.dir.join("certificates.pem"), format!("{key}{bundle}{key}")).expect("written");
     let await_leader = |party: &Party| {
         eventually("the node leads", SOON, || {
-            party.run(&["member", "list"]).1.contains("leads").then_some(())
+            party
+                .run(&["member", "list"])
+                .stdout
+                .contains("leads")
+                .then_some(())
         });
     };
     let node = Running::start(&coop, &[]);

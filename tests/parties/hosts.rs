@@ -13,8 +13,8 @@ use server::keys::identity::host_certificate::HostCertificate;
 use server::keys::identity::{key_x, public};
 
 use crate::common::cluster::SOON;
-use crate::common::eventually;
 use crate::common::parties::{NAMES, Parties, Party};
+use crate::common::{Output, eventually};
 
 const CARDS: [&str; 3] = ["../coop.card", "../factory.card", "../grid.card"];
 
@@ -75,10 +75,14 @@ pub(super) fn refused(party: &Party, arguments: &[&str], code: i32, expected: &s
             .map(|name| fs::read(party.dir.join(name)).ok())
     };
     let before = files();
-    let (found, out, error) = party.run(arguments);
+    let Output {
+        code: found,
+        stdout,
+        stderr,
+    } = party.run(arguments);
     assert!(
-        found == code && error.contains(expected),
-        "{arguments:?}: {found} {out}{error}"
+        found == code && stderr.contains(expected),
+        "{arguments:?}: {found} {stdout}{stderr}"
     );
     assert!(files() == before, "{arguments:?} changed a file");
 }
@@ -97,7 +101,7 @@ fn survey(party: &Party) -> Option<Value> {
         "--key",
         "../coop/data/admin.key",
     ];
-    serde_json::from_str(&party.run(&call).1).ok()
+    serde_json::from_str(&party.run(&call).stdout).ok()
 }
 
 /// Waits until the party's node has the statuses of exactly these nodes.
@@ -213,16 +217,16 @@ fn gate_joining_checks_the_fingerprint_and_every_card_and_running_nodes_follow_t
             .then_some(())
     });
     compares(coop, &[1, 2, 3, 4]);
-    let (code, _, error) = mill.run(&add(CARDS[0], "1"));
-    assert!(code == 0 && error.contains("Nothing was signed"), "{error}");
+    let Output { code, stderr, .. } = mill.run(&add(CARDS[0], "1"));
+    assert!(code == 0 && stderr.contains("Nothing was signed"), "{stderr}");
 
     for party in [coop, factory, &mill] {
-        let (code, _, error) = party.run(&["member", "remove", "--id", "3"]);
+        let Output { code, stderr, .. } = party.run(&["member", "remove", "--id", "3"]);
         let is_pending = party.id == coop.id;
         assert_eq!(
-            (code, error.contains("restore it with")),
+            (code, stderr.contains("restore it with")),
             (0, is_pending),
-            "{error}"
+            "{stderr}"
         );
         let bundle = fs::read_to_string(party.dir.join("certificates.pem")).expect("the bundle");
         assert!(!bundle.contains("# node 3") && bundle.matches("BEGIN").count() == 3);
@@ -268,12 +272,12 @@ fn a_node_joins_with_the_ca_of_its_flag_or_its_file_and_keeps_it() {
     let join = ["--join", CARDS[0], "--fingerprint", &fingerprint];
     eventually("the founder leads", SOON, || {
         coop.run(&[&["member", "list"], &ca[..]].concat())
-            .1
+            .stdout
             .contains("leads")
             .then_some(())
     });
 
-    let (_, out, _) = coop.run(&["status"]);
+    let out = coop.run(&["status"]).stdout;
     assert!(
         out.contains(&format!("No status from {api}: the certificate's issuer")),
         "{out}"
@@ -325,17 +329,20 @@ fn a_host_is_told_what_is_wrong_with_its_addresses_and_its_card() {
         &["--api", "a:1"],
         &[],
     ] {
-        assert_eq!(card(flags).0, 2, "{flags:?}");
+        assert_eq!(card(flags).code, 2, "{flags:?}");
     }
     assert!(!party.dir.join("data").exists());
     assert!(
         card(&["--api", "a:1", "--peer", "0.0.0.0:2"])
-            .2
+            .stderr
             .contains("set bind_peer")
     );
 
     let first = card(&["--host", "127.0.0.1"]);
-    assert_eq!((first.0, card(&["--host", "127.0.0.1"]).1), (0, first.1));
+    assert_eq!(
+        (first.code, card(&["--host", "127.0.0.1"]).stdout),
+        (0, first.stdout)
+    );
     make_card(&party, "stale", &[]);
     make_card(&party, "coop", &["--renew"]);
     refused(&party, &["node"], 2, "has no id yet");
@@ -346,10 +353,10 @@ fn a_host_is_told_what_is_wrong_with_its_addresses_and_its_card() {
         "your newest card",
     );
     party.ok(&["keys", "genesis", CARDS[0]]);
-    let (code, _, error) = party.run(&["member", "list"]);
+    let Output { code, stderr, .. } = party.run(&["member", "list"]);
     assert!(
-        code == 3 && error.contains("`gridseal node`") && !error.contains("gridseal up"),
-        "{error}"
+        code == 3 && stderr.contains("`gridseal node`") && !stderr.contains("gridseal up"),
+        "{stderr}"
     );
 
     // This address is reserved for documentation, so it isn't this machine's. The node only tries to listen
@@ -371,7 +378,7 @@ fn status_names_a_wrong_node_key_before_and_after_the_first_election() {
     let grid = &parties.all[2];
     fs::remove_file(grid.dir.join("data/node-3/node.key")).expect("removed");
     let key = key_x(&public(&grid.key("data/node-3/node.key")));
-    let (_, _, error) = grid.run(&["member", "list"]);
+    let error = grid.run(&["member", "list"]).stderr;
     assert!(
         error.contains("connection refused") && !error.contains("gridseal up"),
         "{error}"
@@ -381,7 +388,7 @@ fn status_names_a_wrong_node_key_before_and_after_the_first_election() {
     for (place, expected) in [(0, "not the one in its genesis"), (1, "isn't the registered one")] {
         parties.all[place].spawn();
         let out = eventually("status names the key", SOON, || {
-            let (_, out, _) = parties.all[0].run(&["status"]);
+            let out = parties.all[0].run(&["status"]).stdout;
             let is_settled = !out.contains("Node 1 isn't ready") && !out.contains("Node 2 isn't ready");
             (out.contains(expected) && is_settled).then_some(out)
         });

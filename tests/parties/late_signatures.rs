@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
 use crate::common::parties::{Parties, Party};
-use crate::common::{Response, eventually};
+use crate::common::{Output, Response, eventually};
 
 /// One action of each kind, in an order in which each changes something.
 fn actions(parties: &Parties) -> Vec<Action> {
@@ -124,8 +124,13 @@ fn sign_all(together: bool) {
     // This admin has rights, but never got those of the replaced key.
     let [old, new] = [coop.key("work"), coop.admin()].map(|key| key_x(&public(&key)));
     let (old, new) = (format!("old={old}"), format!("new={new}"));
-    let (exit, _, error) = coop.run(&["call", "access.replaceKey", &old, &new, "--key", "data/admin.key"]);
-    assert!(exit == 1 && error.contains("already made this change"), "{error}");
+    let Output {
+        code: exit, stderr, ..
+    } = coop.run(&["call", "access.replaceKey", &old, &new, "--key", "data/admin.key"]);
+    assert!(
+        exit == 1 && stderr.contains("already made this change"),
+        "{stderr}"
+    );
 }
 
 fn code(response: &Response) -> &str {

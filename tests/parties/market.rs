@@ -6,8 +6,8 @@ use ledger::Role;
 use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
-use crate::common::eventually;
 use crate::common::parties::{Parties, Party};
+use crate::common::{Output, eventually};
 
 const KEY: &str = "../coop/work.key";
 /// The number of consecutive epochs with orders.
@@ -16,10 +16,11 @@ const BOOKS: u64 = 8;
 /// Makes a signed call through the party's node. Returns the response, or the error message.
 fn try_call(party: &Party, action: &str, body: Value) -> Result<Value, String> {
     fs::write(party.dir.join("body.json"), body.to_string()).expect("written");
-    match party.run(&["call", action, "@body.json", "--key", KEY, "--node", &party.api]) {
-        (0, out, _) => Ok(out.parse().expect("JSON")),
-        (_, _, error) => Err(error),
+    let output = party.run(&["call", action, "@body.json", "--key", KEY, "--node", &party.api]);
+    if output.code != 0 {
+        return Err(output.stderr);
     }
+    Ok(output.parse().json)
 }
 
 #[track_caller]
@@ -54,7 +55,15 @@ fn start(parties: &mut Parties) {
     parties.all.iter_mut().for_each(Party::wait_ready);
 }
 
-fn verify(party: &Party, response: &Value) -> (i32, String, String) {
+/// What a node reports of the auctions.
+#[derive(Debug, PartialEq)]
+struct Results {
+    fills: Value,
+    proof: Value,
+    book: Value,
+}
+
+fn verify(party: &Party, response: &Value) -> Output {
     fs::write(party.dir.join("proof.json"), response.to_string()).expect("written");
     party.run(&["verify", "proof.json", "--genesis", "data/genesis.json"])
 }
@@ -83,14 +92,16 @@ fn clearings_last_and_a_recovery_voids_open_books() {
         "market.admit",
         json!({"marketId": "m", "assets": ["s", "b"]}),
     );
-    let (_, _, error) = coop.run(&[
-        "call",
-        "market.admit",
-        "marketId=m",
-        r#"assets=["s"]"#,
-        "--key",
-        KEY,
-    ]);
+    let error = coop
+        .run(&[
+            "call",
+            "market.admit",
+            "marketId=m",
+            r#"assets=["s"]"#,
+            "--key",
+            KEY,
+        ])
+        .stderr;
     assert!(error.contains("write a list as assets:="), "{error}");
     let first = eventually("orders arrive before their gate", SOON, || {
         let first = call(coop, "market.get", json!({"marketId": "m"}))["open"][2]["epoch"].as_u64()?;
@@ -134,35 +145,33 @@ fn clearings_last_and_a_recovery_voids_open_books() {
     await_file(format!("{}-seals", first + 1));
     feed_in(coop, first, 600);
     await_file(format!("{first}-late-seals"));
-    let results = |party: &Party| {
-        [
-            call(
-                party,
-                "market.fills",
-                json!({"marketId": "m", "assetId": "s", "to": first + 1}),
-            ),
-            call(party, "market.clearing", of(first)),
-            call(party, "market.book", json!({"marketId": "m", "epoch": first + 1})),
-        ]
+    let results = |party: &Party| Results {
+        fills: call(
+            party,
+            "market.fills",
+            json!({"marketId": "m", "assetId": "s", "to": first + 1}),
+        ),
+        proof: call(party, "market.clearing", of(first)),
+        book: call(party, "market.book", json!({"marketId": "m", "epoch": first + 1})),
     };
     let before = results(coop);
-    let [fills, proof, book] = &before;
+    let Results { fills, proof, book } = &before;
     assert_eq!(
         [&fills[1]["imbalance_payment"], &book["orders"][1]["payment"]],
         [180_000, 150_000]
     );
-    let (code, out, error) = verify(coop, proof);
+    let Output { code, stdout, stderr } = verify(coop, proof);
     assert!(
-        code == 0 && out.contains("s sold 1000 Wh for 0.150000"),
-        "{out}{error}"
+        code == 0 && stdout.contains("s sold 1000 Wh for 0.150000"),
+        "{stdout}{stderr}"
     );
     let with_since = "verify proof.json --genesis data/genesis.json --since proof.json";
-    let (code, _, warning) = coop.run(&Vec::from_iter(with_since.split(' ')));
-    assert!(code == 0 && warning.contains("--since is ignored"), "{warning}");
+    let Output { code, stderr, .. } = coop.run(&Vec::from_iter(with_since.split(' ')));
+    assert!(code == 0 && stderr.contains("--since is ignored"), "{stderr}");
     for path in ["/price", "/proof/clearing/terms/k", "/proof/member/fill/payment"] {
         let mut forged = proof.clone();
         *forged.pointer_mut(path).expect("a field") = json!(1);
-        assert_eq!(verify(coop, &forged).0, 1, "{path}");
+        assert_eq!(verify(coop, &forged).code, 1, "{path}");
     }
 
     let assert_due = |party: &Party, due: [(&str, &str); 2]| {
@@ -202,11 +211,11 @@ fn clearings_last_and_a_recovery_voids_open_books() {
     assert_eq!([&report["clearings"], &report["seals"]], [BOOKS, 2]);
     assert_eq!(report["withheld_from"], placed["index"]);
     assert!(report["index"].as_u64() < placed["index"].as_u64(), "{report}");
-    let (_, log, notes) = coop.run(&["log", "-n", "999", "--key", KEY]);
-    assert_eq!(json!(log.matches(" cleared ").count()), BOOKS, "{log}");
+    let Output { stdout, stderr, .. } = coop.run(&["log", "-n", "999", "--key", KEY]);
+    assert_eq!(json!(stdout.matches(" cleared ").count()), BOOKS, "{stdout}");
     assert!(
-        notes.contains(&format!("from {} on are withheld", placed["index"])),
-        "{notes}"
+        stderr.contains(&format!("from {} on are withheld", placed["index"])),
+        "{stderr}"
     );
 
     coop.ok(&["member", "snapshot", "--id", "1"]);

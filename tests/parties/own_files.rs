@@ -24,15 +24,21 @@ fn energy_wh(party: usize, epoch: u64) -> u64 {
     [150 + scatter % 307, 100 + scatter % 173, 80 + scatter % 139][party]
 }
 
+#[derive(Default)]
+struct Delivered {
+    factory_wh: u64,
+    grid_wh: u64,
+}
+
 /// What the factory and the grid's depot get, in that merit order.
-fn delivered_wh() -> [u64; 2] {
-    let mut delivered = [0, 0];
+fn delivered() -> Delivered {
+    let mut delivered = Delivered::default();
     for epoch in 0..EPOCHS {
         let first = energy_wh(0, epoch)
             .min(energy_wh(1, epoch))
-            .min(CAP_WH - delivered[0]);
-        delivered[0] += first;
-        delivered[1] += (energy_wh(0, epoch) - first).min(energy_wh(2, epoch));
+            .min(CAP_WH - delivered.factory_wh);
+        delivered.factory_wh += first;
+        delivered.grid_wh += (energy_wh(0, epoch) - first).min(energy_wh(2, epoch));
     }
     delivered
 }
@@ -168,7 +174,7 @@ fn gate_the_bills_are_right_although_the_leader_is_killed_in_every_step() {
         street.kill_leader_while_sealing(street.applied());
         street.bill(NAMES[place]);
     }
-    let [factory_wh, grid_wh] = delivered_wh();
+    let Delivered { factory_wh, grid_wh } = delivered();
     assert_eq!(factory_wh, CAP_WH);
     street.check_bill("factory", factory_wh, 10);
     street.check_bill("grid", grid_wh, 10);

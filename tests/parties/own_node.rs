@@ -40,7 +40,7 @@ fn its_commands_reach_the_listening_address_and_a_customers_copy_does_not() {
     for file in ["cluster.toml", "certificates.pem"] {
         fs::copy(coop.dir.join(file), shop.dir.join(file)).expect("copied");
     }
-    assert_eq!(shop.run(&["status"]).0, 3);
+    assert_eq!(shop.run(&["status"]).code, 3);
     shop.ok(&["status", "--cluster", "../coop/cluster.toml"]);
 
     // The server at that address must show a trusted certificate for the card's name.
@@ -63,7 +63,7 @@ fn its_commands_reach_the_listening_address_and_a_customers_copy_does_not() {
         text.replace("https://127.0.0.1", "https://localhost"),
     )
     .expect("written");
-    assert_eq!(shop.run(&["status"]).0, 3);
+    assert_eq!(shop.run(&["status"]).code, 3);
 }
 
 #[test]
@@ -76,11 +76,11 @@ fn behind_a_proxy_the_plain_listener_is_never_called() {
     let certificate = coop.dir.join("data/https.key");
     let at_proxy = dir.path().join("https.key");
     fs::rename(&certificate, &at_proxy).expect("moved");
-    assert_eq!(coop.run(&["role", "list"]).0, 3);
+    assert_eq!(coop.run(&["role", "list"]).code, 3);
     assert!(listener.accept().is_err());
 
     fs::rename(&at_proxy, &certificate).expect("moved");
-    assert_eq!(coop.run(&["status"]).0, 3);
+    assert_eq!(coop.run(&["status"]).code, 3);
     eventually("with the certificate, the listener is tried", SOON, || {
         listener.accept().ok()
     });

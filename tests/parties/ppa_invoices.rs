@@ -6,6 +6,7 @@ use ledger::Role;
 use ledger::crypto::jws::base64url_decode;
 use serde_json::Value;
 
+use crate::common::Output;
 use crate::common::parties::{Parties, Party};
 
 const LETTERHEAD: &str = r#"
@@ -18,8 +19,12 @@ customer."grid/depot" = { name = "Depot Ltd", address = "Rail Road" }
 
 #[track_caller]
 pub(super) fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
-    let (got, out, error) = party.run(&Vec::from_iter(command.split(' ')));
-    let text = out + &error;
+    let Output {
+        code: got,
+        stdout,
+        stderr,
+    } = party.run(&Vec::from_iter(command.split(' ')));
+    let text = stdout + &stderr;
     assert!(got == code && text.contains(expected), "{command}: {got}: {text}");
     text
 }

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 
 use crate::api::browser::walk;
 use crate::common::cluster::SOON;
-use crate::common::eventually;
 use crate::common::parties::{Parties, Party};
+use crate::common::{Output, eventually};
 
 fn values(meter: &str, epoch: Epoch, energy: i64) -> Action {
     let settlements = vec![Settlement {
@@ -129,8 +129,8 @@ fn external_the_page_shows_a_book_only_to_readers_of_its_market() {
     parties.grant(&operator, Role::Operator, "*");
     let call = |action: &str, body: Value| {
         std::fs::write(coop.dir.join("body.json"), body.to_string()).expect("written");
-        let (code, _, error) = coop.run(&["call", action, "@body.json", "--key", "operator"]);
-        assert!(code == 0 || error.contains("gate_closed"), "{error}");
+        let Output { code, stderr, .. } = coop.run(&["call", action, "@body.json", "--key", "operator"]);
+        assert!(code == 0 || stderr.contains("gate_closed"), "{stderr}");
         code == 0
     };
     let terms = json!({"marketId": "m", "gate": 0, "max_energy": 1000, "min_price": 0, "max_price": 400_000,

@@ -7,7 +7,7 @@ use ledger::Role;
 
 use super::ppa_invoices::signed;
 use crate::common::parties::{Parties, Party};
-use crate::common::{gridseal, program};
+use crate::common::{Output, gridseal, program};
 
 /// Each command that takes a key, with its arguments, and the roles that its advice must lead to. A row may
 /// build on those above it.
@@ -200,7 +200,7 @@ fn the_table_has_every_command_that_takes_a_key() {
     let mut found = BTreeSet::new();
     let mut open = vec![String::new()];
     while let Some(command) = open.pop() {
-        let (_, help, _) = gridseal(&Vec::from_iter(command.split_whitespace().chain(["--help"])));
+        let help = gridseal(&Vec::from_iter(command.split_whitespace().chain(["--help"]))).stdout;
         if help.contains("--token <TOKEN>") {
             found.insert(command.trim().to_owned());
         }
@@ -239,9 +239,10 @@ fn a_node_that_never_had_a_leader_doesnt_blame_the_key() {
         "--node",
         &coop.api,
     ];
-    let (code, said) = crate::common::eventually("a response", crate::common::cluster::SOON, || {
-        let (code, _, said) = coop.run(&call);
-        (code != 3 || said.contains("503")).then_some((code, said))
-    });
-    assert!(code == 3 && !said.contains("token"), "{said}");
+    let Output { code, stderr, .. } =
+        crate::common::eventually("a response", crate::common::cluster::SOON, || {
+            let output = coop.run(&call);
+            (output.code != 3 || output.stderr.contains("503")).then_some(output)
+        });
+    assert!(code == 3 && !stderr.contains("token"), "{stderr}");
 }

@@ -16,7 +16,7 @@ use server::keys::identity::host_certificate::HostCertificate;
 use super::hosts::{Running, refused, with_card};
 use crate::common::cluster::SOON;
 use crate::common::parties::Party;
-use crate::common::{eventually, program};
+use crate::common::{Output, eventually, program};
 
 const UNCHECKED: &str = "Nothing was checked with the cluster or signed";
 const DAY_MS: u64 = 86_400_000;
@@ -52,10 +52,10 @@ fn add(card: &str) -> [&str; 5] {
 
 #[track_caller]
 fn warns(party: &Party, arguments: &[&str], expected: &str) {
-    let (code, _, error) = party.run(arguments);
+    let Output { code, stderr, .. } = party.run(arguments);
     assert!(
-        code == 0 && error.contains(expected),
-        "{arguments:?}: {code} {error}"
+        code == 0 && stderr.contains(expected),
+        "{arguments:?}: {code} {stderr}"
     );
 }
 
@@ -155,7 +155,10 @@ fn remake_card(coop: &Party, file: &str, flags: &[&str]) {
 fn start(coop: &Party) -> Running {
     let node = Running::start(coop, &[]);
     eventually("the node leads", SOON, || {
-        coop.run(&["member", "list"]).1.contains("leads").then_some(())
+        coop.run(&["member", "list"])
+            .stdout
+            .contains("leads")
+            .then_some(())
     });
     node
 }

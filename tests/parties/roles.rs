@@ -3,12 +3,16 @@
 use std::fs;
 
 use crate::common::parties::{Parties, Party};
-use crate::common::program;
+use crate::common::{Output, program};
 
 #[track_caller]
 fn says(party: &Party, command: &str, code: i32, expected: &str) -> String {
-    let (got, out, error) = party.run(&Vec::from_iter(command.split(' ')));
-    let text = out + &error;
+    let Output {
+        code: got,
+        stdout,
+        stderr,
+    } = party.run(&Vec::from_iter(command.split(' ')));
+    let text = stdout + &stderr;
     assert!(got == code && text.contains(expected), "{command}: {got}: {text}");
     text
 }

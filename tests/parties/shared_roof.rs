@@ -9,6 +9,7 @@ use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
 
 use super::ppa_invoices::{approve_all, json, millionths, says, signed};
+use crate::common::Output;
 use crate::common::parties::{Parties, Party};
 
 /// An epoch is a day. These are the first days of July 2021 and of the twelve months after it.
@@ -93,7 +94,7 @@ impl Street {
             days.start,
             days.end - 1
         );
-        let (code, out, said) = self.owner(meter).run(&Vec::from_iter(line.split(' ')));
+        let Output { code, stdout, stderr } = self.owner(meter).run(&Vec::from_iter(line.split(' ')));
 
         let advises = [
             "gridseal ppa",
@@ -103,10 +104,10 @@ impl Street {
             "direction",
         ];
         assert!(
-            code == 0 && !advises.iter().any(|words| said.contains(words)),
-            "{line}: {said}"
+            code == 0 && !advises.iter().any(|words| stderr.contains(words)),
+            "{line}: {stderr}"
         );
-        millionths(&out.parse::<Value>().expect("JSON")["due"])
+        millionths(&stdout.parse::<Value>().expect("JSON")["due"])
     }
 }
 

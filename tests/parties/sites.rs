@@ -6,9 +6,9 @@ use std::os::unix::fs::PermissionsExt as _;
 use server::keys::identity::{key_x, public};
 
 use crate::common::cluster::SOON;
-use crate::common::eventually;
 use crate::common::http::Request;
 use crate::common::parties::Parties;
+use crate::common::{Output, eventually};
 
 #[test]
 fn a_dead_voter_is_reported_without_asking_it_and_its_admin_key_is_named() {
@@ -16,8 +16,9 @@ fn a_dead_voter_is_reported_without_asking_it_and_its_admin_key_is_named() {
     parties.all[2].kill9();
     let [coop, factory, grid] = &parties.all;
     eventually("status misses node 3", SOON, || {
-        let (code, out, _) = coop.run(&["status", "--node", &coop.api]);
-        (code == 3 && out.contains("Node 1 can't reach node 3") && out.contains(" ms, 3: down")).then_some(())
+        let Output { code, stdout, .. } = coop.run(&["status", "--node", &coop.api]);
+        (code == 3 && stdout.contains("Node 1 can't reach node 3") && stdout.contains(" ms, 3: down"))
+            .then_some(())
     });
     let metrics = Request::get(&coop.api, "/metrics")
         .send()
@@ -51,8 +52,11 @@ fn a_dead_voter_is_reported_without_asking_it_and_its_admin_key_is_named() {
 
     // The last voter alone can't endorse the change.
     coop.ok(&["member", "remove", "--id", "2"]);
-    let (code, _, error) = factory.run(&["member", "remove", "--id", "2"]);
-    assert!(code == 0 && error.contains("gridseal member endorse"), "{error}");
+    let Output { code, stderr, .. } = factory.run(&["member", "remove", "--id", "2"]);
+    assert!(
+        code == 0 && stderr.contains("gridseal member endorse"),
+        "{stderr}"
+    );
 }
 
 #[test]
@@ -83,6 +87,6 @@ fn a_backup_is_private_warns_of_revoked_keys_and_is_audited_within_limits() {
         .open(segment)
         .and_then(|file| file.set_len(8 << 30))
         .expect("a sparse file");
-    let (code, _, error) = coop.run(&["audit", "--from", "backup"]);
-    assert!(code == 2 && error.contains("the limit of 256 MB"), "{error}");
+    let Output { code, stderr, .. } = coop.run(&["audit", "--from", "backup"]);
+    assert!(code == 2 && stderr.contains("the limit of 256 MB"), "{stderr}");
 }

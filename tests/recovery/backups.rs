@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use super::*;
 use crate::common::{Plan, gridseal_in};
 
-fn backup(cluster: &Cluster, name: &str, more: &[&str]) -> (i32, String) {
+fn backup(cluster: &Cluster, name: &str, more: &[&str]) -> Output {
     let path = cluster.path(name).display().to_string();
     run(cluster, &[&["backup", &path, "--json"], more].concat())
 }
@@ -90,8 +90,8 @@ fn a_backup_needs_the_admin_key_of_its_time_and_the_commands_say_so() {
     assert_says(backup(&cluster, "monday", &[]), 0, &[COMPLETE]);
     let [admin, next, retired, monday] = ["data/admin.key", "next.key", "retired.key", "monday"]
         .map(|name| cluster.path(name).display().to_string());
-    let [old, new] = [&admin, &next].map(|file| gridseal(&["keys", "new", file]).1.trim().to_owned());
-    let (code, _, error) = cluster.cli(&[
+    let [old, new] = [&admin, &next].map(|file| gridseal(&["keys", "new", file]).stdout.trim().to_owned());
+    let output = cluster.cli(&[
         "call",
         "access.replaceKey",
         &format!("old={old}"),
@@ -99,7 +99,7 @@ fn a_backup_needs_the_admin_key_of_its_time_and_the_commands_say_so() {
         "--key",
         &admin,
     ]);
-    assert_says((code, error), 0, &["take a new backup"]);
+    assert_stderr_says(output, 0, &["take a new backup"]);
     kill_all(&mut cluster);
 
     let recover = || run(&cluster, &["recover", "--from", &monday, "--yes"]);
@@ -118,10 +118,7 @@ fn a_restore_on_a_new_machine_takes_the_backups_cluster_file_and_not_the_built_i
     let new = cluster.path("new");
     fs::create_dir(new.join("data")).expect("a directory");
     copy(&cluster.path("data/admin.key"), &new.join("data"));
-    let recover = |more: &[&str]| {
-        let (code, out, error) = gridseal_in(&new, &[&["recover", "--from", "friday"], more].concat());
-        (code, out + &error)
-    };
+    let recover = |more: &[&str]| gridseal_in(&new, &[&["recover", "--from", "friday"], more].concat());
     let moved = format!("its node 1 is at {}", cluster.peer(1));
     assert_says(
         recover(&["--yes"]),
@@ -157,10 +154,7 @@ fn a_backup_leaves_out_a_wrong_cluster_file_and_is_then_restored_like_an_old_one
     kill_all(&mut cluster);
 
     fs::remove_file(cluster.file()).expect("the cluster file");
-    let recover = || {
-        let (code, out, error) = gridseal_in(&cluster.path(""), &["recover", "--from", "friday", "--yes"]);
-        (code, out + &error)
-    };
+    let recover = || gridseal_in(&cluster.path(""), &["recover", "--from", "friday", "--yes"]);
     assert_says(recover(), 2, &["development = false", "--cluster"]);
     fs::write(cluster.file(), right).expect("written");
     assert_says(recover(), 0, &["Generation 1"]);

@@ -95,8 +95,8 @@ fn gate_a_node_that_requires_a_certificate_gets_one_once_rules_4_are_adopted() {
 fn status_says_that_a_checkpoint_lacks_an_endorsement() {
     let mut cluster = Plan::nodes(1).start();
     // A sole voter's old key can't endorse its new one.
-    let (_, printed, _) =
-        crate::common::gridseal(&["keys", "renew", "--id", "1", "--data", &cluster.data(), "--json"]);
+    let printed =
+        crate::common::gridseal(&["keys", "renew", "--id", "1", "--data", &cluster.data(), "--json"]).stdout;
     let key: Value = serde_json::from_str(&printed).expect("the new key");
     assert_says(
         run(
@@ -120,7 +120,7 @@ fn status_says_that_a_checkpoint_lacks_an_endorsement() {
         3,
         &["are not endorsed"],
     );
-    let (_, status, _) = cluster.cli(&["status"]);
+    let status = cluster.cli(&["status"]).stdout;
     assert!(
         status.contains("the log can't be compacted: the voters {1} are not endorsed"),
         "{status}"
@@ -159,7 +159,7 @@ fn gate_a_cluster_that_grows_from_one_voter_and_shrinks_again_keeps_certifying()
     cluster.kill9(4);
     member(&cluster, &["remove", "--id", "3"]);
     member(&cluster, &["remove", "--id", "2"]);
-    let (code, out, error) = crate::common::gridseal(&[
+    let output = crate::common::gridseal(&[
         "member",
         "endorse",
         "--node",
@@ -167,7 +167,7 @@ fn gate_a_cluster_that_grows_from_one_voter_and_shrinks_again_keeps_certifying()
         "--data",
         &cluster.data(),
     ]);
-    assert_says((code, out + &error), 0, &["endorsed these voters"]);
+    assert_says(output, 0, &["endorsed these voters"]);
     let second = seal(&cluster, &[1], 2, 200);
     cluster.drop_log(&[1]);
     cluster.restart(4);

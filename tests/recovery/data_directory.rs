@@ -87,11 +87,12 @@ fn what_commands_write_belongs_to_the_directorys_owner() {
     seal(&cluster, &[1], 1, 7);
     assert!(cluster.terminate(1).success());
     for [action, id] in [["renew", "1"], ["new", "2"]] {
-        assert_eq!(gridseal(&["keys", action, "--id", id, "--data", &data]).0, 0);
+        assert_eq!(gridseal(&["keys", action, "--id", id, "--data", &data]).code, 0);
     }
-    let (code, report) = run(&cluster, &["recover", "--yes"]);
+    let output = run(&cluster, &["recover", "--yes"]);
+    let report = output.text();
     let has_notice = report.contains(&format!("belong to user {owner}"));
-    assert!(code == 0 && has_notice == user.is_root(), "{report}");
+    assert!(output.code == 0 && has_notice == user.is_root(), "{report}");
     assert_eq!(others(), if user.is_root() { "/admin.key\n" } else { "" });
 
     // A file that the owner can't read: root is warned, and the owner's node names it.

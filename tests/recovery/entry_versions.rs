@@ -50,9 +50,8 @@ fn the_first_price_change_after_recoveries_waits_for_no_dead_node() {
     assert_says(cli(&cluster, "ppa list"), 0, &["18 ct"]);
 }
 
-fn cli(cluster: &Cluster, command: &str) -> (i32, String) {
-    let (code, out, error) = cluster.cli(&Vec::from_iter(command.split(' ')));
-    (code, out + &error)
+fn cli(cluster: &Cluster, command: &str) -> Output {
+    cluster.cli(&Vec::from_iter(command.split(' ')))
 }
 
 #[test]

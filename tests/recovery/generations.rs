@@ -136,7 +136,7 @@ fn with_tls_empty_disks_accept_the_keys_of_the_recovery_and_the_old_generation_s
     copy(&cluster.path("data"), &cluster.path("machine-3"));
     // The only node with data gets a key that the genesis doesn't have.
     assert_eq!(
-        gridseal(&["keys", "renew", "--id", "1", "--data", &cluster.data()]).0,
+        gridseal(&["keys", "renew", "--id", "1", "--data", &cluster.data()]).code,
         0
     );
     std::fs::remove_file(cluster.path("data/node-1/node.old")).expect("the old key");
@@ -151,8 +151,8 @@ fn with_tls_empty_disks_accept_the_keys_of_the_recovery_and_the_old_generation_s
     remove(&cluster, "machine-3/node-3/has-run");
     std::fs::remove_file(cluster.path("machine-3/node-3/disk/location")).expect("the stamp");
     let old = cluster.path("machine-3").display().to_string();
-    let (code, _, error) = cluster.cli(&["node", "--id", "3", "--data", &old]);
-    assert_says((code, error), 4, &["the cluster was recovered"]);
+    let output = cluster.cli(&["node", "--id", "3", "--data", &old]);
+    assert_stderr_says(output, 4, &["the cluster was recovered"]);
 }
 
 #[test]
@@ -172,16 +172,12 @@ fn a_node_of_the_old_generation_cannot_rejoin() {
     remove(&cluster, "machine-3/node-3/has-run");
     std::fs::remove_file(cluster.path("machine-3/node-3/disk/location")).expect("the stamp");
     let old = cluster.path("machine-3").display().to_string();
-    let (code, _, error) = cluster.cli(&["node", "--id", "3", "--data", &old]);
-    assert_says(
-        (code, error),
-        4,
-        &["the cluster was recovered", "generation.json"],
-    );
+    let output = cluster.cli(&["node", "--id", "3", "--data", &old]);
+    assert_stderr_says(output, 4, &["the cluster was recovered", "generation.json"]);
     // It has generation.json, and still its old disk.
     copy(&cluster.path("data/generation.json"), &cluster.path("machine-3"));
-    let (code, _, error) = cluster.cli(&["node", "--id", "3", "--data", &old]);
-    assert_says((code, error), 2, &["belongs to generation 0", "mv "]);
+    let output = cluster.cli(&["node", "--id", "3", "--data", &old]);
+    assert_stderr_says(output, 2, &["belongs to generation 0", "mv "]);
 
     cluster.restart(3);
     seal(&cluster, &[3, 1, 2], 2, 7);
@@ -276,8 +272,8 @@ fn mistakes_with_backups_are_refused_and_change_nothing() {
     assert_says(run(&cluster, &["backup", &path]), 2, &["never overwrites"]);
     assert_says(run(&cluster, &["backup", &unused, "--id", "2"]), 2, &["node 2"]);
     cluster.kill9(1);
-    let (code, _, error) = cluster.cli(&["up", "--no-demo", "--data", &path]);
-    assert_says((code, error), 2, &["this is a backup", "recover --from"]);
+    let output = cluster.cli(&["up", "--no-demo", "--data", &path]);
+    assert_stderr_says(output, 2, &["this is a backup", "recover --from"]);
 
     let before = files(&cluster.path("data"));
     let recover =
@@ -286,8 +282,8 @@ fn mistakes_with_backups_are_refused_and_change_nothing() {
     assert_says(recover(&path, &["--nodes", "1,7"]), 2, &["no node 7"]);
     let other = Plan::nodes(1).start();
     assert_says(recover(&backup(&other, "backup"), &[]), 2, &["another cluster"]);
-    let (code, _, error) = cluster.cli(&["recover", "--yes", "--from", &path, "--data", &unused]);
-    assert_says((code, error), 2, &["admin.key", "no secret keys"]);
+    let output = cluster.cli(&["recover", "--yes", "--from", &path, "--data", &unused]);
+    assert_stderr_says(output, 2, &["admin.key", "no secret keys"]);
 
     let segment = files(&cluster.path("backup/log")).pop().expect("a segment");
     let whole = std::fs::read(&segment).expect("the segment");

@@ -29,9 +29,8 @@ fn is_killed_at(calls: &str, nth: usize, directory: &Path, arguments: &[&str]) -
     is_killed
 }
 
-fn run_here(cluster: &Cluster, arguments: &[&str]) -> (i32, String) {
-    let (code, out, error) = gridseal_in(&cluster.path(""), arguments);
-    (code, out + &error)
+fn run_here(cluster: &Cluster, arguments: &[&str]) -> Output {
+    gridseal_in(&cluster.path(""), arguments)
 }
 
 /// A stopped cluster with one seal in its snapshots and another in its logs, and their proofs. `saved` is a
@@ -140,7 +139,7 @@ fn external_a_killed_backup_is_whole_or_refused() {
     let backup = ["backup", "backups/monday"];
     let target = cluster.path(backup[1]);
     let assert_whole_or_refused = |directory: &Path| {
-        let (_, plan) = run_here(&cluster, &["recover", "--from", &directory.to_string_lossy()]);
+        let plan = run_here(&cluster, &["recover", "--from", &directory.to_string_lossy()]).text();
         let is_whole = directory.join("backup.json").exists();
         assert_eq!(plan.contains("Kept:"), is_whole, "{directory:?}: {plan}");
         assert_eq!(plan.contains("epoch with values is 2"), is_whole, "{plan}");

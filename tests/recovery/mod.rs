@@ -17,7 +17,7 @@ use std::net::TcpStream;
 use std::path::Path;
 
 use crate::common::cluster::SOON;
-use crate::common::{Cluster, copy, eventually, gridseal};
+use crate::common::{Cluster, Output, copy, eventually, gridseal};
 use serde_json::{Value, json};
 
 /// Books a value for the meter `roof`, seals its epoch, and returns the proof once it has its signatures.
@@ -36,7 +36,7 @@ fn proof(cluster: &Cluster, node: u64, epoch: u64) -> Value {
 }
 
 /// Runs `gridseal verify` on a file with these proofs, against the genesis.
-fn verify(cluster: &Cluster, proofs: &[&Value], more: &[&str]) -> (i32, String) {
+fn verify(cluster: &Cluster, proofs: &[&Value], more: &[&str]) -> Output {
     let file = cluster.path("proofs.ndjson");
     let lines: Vec<String> = proofs.iter().map(ToString::to_string).collect();
     std::fs::write(&file, lines.join("\n")).expect("the file");
@@ -44,22 +44,32 @@ fn verify(cluster: &Cluster, proofs: &[&Value], more: &[&str]) -> (i32, String) 
         file.display().to_string(),
         format!("{}/genesis.json", cluster.data()),
     );
-    let (code, out, error) = gridseal(&[&["verify", &file, "--genesis", &genesis], more].concat());
-    (code, out + &error)
+    gridseal(&[&["verify", &file, "--genesis", &genesis], more].concat())
 }
 
-/// Runs a command on the cluster's data directory, and returns the exit code and all output.
-fn run(cluster: &Cluster, arguments: &[&str]) -> (i32, String) {
-    let (code, out, error) = cluster.cli(&[arguments, &["--data", &cluster.data()]].concat());
-    (code, out + &error)
+/// Runs a command on the cluster's data directory.
+fn run(cluster: &Cluster, arguments: &[&str]) -> Output {
+    cluster.cli(&[arguments, &["--data", &cluster.data()]].concat())
 }
 
 #[track_caller]
-fn assert_says((code, output): (i32, String), expected_code: i32, words: &[&str]) {
+fn assert_says(output: Output, expected_code: i32, words: &[&str]) {
+    let code = output.code;
+    let text = output.text();
     assert!(
-        code == expected_code && words.iter().all(|words| output.contains(words)),
-        "expected exit code {expected_code} and {words:?}, got {code}:\n{output}"
+        code == expected_code && words.iter().all(|words| text.contains(words)),
+        "expected exit code {expected_code} and {words:?}, got {code}:\n{text}"
     );
+}
+
+/// Like [`assert_says`], but the words must be on standard error.
+#[track_caller]
+fn assert_stderr_says(output: Output, expected_code: i32, words: &[&str]) {
+    let without_stdout = Output {
+        stdout: String::new(),
+        ..output
+    };
+    assert_says(without_stdout, expected_code, words);
 }
 
 fn kill_all(cluster: &mut Cluster) {

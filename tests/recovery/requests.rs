@@ -43,8 +43,8 @@ fn assert_used(party: &Party, arguments: &[&str]) {
         (names, generation.expect("a generation"))
     };
     let before = state();
-    let (code, _, error) = party.run(arguments);
-    assert_says((code, error), 1, &["carried out already"]);
+    let output = party.run(arguments);
+    assert_stderr_says(output, 1, &["carried out already"]);
     assert_eq!(state(), before);
 }
 

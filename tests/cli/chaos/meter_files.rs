@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::json;
 
 use super::{chaos, folder_with, report, simulator};
-use crate::common::Plan;
+use crate::common::{Output, Plan};
 
 const ZONE: &str = "Europe/Vienna";
 const PRICE_PER_WH: i64 = 120;
@@ -46,9 +46,9 @@ fn bill_after_import(folder: &Path, day: &str) -> String {
                 .chain(files.iter().copied())
                 .chain(["--zone", ZONE]),
         );
-        let (code, printed, errors) = cluster.cli(&words);
-        assert_eq!(code, 0, "{command}: {printed}{errors}");
-        printed
+        let Output { code, stdout, stderr } = cluster.cli(&words);
+        assert_eq!(code, 0, "{command}: {stdout}{stderr}");
+        stdout
     };
     let [solar, sawmill] = ["solar.csv", "sawmill.csv"].map(|name| folder.join(name).display().to_string());
 

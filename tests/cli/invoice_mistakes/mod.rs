@@ -10,7 +10,7 @@ use std::ops::Range;
 use serde_json::{Value, json};
 
 use super::invoices::run;
-use crate::common::{Cluster, Plan};
+use crate::common::{Cluster, Output, Plan};
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -85,7 +85,7 @@ impl Fixture {
         self.seal(day..day + 1);
     }
 
-    fn run(&self, line: &str) -> (i32, String, String) {
+    fn run(&self, line: &str) -> Output {
         run(&self.cluster, line)
     }
 

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::{Fixture, MONTH_STARTS, bill_command, days, warnings};
 use crate::cli::ppa::says;
+use crate::common::Output;
 
 impl Fixture {
     fn with_months(months: usize) -> Fixture {
@@ -33,9 +34,9 @@ impl Fixture {
     /// Runs a command that must succeed without a warning, and returns its JSON.
     #[track_caller]
     fn quietly(&self, line: &str) -> Value {
-        let (code, out, said) = self.run(line);
-        assert!(code == 0 && warnings(&said).is_empty(), "{line}: {said}");
-        out.parse().unwrap_or_default()
+        let Output { code, stdout, stderr } = self.run(line);
+        assert!(code == 0 && warnings(&stderr).is_empty(), "{line}: {stderr}");
+        stdout.parse().unwrap_or_default()
     }
 
     fn read(&self, file: &str) -> String {

@@ -12,6 +12,7 @@ use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::Value;
 
 use super::{Fixture, MONTH_STARTS, bill_command, days, warnings};
+use crate::common::Output;
 
 const BUYERS: [&str; 3] = ["ann", "ben", "cyd"];
 
@@ -127,14 +128,14 @@ impl Seller {
     }
 
     /// The test's output has all commands, and is shown if it fails.
-    fn run(&self, line: &str) -> (i32, String, String) {
-        let (code, out, said) = self.fixture.run(line);
-        println!("$ {line}\n{said}");
+    fn run(&self, line: &str) -> Output {
+        let output = self.fixture.run(line);
+        println!("$ {line}\n{}", output.stderr);
 
         let is_expected =
             |warning: &&str| warning.contains("ann owes the fee") || warning.contains("has changed by");
-        assert!(self.is_careless || warnings(&said).iter().all(is_expected));
-        (code, out, said)
+        assert!(self.is_careless || warnings(&output.stderr).iter().all(is_expected));
+        output
     }
 
     fn play_month(&mut self, month: usize) {
@@ -192,7 +193,7 @@ impl Seller {
         self.run(&bill_command(self.month, name).replace(" --wait --complete", ""));
 
         let call = self.call(&format!("sent/{name}.proof.json"), "ben");
-        assert_eq!(self.run(&call.line()).0, 1);
+        assert_eq!(self.run(&call.line()).code, 1);
         self.fixture.seal(day..day + 1);
     }
 
@@ -201,10 +202,11 @@ impl Seller {
         let mut name = name.to_owned();
         let mut force = "";
         loop {
-            let (code, _, said) = self.run(&format!("{}{force}", bill_command(self.month, &name)));
+            let Output { code, stderr, .. } =
+                self.run(&format!("{}{force}", bill_command(self.month, &name)));
             if code != 0 {
-                assert!(said.contains("nother --out"));
-                if said.contains("add --force") && self.one_in(2) {
+                assert!(stderr.contains("nother --out"));
+                if stderr.contains("add --force") && self.one_in(2) {
                     self.followed.insert("bill --force");
                     force = " --force";
                 } else {
@@ -213,7 +215,7 @@ impl Seller {
                 }
                 continue;
             }
-            if let Some(draft) = between(&said, "warning: ", " wasn't final") {
+            if let Some(draft) = between(&stderr, "warning: ", " wasn't final") {
                 self.followed.insert("delete a draft");
                 self.fixture.remove(draft);
                 force = " --force";
@@ -223,10 +225,10 @@ impl Seller {
             let proof = format!("sent/{name}.proof.json");
             self.months.insert(proof.clone(), self.month);
             self.proofs.push(proof);
-            for warning in warnings(&said) {
+            for warning in warnings(&stderr) {
                 let command = &warning[warning.rfind("bill ").expect("a command")..];
                 let command = command.trim_end_matches('`');
-                assert_eq!(self.run(command).0, 0);
+                assert_eq!(self.run(command).code, 0);
 
                 let name = command.rsplit([' ', '=']).next().expect("its --out");
                 self.proofs.push(format!("{name}.proof.json"));
@@ -292,18 +294,18 @@ impl Seller {
         self.depth += 1;
         assert!(self.depth < MAX_DEPTH, "the advice goes in circles");
 
-        let (code, out, said) = self.run(&call.line());
+        let Output { code, stdout, stderr } = self.run(&call.line());
         if code == 0 {
-            self.record(&call, out.parse().expect("JSON"));
-            for warning in warnings(&said) {
+            self.record(&call, stdout.parse().expect("JSON"));
+            for warning in warnings(&stderr) {
                 self.obey_warning(&call, warning);
             }
-        } else if !said.contains("nothing to charge")
-            && !said.contains("has no sale")
-            && !said.contains("--amend: there is no difference")
+        } else if !stderr.contains("nothing to charge")
+            && !stderr.contains("has no sale")
+            && !stderr.contains("--amend: there is no difference")
         {
             assert!(self.is_careless);
-            self.obey_refusal(call, &said);
+            self.obey_refusal(call, &stderr);
         }
         self.depth -= 1;
     }
@@ -440,7 +442,7 @@ impl Seller {
             }
 
             let own = format!("bill {buyer} --from 2021-01-01 --to 2021-12-31 --wait --format json");
-            let own: Value = self.fixture.run(&own).1.parse().expect("JSON");
+            let own: Value = self.fixture.run(&own).stdout.parse().expect("JSON");
             assert_eq!(energy_millionths, units(&own["due"]), "{buyer}");
 
             fee_months.sort_unstable();
