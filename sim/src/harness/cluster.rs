@@ -32,6 +32,7 @@ use crate::clients::workload::http::API_PORT;
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::{Machine, Program, ip};
 use crate::faults::timeline::{self, EventKind, Role};
+use crate::scenario::mix::Service;
 use crate::scenario::settings::NodeSettings;
 use crate::scenario::{Case, RunSpec};
 use crate::support::rng::{PerMillion, Rng};
@@ -474,7 +475,9 @@ fn genesis(case: &RunSpec) -> Genesis {
         genesis.gateways.clear();
         genesis = genesis.jointly(case.rules.unwrap_or(3));
     } else if let Some(rules) = case.rules {
-        genesis = genesis.with_rules(rules).keeping_log(case.mix["audit"] > 0);
+        genesis = genesis
+            .with_rules(rules)
+            .keeping_log(case.mix.has(Service::Audit));
     }
     genesis
 }

@@ -3,74 +3,151 @@
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 
+use checkers::checker;
 use ledger::state::rules_version::NEWEST;
 use serde::Deserialize;
 
 use crate::support::rng::Rng;
 
-/// The kinds of operation and then the services, each with its default weight.
-const KINDS: [(&str, u64); OPERATIONS + SERVICES.len()] = [
-    // Settlements, alone and in batches.
-    ("settle", 50),
-    // Seals of one asset, and of a whole epoch.
-    ("seal", 10),
-    ("seal_epoch", 15),
-    ("correct", 7),
-    // Changes of contracts, upstreams and audit rules.
-    ("trade", 8),
-    // Reads of journals.
-    ("read", 12),
-    // Batches of up to 8,000 settlements.
-    ("large", 0),
-    // Quarter-hours of the community week, 170 meters each.
-    ("week", 0),
-    // Auditors' approvals.
-    ("approve", 4),
-    // Many small settlements at once, without keys.
-    ("crowd", 3),
-    // Settlements that are read back as soon as they are acknowledged, on a node under constant read load.
-    ("chase", 0),
-    // Values that arrive just after their epoch was sealed, while it is being archived.
-    ("tardy", 0),
-    // Invalid requests, which must be refused.
-    ("blunder", 2),
-    // Features of rules 2: totals, dated terms and shared pools. A cluster without initial rules adopts newer
-    // ones first, unless `adopt` is enabled too.
-    ("newer", 0),
-    // Adoptions of newer rules.
-    ("adopt", 0),
-    ("bills", 0),
-    ("events", 0),
-    ("readings", 0),
-    ("audit", 0),
-    ("billing", 0),
-    ("market", 0),
-    ("forward", 0),
-    ("isolation", 0),
+/// A kind of operation, which clients draw by weight.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Operation {
+    /// Settlements, alone and in batches.
+    Settle,
+    /// The seal of one asset.
+    Seal,
+    SealEpoch,
+    Correct,
+    /// A change of contracts, upstreams or audit rules.
+    Trade,
+    /// A read of a journal or a balance.
+    Read,
+    /// A batch of up to 8,000 settlements.
+    LargeBatch,
+    /// Quarter-hours of the community week, 170 meters each.
+    Week,
+    /// An auditor's approval.
+    Approve,
+    /// Many small settlements at once, without keys.
+    ConcurrentSettlements,
+    /// A settlement that is read back as soon as it is acknowledged, on a node under constant read load.
+    ReadAfterWrite,
+    /// Values that arrive just after their epoch was sealed, while it is being archived.
+    LateSettlements,
+    /// A request that must be refused.
+    InvalidRequest,
+    /// Features of rules 2: totals, dated terms and shared pools. A cluster without initial rules adopts newer
+    /// ones first, unless [`Operation::Adopt`] is enabled too.
+    RulesV2,
+    /// An adoption of newer rules.
+    Adopt,
+}
+
+/// Each operation with its name in a scenario file and its default weight, in the order of the enum.
+const OPERATIONS: [(Operation, &str, u64); 15] = [
+    (Operation::Settle, "settle", 50),
+    (Operation::Seal, "seal", 10),
+    (Operation::SealEpoch, "seal_epoch", 15),
+    (Operation::Correct, "correct", 7),
+    (Operation::Trade, "trade", 8),
+    (Operation::Read, "read", 12),
+    (Operation::LargeBatch, "large", 0),
+    (Operation::Week, "week", 0),
+    (Operation::Approve, "approve", 4),
+    (Operation::ConcurrentSettlements, "crowd", 3),
+    (Operation::ReadAfterWrite, "chase", 0),
+    (Operation::LateSettlements, "tardy", 0),
+    (Operation::InvalidRequest, "blunder", 2),
+    (Operation::RulesV2, "newer", 0),
+    (Operation::Adopt, "adopt", 0),
 ];
 
-/// How many of [`KINDS`] are operations, which clients draw by weight.
-const OPERATIONS: usize = 15;
+/// A service that builds on the ledger. Any weight above 0 adds one client for it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Service {
+    Bills,
+    Events,
+    Readings,
+    Audit,
+    Billing,
+    Market,
+    Forward,
+    Isolation,
+}
 
-/// The services, each with the oldest initial rules that it needs. Any weight above 0 adds one client for a
-/// service.
-const SERVICES: [(&str, Option<u32>); 8] = [
-    ("bills", None),
-    ("events", None),
-    ("readings", Some(2)),
-    // Only a genesis that names its rules can keep the log.
-    ("audit", Some(1)),
-    ("billing", Some(3)),
-    ("market", Some(4)),
-    ("forward", Some(5)),
-    ("isolation", None),
+/// Each service with its name in a scenario file, which is that of its checker, in the order of the enum.
+const SERVICES: [(Service, &str); 8] = [
+    (Service::Bills, checker::BILLS),
+    (Service::Events, checker::EVENTS),
+    (Service::Readings, checker::READINGS),
+    (Service::Audit, checker::AUDIT),
+    (Service::Billing, checker::BILLING),
+    (Service::Market, checker::MARKET),
+    (Service::Forward, checker::FORWARD),
+    (Service::Isolation, checker::ISOLATION),
 ];
+
+impl Service {
+    pub(crate) fn name(self) -> &'static str {
+        Kind::from(self).name()
+    }
+}
+
+const KINDS: usize = OPERATIONS.len() + SERVICES.len();
+const MAX_WEIGHT: u64 = 1_000;
+
+/// An operation or a service, as its index among the weights. The operations come first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(try_from = "String")]
+pub(crate) struct Kind(usize);
+
+impl Kind {
+    pub(crate) fn all() -> impl Iterator<Item = Kind> {
+        (0..KINDS).map(Kind)
+    }
+
+    fn named(name: &str) -> Option<Kind> {
+        Kind::all().find(|kind| kind.name() == name)
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        let operations = OPERATIONS.iter().map(|(_, name, _)| *name);
+        let services = SERVICES.iter().map(|(_, name)| *name);
+        operations
+            .chain(services)
+            .nth(self.0)
+            .expect("a kind of the list")
+    }
+}
+
+impl From<Operation> for Kind {
+    fn from(operation: Operation) -> Self {
+        Kind(operation as usize)
+    }
+}
+
+impl From<Service> for Kind {
+    fn from(service: Service) -> Self {
+        Kind(OPERATIONS.len() + service as usize)
+    }
+}
+
+impl TryFrom<String> for Kind {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        Kind::named(&name).ok_or_else(|| {
+            let names = Vec::from_iter(Kind::all().map(Kind::name)).join(", ");
+            format!("unknown field `{name}`, expected one of {names}")
+        })
+    }
+}
 
 /// The weight of each kind of operation. In a scenario file, a kind that is not listed has weight 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "BTreeMap<Kind, u64>")]
 pub struct Mix {
-    weights: [u64; KINDS.len()],
+    weights: [u64; KINDS],
     /// The initial rules of a public [`Case`](crate::scenario::Case), which has no field for them. Always
     /// `None` within the simulator.
     rules: Option<u32>,
@@ -83,38 +160,13 @@ pub struct Mix {
     pub(crate) probes_from_ms: Option<u64>,
 }
 
-/// An index into [`KINDS`].
-#[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-#[serde(try_from = "String")]
-struct Kind(usize);
-
 impl Default for Mix {
     fn default() -> Self {
-        Mix {
-            weights: KINDS.map(|(_, weight)| weight),
-            rules: None,
-            generated_logs: false,
-            thorough: false,
-            probes_from_ms: None,
+        let mut mix = Mix::EMPTY;
+        for (operation, _, weight) in OPERATIONS {
+            mix.set(operation, weight);
         }
-    }
-}
-
-fn position(kind: &str) -> Option<usize> {
-    KINDS.iter().position(|(name, _)| *name == kind)
-}
-
-/// The names of the first `count` kinds.
-fn names(count: usize) -> String {
-    KINDS.map(|(name, _)| name)[..count].join(", ")
-}
-
-impl TryFrom<String> for Kind {
-    type Error = String;
-
-    fn try_from(kind: String) -> Result<Self, String> {
-        let position = position(&kind).map(Kind);
-        position.ok_or_else(|| format!("unknown field `{kind}`, expected one of {}", names(KINDS.len())))
+        mix
     }
 }
 
@@ -122,80 +174,120 @@ impl TryFrom<BTreeMap<Kind, u64>> for Mix {
     type Error = String;
 
     fn try_from(weights: BTreeMap<Kind, u64>) -> Result<Self, String> {
-        let mut mix = Mix::default();
-        mix.weights.fill(0);
-        weights
-            .iter()
-            .for_each(|(kind, weight)| mix.weights[kind.0] = *weight);
-        let has_operation = mix.weights[..OPERATIONS].iter().any(|weight| *weight > 0);
-        if has_operation && mix.weights.iter().all(|weight| *weight <= 1_000) {
-            Ok(mix)
-        } else {
-            Err(format!(
-                "expected weights up to 1000, at least one of {} above 0",
-                names(OPERATIONS)
-            ))
+        let mut mix = Mix::EMPTY;
+        for (kind, weight) in weights {
+            mix.set(kind, weight);
         }
+
+        let has_operation = OPERATIONS.iter().any(|(operation, ..)| mix.has(*operation));
+        if !has_operation || mix.weights.iter().any(|weight| *weight > MAX_WEIGHT) {
+            let names = OPERATIONS.map(|(_, name, _)| name).join(", ");
+            return Err(format!(
+                "expected weights up to {MAX_WEIGHT}, at least one of {names} above 0"
+            ));
+        }
+        Ok(mix)
     }
 }
 
+/// The released form, by the names of a scenario file. Our own code uses the enums.
 impl Index<&str> for Mix {
     type Output = u64;
 
-    fn index(&self, kind: &str) -> &u64 {
-        &self.weights[position(kind).expect("a kind of the list")]
+    fn index(&self, name: &str) -> &u64 {
+        let Kind(index) = Kind::named(name).expect("a kind of the list");
+        &self.weights[index]
     }
 }
 
 impl IndexMut<&str> for Mix {
-    fn index_mut(&mut self, kind: &str) -> &mut u64 {
-        &mut self.weights[position(kind).expect("a kind of the list")]
+    fn index_mut(&mut self, name: &str) -> &mut u64 {
+        let Kind(index) = Kind::named(name).expect("a kind of the list");
+        &mut self.weights[index]
     }
 }
 
 impl Mix {
+    const EMPTY: Mix = Mix {
+        weights: [0; KINDS],
+        rules: None,
+        generated_logs: false,
+        thorough: false,
+        probes_from_ms: None,
+    };
+
     /// The mix for a seed: the default weights, plus large batches (10% of seeds), the community week (10%),
     /// occasional (30%) or constant (20%) reads after writes, late values (20%), or many concurrent
     /// settlements without keys (10%). Seven in ten seeds have the newest rules; the others adopt newer rules
     /// first, adopt them during the run, or stay with rules 1. All use bills and events, and three in ten the
     /// other services too, except `isolation`. All that can reach rules 4 have a market.
     pub fn of_seed(seed: u64) -> Self {
-        let extra: &[(&str, u64)] = match Rng::fork(seed, "mix").below(10) {
-            0 => &[("large", 1)],
-            1 => &[("week", 4)],
-            2..5 => &[("chase", 4)],
-            // A stale read is possible only just after a leader has been partitioned off.
-            5..7 => &[("chase", 100), ("read", 40)],
-            7..9 => &[("tardy", 4)],
-            // Many requests queue up together while there is no leader.
-            _ => &[("crowd", 40)],
-        };
-        let (rules, features): (_, &[(&str, u64)]) = match Rng::fork(seed, "rules").below(10) {
-            0..3 => (
-                Some(NEWEST),
-                &[
-                    ("newer", 20),
-                    ("readings", 1),
-                    ("audit", 1),
-                    ("billing", 1),
-                    ("forward", 1),
-                ],
-            ),
-            3..6 => (Some(NEWEST), &[("newer", 20)]),
-            6 => (Some(NEWEST), &[]),
-            7 => (None, &[("newer", 20)]),
-            8 => (None, &[("newer", 15), ("adopt", 1)]),
-            _ => (None, &[]),
-        };
         let mut mix = Mix::standard();
         mix.generated_logs = true;
         mix.thorough = true;
-        extra
-            .iter()
-            .chain(features)
-            .for_each(|(kind, weight)| mix[kind] = *weight);
-        mix["market"] = mix.may_have_rules_4(rules).into();
+
+        match Rng::fork(seed, "mix").below(10) {
+            0 => mix.set(Operation::LargeBatch, 1),
+            1 => mix.set(Operation::Week, 4),
+            2..5 => mix.set(Operation::ReadAfterWrite, 4),
+            // A stale read is possible only just after a leader has been partitioned off.
+            5..7 => {
+                mix.set(Operation::ReadAfterWrite, 100);
+                mix.set(Operation::Read, 40);
+            }
+            7..9 => mix.set(Operation::LateSettlements, 4),
+            // Many requests queue up together while there is no leader.
+            _ => mix.set(Operation::ConcurrentSettlements, 40),
+        }
+
+        let rules = match Rng::fork(seed, "rules").below(10) {
+            0..3 => {
+                mix.set(Operation::RulesV2, 20);
+                for service in [
+                    Service::Readings,
+                    Service::Audit,
+                    Service::Billing,
+                    Service::Forward,
+                ] {
+                    mix.set(service, 1);
+                }
+                Some(NEWEST)
+            }
+            3..6 => {
+                mix.set(Operation::RulesV2, 20);
+                Some(NEWEST)
+            }
+            6 => Some(NEWEST),
+            7 => {
+                mix.set(Operation::RulesV2, 20);
+                None
+            }
+            8 => {
+                mix.set(Operation::RulesV2, 15);
+                mix.set(Operation::Adopt, 1);
+                None
+            }
+            _ => None,
+        };
+
+        if mix.may_have_rules_4(rules) {
+            mix.set(Service::Market, 1);
+        }
         mix.with_rules(rules)
+    }
+
+    pub(crate) fn weight(&self, kind: impl Into<Kind>) -> u64 {
+        let Kind(index) = kind.into();
+        self.weights[index]
+    }
+
+    pub(crate) fn has(&self, kind: impl Into<Kind>) -> bool {
+        self.weight(kind) > 0
+    }
+
+    fn set(&mut self, kind: impl Into<Kind>, weight: u64) {
+        let Kind(index) = kind.into();
+        self.weights[index] = weight;
     }
 
     /// The public form, which holds the initial rules.
@@ -212,16 +304,15 @@ impl Mix {
     /// nodes archive all others at once, or keep the log, which slows snapshots down.
     pub(crate) fn standard() -> Self {
         let mut mix = Mix::default();
-        mix["bills"] = 1;
-        mix["events"] = 1;
+        mix.set(Service::Bills, 1);
+        mix.set(Service::Events, 1);
         mix
     }
 
     /// The mix of a scenario with its own trade. It has no service, and nothing that shrinking could remove.
     pub(crate) fn of_trade() -> Self {
-        let mut mix = Mix::default();
-        mix.weights.fill(0);
-        mix["settle"] = 1;
+        let mut mix = Mix::EMPTY;
+        mix.set(Operation::Settle, 1);
         mix
     }
 
@@ -231,19 +322,19 @@ impl Mix {
             thorough: true,
             ..Mix::default()
         };
-        mix["market"] = 1;
+        mix.set(Service::Market, 1);
         mix
     }
 
     pub(crate) fn may_have_rules_4(&self, rules: Option<u32>) -> bool {
-        rules >= Some(4) || self.adopts_first(rules) || self["adopt"] > 0
+        rules >= Some(4) || self.adopts_first(rules) || self.has(Operation::Adopt)
     }
 
     /// Disables a kind, and the market if it depends on that.
-    pub(crate) fn disable(&mut self, kind: &str, rules: Option<u32>) {
-        self[kind] = 0;
+    pub(crate) fn disable(&mut self, kind: Kind, rules: Option<u32>) {
+        self.set(kind, 0);
         if !self.may_have_rules_4(rules) {
-            self["market"] = 0;
+            self.set(Service::Market, 0);
         }
     }
 
@@ -255,27 +346,38 @@ impl Mix {
             (None, Some(_)) => Mix::standard(),
             (None, None) => Mix::default(),
         };
-        let mut unsupported = SERVICES
-            .iter()
-            .filter(|(service, needs)| mix[service] > 0 && rules < *needs)
-            .filter(|(service, _)| *service != "market" || !mix.may_have_rules_4(rules));
-        match unsupported.next() {
-            Some((service, _)) => Err(format!(
-                "`{service}` needs newer rules; write `rules = {NEWEST}` at the top of the file"
-            )),
-            None => Ok(mix),
+
+        if let Some(service) = mix.services().find(|service| !mix.can_run(*service, rules)) {
+            return Err(format!(
+                "`{}` needs newer rules; write `rules = {NEWEST}` at the top of the file",
+                service.name()
+            ));
+        }
+        Ok(mix)
+    }
+
+    /// Whether a cluster with these initial rules offers the service.
+    fn can_run(&self, service: Service, rules: Option<u32>) -> bool {
+        match service {
+            Service::Bills | Service::Events | Service::Isolation => true,
+            // Only a genesis that names its rules can keep the log.
+            Service::Audit => rules >= Some(1),
+            Service::Readings => rules >= Some(2),
+            Service::Billing => rules >= Some(3),
+            Service::Market => self.may_have_rules_4(rules),
+            Service::Forward => rules >= Some(5),
         }
     }
 
-    /// The enabled services. Each has the name of its checker.
-    pub(crate) fn services(&self) -> impl Iterator<Item = &'static str> {
-        let names = SERVICES.into_iter().map(|(service, _)| service);
-        names.filter(|service| self[service] > 0)
+    /// The enabled services.
+    pub(crate) fn services(&self) -> impl Iterator<Item = Service> {
+        let all = SERVICES.into_iter().map(|(service, _)| service);
+        all.filter(|service| self.has(*service))
     }
 
     /// Whether the mix includes requests of more than a few kilobytes.
     pub fn is_large(&self) -> bool {
-        self["large"] + self["week"] > 0
+        self.has(Operation::LargeBatch) || self.has(Operation::Week)
     }
 
     /// Whether newer rules are adopted before anything else.
@@ -285,26 +387,24 @@ impl Mix {
 
     /// Like [`Mix::begins_with_newer_rules`], in a cluster whose genesis names these rules.
     pub(crate) fn adopts_first(&self, rules: Option<u32>) -> bool {
-        rules.is_none() && self["newer"] > 0 && self["adopt"] == 0
+        rules.is_none() && self.has(Operation::RulesV2) && !self.has(Operation::Adopt)
     }
 
     /// Each kind's name and weight.
     pub fn weights(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        KINDS
-            .iter()
-            .zip(self.weights)
-            .map(|((name, _), weight)| (*name, weight))
+        Kind::all().map(Kind::name).zip(self.weights)
     }
 
-    /// Draws the name of the next kind of operation.
-    pub(crate) fn draw(&self, rng: &mut Rng) -> &'static str {
-        let mut n = rng.below(self.weights[..OPERATIONS].iter().sum());
-        let drawn = self.weights().find(|(_, weight)| {
-            let is_hit = n < *weight;
-            n = n.saturating_sub(*weight);
-            is_hit
-        });
-        drawn.map_or("settle", |(name, _)| name)
+    /// Draws the next kind of operation.
+    pub(crate) fn draw(&self, rng: &mut Rng) -> Operation {
+        let mut remaining = rng.below(self.weights[..OPERATIONS.len()].iter().sum());
+        for (operation, ..) in OPERATIONS {
+            if remaining < self.weight(operation) {
+                return operation;
+            }
+            remaining -= self.weight(operation);
+        }
+        Operation::Settle
     }
 }
 
@@ -314,19 +414,31 @@ mod tests {
     use crate::scenario::parse;
 
     #[test]
-    fn most_seeds_have_the_newest_rules_and_clients_draw_no_service() {
+    fn the_tables_have_the_order_of_the_enums() {
+        for (operation, name, _) in OPERATIONS {
+            assert_eq!(Kind::from(operation).name(), name);
+        }
+        for (service, name) in SERVICES {
+            assert_eq!(service.name(), name);
+        }
+    }
+
+    #[test]
+    fn most_seeds_have_the_newest_rules_and_some_have_each_service() {
         let mixes: Vec<Mix> = (0..200).map(Mix::of_seed).collect();
         let newest = mixes.iter().filter(|mix| mix.rules == Some(NEWEST)).count();
         assert!((120..160).contains(&newest), "{newest}");
-        assert!(mixes.iter().any(|mix| mix.rules.is_none() && mix["newer"] == 0));
-        // Seeds test isolation with `chase` instead.
-        for (service, _) in SERVICES
-            .into_iter()
-            .filter(|(service, _)| *service != "isolation")
-        {
-            let mix = mixes.iter().find(|mix| mix[service] > 0).expect(service);
-            let rng = &mut Rng::new(0);
-            assert!((0..2_000).all(|_| mix.draw(rng) != service));
+        assert!(
+            mixes
+                .iter()
+                .any(|mix| mix.rules.is_none() && !mix.has(Operation::RulesV2))
+        );
+
+        for (service, name) in SERVICES {
+            // Seeds test isolation with reads after writes instead.
+            if service != Service::Isolation {
+                assert!(mixes.iter().any(|mix| mix.has(service)), "{name}");
+            }
         }
     }
 
@@ -336,6 +448,7 @@ mod tests {
         assert_eq!(mix(""), Ok(Mix::default()));
         assert_eq!(mix("rules = 2"), Ok(Mix::standard().with_rules(Some(2))));
         let listed = mix("rules = 3\n[workload]\nnewer = 1\nbilling = 1").unwrap();
+        // The released form, by name, still works.
         assert_eq!(
             (listed.rules, listed["bills"], listed["billing"]),
             (Some(3), 0, 1)

@@ -10,7 +10,7 @@
 pub mod examples;
 pub mod expect;
 mod forger;
-mod mix;
+pub(crate) mod mix;
 pub(crate) mod parameters;
 pub(crate) mod program_spec;
 mod read;

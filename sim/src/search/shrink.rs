@@ -17,7 +17,8 @@ use clap::Args;
 
 use crate::faults::Fault;
 use crate::report::overwrite;
-use crate::scenario::{Case, Expect, Mix, RunSpec};
+use crate::scenario::mix::{Kind, Operation};
+use crate::scenario::{Case, Expect, RunSpec};
 use crate::search::child::{self, CaseOutcome, Judgement, ProgramOutcome};
 use crate::support::output;
 
@@ -469,8 +470,10 @@ impl Shrinker<'_> {
             case.corrupt.clear();
             case.steps.retain(|(_, fault)| !matches!(fault, Fault::Wrong(_)));
         });
-        for (kind, _) in Mix::default().weights().filter(|(kind, _)| *kind != "settle") {
-            self.try_edit(&format!("no {kind}"), |case| case.mix.disable(kind, case.rules));
+        for kind in Kind::all().filter(|kind| *kind != Operation::Settle.into()) {
+            self.try_edit(&format!("no {}", kind.name()), |case| {
+                case.mix.disable(kind, case.rules)
+            });
         }
     }
 
@@ -591,6 +594,7 @@ mod tests {
     use server::byzantine::{ByzantineConfig, Misbehaviour};
 
     use super::*;
+    use crate::scenario::Mix;
 
     fn outcome(mut fields: Value) -> CaseOutcome {
         fields["trace"] = json!("");
@@ -652,7 +656,7 @@ mod tests {
             let needed = !candidate.mute.contains("c2-7")
                 && candidate.clients >= 2
                 && candidate.nodes >= 3
-                && candidate.mix["seal"] > 0
+                && candidate.mix.has(Operation::Seal)
                 && candidate.duration_ms > 3_500;
             candidate
                 .steps
@@ -685,13 +689,11 @@ mod tests {
         );
         assert!(minimized.corrupt.is_empty(), "the Byzantine node is not needed");
         assert!(minimized.duration_ms < 8_000, "{}", minimized.duration_ms);
+        assert!(!minimized.mix.has(Operation::Read));
+        assert!(!minimized.mix.has(Operation::Trade));
         assert_eq!(
-            (
-                minimized.mix["read"],
-                minimized.mix["trade"],
-                minimized.mix["seal"]
-            ),
-            (0, 0, Mix::default()["seal"])
+            minimized.mix.weight(Operation::Seal),
+            Mix::default().weight(Operation::Seal)
         );
         assert_eq!(
             minimized.mute.len(),

@@ -8,6 +8,7 @@ use ledger::state::rules_version::NEWEST;
 
 use crate::faults::duration::duration;
 use crate::faults::{Fault, LineProperty, Loss, Mechanism};
+use crate::scenario::mix::Service;
 use crate::scenario::{Expect, RunSpec};
 use crate::support::program;
 
@@ -106,8 +107,8 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
     let services = case
         .mix
         .services()
-        .filter(|service| !matches!(*service, "bills" | "events"));
-    found.extend(services.map(|service| format!("the service `{service}`")));
+        .filter(|service| !matches!(service, Service::Bills | Service::Events));
+    found.extend(services.map(|service| format!("the service `{}`", service.name())));
 
     let faults = case.steps.iter().map(|(_, fault)| fault.effect());
     found.extend(faults.filter_map(unsupported_fault));

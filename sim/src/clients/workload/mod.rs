@@ -56,7 +56,7 @@ use crate::clients::workload::http::Http;
 use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
 use crate::faults::{Fault, timeline};
-use crate::scenario::Mix;
+use crate::scenario::mix::{Mix, Operation};
 use crate::support::rng::Rng;
 
 /// The first epoch that is settled.
@@ -317,7 +317,7 @@ impl Workload {
         } else {
             Community::draw(&mut Rng::fork(load.seed, "community"))
         };
-        if load.mix["week"] > 0 {
+        if load.mix.has(Operation::Week) {
             community.add_week();
         }
         Workload {

@@ -10,6 +10,7 @@ use crate::community;
 use crate::faults::moments::Moments;
 use crate::faults::{Fault, LineProperty};
 use crate::harness::cluster::ClusterSetup;
+use crate::scenario::mix::Operation;
 use crate::scenario::timing::{ClusterFile, limits_percent};
 use crate::scenario::trade::Trade;
 use crate::scenario::{Expect, RunSpec, settings};
@@ -163,9 +164,10 @@ impl Template {
 
     /// When each topology begins and ends.
     pub(super) fn held_ms(&self) -> (u64, u64) {
-        let start_ms = match self.case.mix["week"] {
-            0 => START_MS,
-            _ => START_WITH_WEEK_MS,
+        let start_ms = if self.case.mix.has(Operation::Week) {
+            START_WITH_WEEK_MS
+        } else {
+            START_MS
         };
         // The first election must be over before the transfer, which comes half-way.
         let start_ms = start_ms + 2 * self.case.grace_ms();

@@ -19,6 +19,7 @@ use serde_json::{Value, json};
 use super::client::{Client, check_response};
 use super::{LATE_EPOCHS, ROOT, probes};
 use crate::clients::workload::http::Http;
+use crate::scenario::mix::Operation;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use checkers::history::{History, Outcome, Read, RefusedRead, Reported, reported};
@@ -76,22 +77,22 @@ impl Client {
     pub(super) async fn perform_operation(&mut self) {
         self.pause(1..=60).await;
         match self.load.mix.draw(&mut self.rng) {
-            "seal" => self.seal("balancing.seal").await,
-            "seal_epoch" => self.seal_epoch().await,
-            "correct" => self.seal("balancing.correct").await,
-            "trade" if self.operation_count.is_multiple_of(5) => self.send_batch().await,
-            "trade" => self.trade().await,
-            "read" => self.read().await,
-            "large" => self.settle_many().await,
-            "week" => self.settle_week().await,
-            "approve" => self.approve().await,
-            "crowd" => self.settle_concurrently().await,
-            "chase" => self.read_after_write().await,
-            "tardy" => self.settle_after_seal().await,
-            "blunder" => self.send_invalid_request().await,
-            "newer" => self.use_rules_v2().await,
-            "adopt" => drop(self.adopt().await),
-            _ => self.settle().await,
+            Operation::Settle => self.settle().await,
+            Operation::Seal => self.seal("balancing.seal").await,
+            Operation::SealEpoch => self.seal_epoch().await,
+            Operation::Correct => self.seal("balancing.correct").await,
+            Operation::Trade if self.operation_count.is_multiple_of(5) => self.send_batch().await,
+            Operation::Trade => self.trade().await,
+            Operation::Read => self.read().await,
+            Operation::LargeBatch => self.settle_many().await,
+            Operation::Week => self.settle_week().await,
+            Operation::Approve => self.approve().await,
+            Operation::ConcurrentSettlements => self.settle_concurrently().await,
+            Operation::ReadAfterWrite => self.read_after_write().await,
+            Operation::LateSettlements => self.settle_after_seal().await,
+            Operation::InvalidRequest => self.send_invalid_request().await,
+            Operation::RulesV2 => self.use_rules_v2().await,
+            Operation::Adopt => drop(self.adopt().await),
         }
     }
 

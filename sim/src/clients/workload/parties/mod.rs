@@ -30,6 +30,7 @@ use crate::clients::workload::http::Http;
 use crate::clients::workload::rest::Rest;
 use crate::clients::workload::{Options, Trader};
 use crate::env::host::{Machine, Program};
+use crate::scenario::mix::Service;
 use crate::support::rng::Rng;
 
 /// The program of the clients' machine, which runs all clients in one process.
@@ -97,7 +98,7 @@ async fn run(
         metered
     };
     let market = async {
-        if load.mix["market"] > 0 {
+        if load.mix.has(Service::Market) {
             client("fair").appoint_trader().await?;
             let http = Http::named(Arc::clone(&network), "trader");
             let key = directory.borrow().key(Holder::Trader);

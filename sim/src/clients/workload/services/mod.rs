@@ -24,6 +24,7 @@ pub(crate) use self::market::Trader;
 use super::Workload;
 use super::client::Client;
 use super::http::Response;
+use crate::scenario::mix::Service;
 use crate::support::trace;
 
 /// The timeout of a request. A node may wait several seconds for other voters to confirm a bill.
@@ -33,12 +34,12 @@ impl Workload {
     /// Runs the clients of the enabled services until the faults end. Returns those that continue in the
     /// final checks.
     pub(super) async fn use_services(&self) -> (Option<Biller>, Option<Trader>, Option<Forwarder>) {
-        let is_enabled = |service: &str| self.load.mix[service] > 0;
-        let client = |service: &str| is_enabled(service).then(|| self.client(service));
-        let mut biller = client("billing").map(|client| Biller::new(client, self.gateway.clone()));
+        let is_enabled = |service: Service| self.load.mix.has(service);
+        let client = |service: Service| is_enabled(service).then(|| self.client(service.name()));
+        let mut biller = client(Service::Billing).map(|client| Biller::new(client, self.gateway.clone()));
         let load = Arc::clone(&self.load);
         let history = Arc::clone(&self.history);
-        let mut trader = is_enabled("market").then(|| {
+        let mut trader = is_enabled(Service::Market).then(|| {
             Trader::new(
                 load,
                 self.http("trader"),
@@ -47,14 +48,14 @@ impl Workload {
                 Arc::clone(&self.services),
             )
         });
-        let mut forwarder = client("forward").map(Forwarder::new);
+        let mut forwarder = client(Service::Forward).map(Forwarder::new);
         let all = async {
             futures::join!(
-                run(client("bills").map(Client::request_bills)),
-                run(client("events").map(Client::follow_events)),
-                run(client("readings").map(Client::send_readings)),
-                run(client("audit").map(Client::audit_amid_faults)),
-                run(is_enabled("isolation").then(|| self.read_from_cut_off_nodes())),
+                run(client(Service::Bills).map(Client::request_bills)),
+                run(client(Service::Events).map(Client::follow_events)),
+                run(client(Service::Readings).map(Client::send_readings)),
+                run(client(Service::Audit).map(Client::audit_amid_faults)),
+                run(is_enabled(Service::Isolation).then(|| self.read_from_cut_off_nodes())),
                 run(biller.as_mut().map(Biller::work)),
                 run(trader.as_mut().map(Trader::work)),
                 run(forwarder.as_mut().map(Forwarder::work)),
@@ -72,7 +73,7 @@ impl Workload {
         verifier: &mut Client,
         (biller, trader, forwarder): (Option<Biller>, Option<Trader>, Option<Forwarder>),
     ) -> Result<(), String> {
-        if self.load.mix["bills"] > 0 {
+        if self.load.mix.has(Service::Bills) {
             self.begin_phase("bills are issued");
             verifier.request_final_bills().await?;
         }
@@ -88,7 +89,7 @@ impl Workload {
             self.begin_phase("the market trades");
             Box::pin(trader.finish()).await;
         }
-        if self.load.mix["audit"] > 0 {
+        if self.load.mix.has(Service::Audit) {
             self.begin_phase("a node gives its log to an auditor");
             verifier.audit_finally().await?;
         }
