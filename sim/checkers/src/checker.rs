@@ -1,5 +1,5 @@
 //! The names of the checkers, as in [`Violation::checker`](crate::Violation::checker), in reports, and in a
-//! scenario's `breaks CHECKER`. docs/reference/scenarios.md says what each one demands.
+//! scenario's `breaks CHECKER`. docs/reference/checkers.md says what each one demands.
 //!
 //! They are constants and not an enum, because released types and functions take them as strings. Scenarios
 //! and users' scripts contain them, so a name never changes.
