@@ -23,8 +23,8 @@ use crate::scenario::examples::Source;
 use crate::scenario::timing::ClusterFile;
 use crate::scenario::{RunSpec, SealChoice};
 use crate::search::explore::{self, ExploreArgs};
-use crate::search::mutants;
 use crate::search::shrink::ShrinkArgs;
+use crate::search::{mutants, sweep};
 pub use crate::support::output::can_write;
 use crate::support::program;
 use server::outln;
@@ -392,10 +392,7 @@ fn community_options(
 }
 
 /// `sim sweep`.
-pub(crate) fn sweep(
-    mut args: community::sweep::SweepArgs,
-    grid: &community::sweep::Grid,
-) -> io::Result<bool> {
+pub(crate) fn sweep(mut args: sweep::SweepArgs, grid: &sweep::Grid) -> io::Result<bool> {
     let name = args.file.clone();
     let source = Source::open(&name)?;
     if source.is_built_in() {
@@ -403,7 +400,7 @@ pub(crate) fn sweep(
             .get_or_insert_with(|| community::sibling_folder(&args.file, "sweep"));
         args.file.clone_from(&source.file);
     }
-    community::sweep::run_grid(&args, &name, grid)
+    sweep::run_grid(&args, &name, grid)
 }
 
 /// `sim explore`.

@@ -16,7 +16,7 @@ use crate::clients::history_file;
 use crate::report::text::findings::Detail;
 use crate::scenario::SealChoice;
 use crate::scenario::examples::{self, Source};
-use crate::search::{exhaust, explore_scenario, mutants, shrink};
+use crate::search::{exhaust, explore_scenario, mutants, shrink, sweep};
 use crate::support::program;
 use crate::{chaos, community};
 
@@ -151,9 +151,9 @@ enum Command {
     /// the faults cost a community.
     Sweep {
         #[command(flatten)]
-        args: community::sweep::SweepArgs,
+        args: sweep::SweepArgs,
         #[command(flatten)]
-        grid: community::sweep::Grid,
+        grid: sweep::Grid,
     },
     /// Measures the speed of the simulation.
     Bench(bench::BenchArgs),

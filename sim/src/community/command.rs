@@ -9,7 +9,7 @@ use server::outln;
 
 use super::read::{Overrides, load_with};
 use super::settings::Settings;
-use super::{page, run, tables};
+use super::{page, run, sentences, tables};
 use crate::harness::run::OutputArgs;
 use crate::report::assessment::Assessment;
 use crate::report::overwrite;
@@ -98,7 +98,7 @@ pub(crate) fn execute_with(
     overwrite::check(&scenario.inputs, outputs)?;
     can_write(html.as_deref())?;
     if !json {
-        outln!("{}\n{}\n", case.title, tables::setting(&scenario));
+        outln!("{}\n{}\n", case.title, sentences::setting(&scenario));
         scenario.print_warnings();
     }
     let (run, costs) = run::run(&scenario, output.args, settings.fault_free_cache.as_deref())?;
@@ -131,8 +131,8 @@ pub(crate) fn execute_with(
         let mut warnings = scenario.warnings.clone();
         warnings.extend(crate::scenario::examples::warning_of_copy(name));
         object["warnings"] = json!(warnings);
-        object["summary"] = json!(costs.as_ref().map(tables::summary));
-        object["caveats"] = json!(costs.as_ref().map(tables::caveats));
+        object["summary"] = json!(costs.as_ref().map(sentences::summary));
+        object["caveats"] = json!(costs.as_ref().map(sentences::caveats));
         outln!("{}", assessment.added_to(object));
         return Ok(ok);
     }
@@ -144,7 +144,7 @@ pub(crate) fn execute_with(
         outln!(
             "\n{}\n{}",
             tables::text(&tables::columns(costs)),
-            tables::summary(costs).join("\n")
+            sentences::summary(costs).join("\n")
         );
         if let Some(totals) = &costs.market {
             outln!(

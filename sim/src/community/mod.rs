@@ -1,12 +1,13 @@
 //! Scenarios in which a study's community trades under faults, and what the faults cost each member
 //! (docs/guides/outages.md).
 //!
-//! `read` parses the file, `clients` report the members' values, `run` drives the cluster, and `costs` bills
-//! and checks its seals. `cluster` follows changes of its nodes, and `expect` adds expectations. `tables` and
-//! `page` present the result, and a [sweep](crate::search::sweep) repeats a scenario with other `settings`.
-//! `market` is the auction that the cluster clears, and `programs` reads who bids in it. `sites` lets those
-//! agents read their meters and operate their batteries. `compression` finds the runs that compressed time
-//! distorts.
+//! - The input: `read` parses the file, with its `programs` and what it `expect`s. A
+//!   [sweep](crate::search::sweep) repeats it with other `settings`.
+//! - The run: `simulation` drives the cluster, while `clients` report the members' values and `cluster` follows
+//!   changes of its nodes. `market` is the auction that the cluster clears, and `sites` lets the agents that
+//!   bid in it read their meters and operate their batteries.
+//! - The result: `run` has `costs` bill and check the seals, and `compression` finds the runs that compressed
+//!   time distorts. `command` presents the costs as `sentences`, `tables` and a `page`.
 
 mod clients;
 mod cluster;
@@ -21,7 +22,9 @@ mod page;
 mod programs;
 pub(crate) mod read;
 mod run;
+pub(crate) mod sentences;
 pub(crate) mod settings;
+mod simulation;
 mod sites;
 pub(crate) mod tables;
 

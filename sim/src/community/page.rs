@@ -6,7 +6,7 @@ use super::Scenario;
 use super::costs::{Costs, MemberCosts};
 use super::figure::{self, Chart, Line};
 use super::market::comparison::{Auction, Both, Totals};
-use super::tables;
+use super::{sentences, tables};
 use crate::outcome::Report;
 use crate::outcome::run_report::RunReport;
 use crate::report::html::{self, Additions, escaped};
@@ -33,14 +33,14 @@ pub(super) fn page(scenario: &Scenario, run: &RunReport, costs: Option<&Costs>) 
     let labels = starts.map(|at_ms| (at_ms, clock.time_of_day(at_ms)));
     let mut lead = format!(
         "<p>{}. A quarter-hour lasts {} virtual seconds.</p>",
-        escaped(&tables::setting(scenario)),
+        escaped(&sentences::setting(scenario)),
         clock.quarter_ms as f64 / 1e3
     );
     for warning in &scenario.warnings {
         lead += &format!("\n<p><strong>Warning:</strong> {}</p>", escaped(warning));
     }
     if let Some(costs) = costs {
-        let summary = escaped(&tables::summary(costs).join(" "));
+        let summary = escaped(&sentences::summary(costs).join(" "));
         lead += &format!("\n<p class=\"summary\">{summary} <a href=\"#costs\">Who paid what</a></p>");
     }
     let additions = Additions {
