@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use super::clock::Clock;
 use super::cluster::Cluster;
 use super::{Scenario, market};
-use crate::clients::workload::http::{Http, outcome_of};
+use crate::clients::workload::http::{Http, Response, outcome_of};
 use crate::env::clock::Time;
 use crate::env::host::Machine;
 use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
@@ -39,6 +39,10 @@ const READ: &str = "balancing.journal";
 const BATCH: usize = 1_000;
 /// The number of connections over which the operator adds firm deliveries.
 const CONNECTIONS: usize = 8;
+/// The bounds of the backoff, and of a member's delay after an epoch's start, on the community's clock.
+const FIRST_BACKOFF_MS: u64 = 60_000;
+const MAX_BACKOFF_MS: u64 = 300_000;
+const MAX_DELAY_MS: u64 = 120_000;
 
 /// The state that the clients share with each other and with the run.
 pub(super) struct Shared {
@@ -88,16 +92,21 @@ impl Client<'_> {
 
     /// Waits until up to two minutes after an epoch's start.
     async fn sleep_until_soon_after(&mut self, start_ms: u64) {
-        let delay = self.rng.within(0..=self.clock.to_virtual(120_000));
+        let delay = self.rng.within(0..=self.clock.to_virtual(MAX_DELAY_MS));
         self.sleep_until(start_ms + delay).await;
     }
 
     /// Adds a request to the history if it sets orders, and returns its position there.
     fn record_orders(&self, action: &str, body: &Value) -> Option<usize> {
-        let body = (action == ORDER).then(|| body.to_string())?;
+        if action != ORDER {
+            return None;
+        }
+
+        let body = body.to_string();
         let action =
             server::api::requested_action(action, "application/json", body.into(), self.clock.quarter_ms)?;
         let request = OrderRequest::of(&action.to_bytes(), self.time.now_ms()).pop()?;
+
         let orders = &mut self.cluster.services.lock().orders;
         orders.push(request);
         Some(orders.len() - 1)
@@ -111,7 +120,8 @@ impl Client<'_> {
         let replacement = self.cluster.replacement(self.nodes[0]);
         let node = replacement.map_or(self.nodes[0], |(node, _)| node);
         let deadline = Duration::from_millis(TIMEOUT_MS);
-        let nonce = Some(key.as_str()).filter(|_| action != READ);
+        let nonce = (action != READ).then_some(key.as_str());
+
         let recorded = self.record_orders(action, body);
         let response = self.http.call(node, action, nonce, body, deadline).await;
         if let (Some(position), Ok(response)) = (recorded, &response) {
@@ -119,58 +129,64 @@ impl Client<'_> {
             order.outcome = outcome_of(response);
             order.index = response.body["index"].as_u64();
         }
-        let (outcome, result) = match response {
-            Err(_) => (AttemptResult::NoResponse, Ok(None)),
-            Ok(response) => {
-                let code = response.body["error"]["code"].as_str().unwrap_or_default();
-                match response.status {
-                    // An earlier attempt may have created the contract, and its idempotency key may have
-                    // expired since.
-                    409 if code == "contract_exists" => (AttemptResult::Done, Ok(Some(Value::Null))),
-                    200 => (AttemptResult::Done, Ok(Some(response.body))),
-                    status @ (429 | 500..) => (AttemptResult::Unsure(status), Ok(None)),
-                    // The clocks may have jumped since the node signed the request, so retry.
-                    409 if code == "expired" => (AttemptResult::Refused(409, code.to_owned()), Ok(None)),
-                    // The order was delayed, or the cluster's time differs from the member's. It misses this
-                    // auction.
-                    409 if action == ORDER && matches!(code, "gate_closed" | "beyond_horizon") => (
-                        AttemptResult::Refused(409, code.to_owned()),
-                        Ok(Some(Value::Null)),
-                    ),
-                    status if self.cluster.is_unreliable(node) => {
-                        (AttemptResult::Refused(status, code.to_owned()), Ok(None))
-                    }
-                    status => (
-                        AttemptResult::Refused(status, code.to_owned()),
-                        Err(format!(
-                            "n{node} refused {action} ({key}): {}",
-                            response.body["error"]
-                        )),
-                    ),
-                }
-            }
+
+        let heard = response
+            .as_ref()
+            .map_or(AttemptResult::NoResponse, attempt_result);
+        let result = match response {
+            Ok(response) => self.interpret(response, node, action, &key),
+            Err(_) => Ok(None),
         };
         timeline::note(EventKind::Attempt(Attempt {
             key,
             node,
             action: action.to_owned(),
             asked_ms,
-            heard: outcome,
+            heard,
         }));
+
         if result == Ok(None) {
-            let max_backoff_ms = self
-                .clock
-                .to_virtual((60_000 << self.failures.min(3)).min(300_000));
-            self.failures += 1;
-            self.nodes.rotate_left(1);
-            tokio::time::sleep(Duration::from_millis(
-                self.rng.within(max_backoff_ms / 2..=max_backoff_ms),
-            ))
-            .await;
+            self.back_off().await;
         } else {
             self.failures = 0;
         }
         result
+    }
+
+    /// Returns what [`Self::attempt`] does for this response.
+    fn interpret(
+        &self,
+        response: Response,
+        node: u64,
+        action: &str,
+        key: &str,
+    ) -> Result<Option<Value>, String> {
+        match (response.status, error_code(&response)) {
+            (200, _) => Ok(Some(response.body)),
+            // An earlier attempt may have created the contract, and its idempotency key may have expired since.
+            (409, "contract_exists") => Ok(Some(Value::Null)),
+            // The order was delayed, or the cluster's time differs from the member's. It misses this auction.
+            (409, "gate_closed" | "beyond_horizon") if action == ORDER => Ok(Some(Value::Null)),
+            // The clocks may have jumped since the node signed the request, so retry.
+            (409, "expired") => Ok(None),
+            (429 | 500.., _) => Ok(None),
+            _ if self.cluster.is_unreliable(node) => Ok(None),
+            _ => Err(format!(
+                "n{node} refused {action} ({key}): {}",
+                response.body["error"]
+            )),
+        }
+    }
+
+    /// Turns to the next node, and pauses.
+    async fn back_off(&mut self) {
+        let backoff_ms = (FIRST_BACKOFF_MS << self.failures.min(3)).min(MAX_BACKOFF_MS);
+        let max_pause_ms = self.clock.to_virtual(backoff_ms);
+        self.failures += 1;
+        self.nodes.rotate_left(1);
+
+        let pause_ms = self.rng.within(max_pause_ms / 2..=max_pause_ms);
+        tokio::time::sleep(Duration::from_millis(pause_ms)).await;
     }
 
     /// Sends a request until it succeeds.
@@ -180,6 +196,19 @@ impl Client<'_> {
                 return Ok(response);
             }
         }
+    }
+}
+
+fn error_code(response: &Response) -> &str {
+    response.body["error"]["code"].as_str().unwrap_or_default()
+}
+
+/// Describes a response for the timeline.
+fn attempt_result(response: &Response) -> AttemptResult {
+    match (response.status, error_code(response)) {
+        (200, _) | (409, "contract_exists") => AttemptResult::Done,
+        (status @ (429 | 500..), _) => AttemptResult::Unsure(status),
+        (status, code) => AttemptResult::Refused(status, code.to_owned()),
     }
 }
 
@@ -201,24 +230,20 @@ pub(super) async fn run(
         name,
         nodes,
     };
+
     let operator = |name: &str| client(name.to_owned(), (1..=scenario.case.nodes).collect());
     let members = || scenario.nodes.iter().enumerate();
     let reports = members().map(|(n, node)| report(client(format!("m{}", n + 1), vec![*node]), n, shared));
     let bids =
         members().map(|(n, node)| bid(client(format!("b{}", n + 1), vec![*node]), n, scenario, shared));
-    let work = async {
+
+    let trade = async {
         let mut pool: Vec<Client> = (0..CONNECTIONS).map(|_| operator("operator")).collect();
         set_up(&mut pool[0], scenario).await?;
         shared.is_set_up.set(true);
+
         let members = try_join(try_join_all(reports), try_join_all(bids));
-        let past = async {
-            let mut operator = operator("past");
-            for epoch in scenario.clock.lead().filter(|_| scenario.past.is_some()) {
-                operator.sleep_until(scenario.clock.start_ms(epoch + 1)).await;
-                book_past(&mut operator, scenario, epoch..epoch + 1).await?;
-            }
-            Ok(())
-        };
+        let past = async { book_lead(operator("past"), scenario).await };
         try_join3(members, operate(pool, scenario, shared), past).await
     };
     let admin = async {
@@ -230,13 +255,16 @@ pub(super) async fn run(
         Ok(())
     };
     let work = async {
-        try_join(work, admin).await?;
+        try_join(trade, admin).await?;
         shared.is_done.set(true);
         Ok(())
     };
+
+    // The ticks never end, because the last epochs are sealed after the work is done.
     try_join(work, tick(operator("clock"))).await.map(drop)
 }
 
+/// Creates the assets, the contracts and the market.
 async fn set_up(operator: &mut Client<'_>, scenario: &Scenario) -> Result<(), String> {
     let replay = &scenario.replay;
     for (action, items) in [
@@ -249,6 +277,7 @@ async fn set_up(operator: &mut Client<'_>, scenario: &Scenario) -> Result<(), St
                 .await?;
         }
     }
+
     if let Some(market) = &scenario.market {
         operator.send("open", "market.open", &market.parameters()).await?;
         // The order of admission breaks ties, as the order of the members does in a study.
@@ -256,22 +285,39 @@ async fn set_up(operator: &mut Client<'_>, scenario: &Scenario) -> Result<(), St
         let admission = json!({"marketId": market::ID, "assets": assets});
         operator.send("admit", "market.admit", &admission).await?;
     }
+
     book_past(operator, scenario, 0..scenario.clock.lead().start).await
+}
+
+/// Books each epoch between the setup and the period when it ends, so that no agent learns of it earlier.
+async fn book_lead(mut operator: Client<'_>, scenario: &Scenario) -> Result<(), String> {
+    if scenario.past.is_none() {
+        return Ok(());
+    }
+    for epoch in scenario.clock.lead() {
+        operator.sleep_until(scenario.clock.start_ms(epoch + 1)).await;
+        book_past(&mut operator, scenario, epoch..epoch + 1).await?;
+    }
+    Ok(())
 }
 
 /// Books the values that members with a program had in these epochs before the period. They aren't billed.
 async fn book_past(operator: &mut Client<'_>, scenario: &Scenario, epochs: Range<u64>) -> Result<(), String> {
-    let Some((past, market)) = scenario.past.as_ref().zip(scenario.market.as_ref()) else {
+    let Some(past) = &scenario.past else {
         return Ok(());
     };
+
     let mut values = Vec::new();
     for epoch in past.epochs().filter(|epoch| epochs.contains(epoch)) {
-        let members = past.totals(epoch).0.into_iter().zip(&market.has_program);
-        // A member's first total is its net draw.
-        values.extend(
-            members.filter_map(|(mut totals, has_program)| has_program.then(|| totals.swap_remove(0))),
-        );
+        let (totals_by_member, _) = past.totals(epoch);
+        for (member, mut totals) in totals_by_member.into_iter().enumerate() {
+            if scenario.has_agent(member) {
+                // A member's first total is its net draw.
+                values.push(totals.swap_remove(0));
+            }
+        }
     }
+
     for (n, batch) in values.chunks(BATCH).enumerate() {
         operator
             .send(&format!("past-{}-{n}", epochs.end), SET, &json!(batch))
@@ -303,12 +349,14 @@ async fn report(mut client: Client<'_>, member: usize, shared: &Shared) -> Resul
     // `queue` holds the values of the epochs `next..queued`.
     let mut queue = Vec::new();
     let mut queued = next;
+
     while next < end {
         if queue.is_empty() {
             client.sleep_until_soon_after(clock.start_ms(next + 1)).await;
             let cleared = cleared_until.wait_for(|until| *until > next).await;
             drop(cleared.map_err(|e| e.to_string())?);
         }
+
         // The epoch `next` is always due by now. Later epochs are added once they are cleared and over.
         while queued == next
             || (queued < *cleared_until.borrow() && clock.start_ms(queued + 1) <= client.time.now_ms())
@@ -316,6 +364,7 @@ async fn report(mut client: Client<'_>, member: usize, shared: &Shared) -> Resul
             queue.extend(shared.replay.borrow().member_totals(queued, member));
             queued += 1;
         }
+
         let what = format!("{next}-{queued}");
         if client.attempt(&what, SET, &json!(queue)).await?.is_some() {
             queue.clear();
@@ -333,39 +382,40 @@ fn bid_label(member: usize) -> String {
     format!("bid {}", member + 1)
 }
 
-/// Bids during the quarter-hour before each gate, and then gives up. The gate of the study's auction is the
-/// epoch's start.
+/// Bids during the quarter-hour before each gate, and then gives up.
 async fn bid(
     mut client: Client<'_>,
     member: usize,
     scenario: &Scenario,
     shared: &Shared,
 ) -> Result<(), String> {
+    if scenario.has_agent(member) {
+        return Ok(());
+    }
+
     for epoch in client.clock.epochs() {
         if !shared.replay.borrow().has_order(epoch, member) {
             continue;
         }
-        let (gate_ms, action, body) = match &scenario.market {
-            None => (
-                client.clock.start_ms(epoch),
-                SET,
-                order_book_entry(epoch, &bid_label(member)),
-            ),
-            Some(market) if market.has_program[member] => break,
-            Some(market) => {
-                let body = json!({
-                    "marketId": market::ID, "assetId": scenario.replay.member_asset(member), "epoch": epoch,
-                    "revision": 1, "orders": scenario.replay.orders(epoch, member),
-                });
-                (market.gate_ms(client.clock, epoch), ORDER, body)
-            }
+        let (action, body) = if scenario.market.is_some() {
+            let body = json!({
+                "marketId": market::ID, "assetId": scenario.replay.member_asset(member), "epoch": epoch,
+                "revision": 1, "orders": scenario.replay.orders(epoch, member),
+            });
+            (ORDER, body)
+        } else {
+            (SET, order_book_entry(epoch, &bid_label(member)))
         };
+
+        let gate_ms = scenario.gate_ms(epoch);
         client
             .sleep_until_soon_after(gate_ms - client.clock.quarter_ms)
             .await;
-        while client.time.now_ms() < gate_ms
-            && client.attempt(&epoch.to_string(), action, &body).await?.is_none()
-        {}
+        while client.time.now_ms() < gate_ms {
+            if client.attempt(&epoch.to_string(), action, &body).await?.is_some() {
+                break;
+            }
+        }
     }
     Ok(())
 }
@@ -378,43 +428,48 @@ async fn operate(mut pool: Vec<Client<'_>>, scenario: &Scenario, shared: &Shared
     if !has_auction {
         shared.cleared_until.send_replace(clock.epochs().end);
     }
+
     // The deliveries depend on what agents do with their batteries.
-    let mut members = scenario
-        .market
-        .iter()
-        .flat_map(|market| &market.has_program)
-        .enumerate();
+    let mut members = 0..scenario.nodes.len();
     let has_decisions =
-        members.any(|(member, has_program)| *has_program && scenario.replay.battery_count(member) > 0);
+        members.any(|member| scenario.has_agent(member) && scenario.replay.battery_count(member) > 0);
     let delay_ms = if has_decisions { 2 * clock.decision_ms() } else { 0 };
+
     for epoch in clock.epochs() {
         pool[0].sleep_until(clock.start_ms(epoch) + delay_ms).await;
         if has_auction {
             close_gate(&mut pool[0], epoch, shared).await?;
             shared.cleared_until.send_replace(epoch + 1);
         }
+
         let deliveries = shared.replay.borrow().firm_deliveries(epoch);
-        // The other connections start with the node that has just worked.
-        let deliveries = &deliveries;
-        let nodes = pool[0].nodes.clone();
-        let deliver = pool.iter_mut().enumerate().map(|(first, client)| {
-            client.nodes.clone_from(&nodes);
-            async move {
-                for (n, contract) in deliveries.iter().enumerate().skip(first).step_by(CONNECTIONS) {
-                    client
-                        .send(&format!("{epoch}-{n}"), "contract.add", contract)
-                        .await?;
-                }
-                Ok::<_, String>(())
-            }
-        });
-        try_join_all(deliver).await?;
+        add_deliveries(&mut pool, epoch, &deliveries).await?;
+
         // The totals are sent last, so that an epoch that is already sealed is sealed again with the
         // deliveries.
-        let totals = json!(shared.replay.borrow().totals(epoch).1);
-        pool[0].send(&epoch.to_string(), SET, &totals).await?;
+        let (_, totals) = shared.replay.borrow().totals(epoch);
+        pool[0].send(&epoch.to_string(), SET, &json!(totals)).await?;
     }
     Ok(())
+}
+
+/// Adds an epoch's firm deliveries over all connections at once.
+async fn add_deliveries(pool: &mut [Client<'_>], epoch: u64, deliveries: &[Value]) -> Result<(), String> {
+    // The other connections start with the node that has just worked.
+    let nodes = pool[0].nodes.clone();
+    for client in pool.iter_mut() {
+        client.nodes.clone_from(&nodes);
+    }
+
+    let shares = pool.iter_mut().enumerate().map(|(first, client)| async move {
+        for (n, contract) in deliveries.iter().enumerate().skip(first).step_by(CONNECTIONS) {
+            client
+                .send(&format!("{epoch}-{n}"), "contract.add", contract)
+                .await?;
+        }
+        Ok(())
+    });
+    try_join_all(shares).await.map(drop)
 }
 
 /// Writes the gate closure into the order book's journal, and excludes the bids that aren't recorded before
@@ -425,6 +480,7 @@ async fn close_gate(operator: &mut Client<'_>, epoch: u64, shared: &Shared) -> R
     let journal = operator
         .send(&what, READ, &json!({"assetId": ORDER_BOOK, "epoch": epoch}))
         .await?;
+
     let statements = journal["statements"].as_array().into_iter().flatten();
     let labels: Vec<&str> = statements
         .filter_map(|statement| statement["label"].as_str())
@@ -432,6 +488,7 @@ async fn close_gate(operator: &mut Client<'_>, epoch: u64, shared: &Shared) -> R
     let gate = labels.iter().position(|label| *label == GATE);
     let gate = gate.ok_or_else(|| format!("the order book of epoch {epoch} lacks its acknowledged gate"))?;
     let in_time: BTreeSet<&str> = labels[..gate].iter().copied().collect();
+
     let mut replay = shared.replay.borrow_mut();
     let missed: Vec<usize> = (0..replay.community().member.len())
         .filter(|member| replay.has_order(epoch, *member) && !in_time.contains(&*bid_label(*member)))

@@ -49,9 +49,13 @@ impl Cluster {
         let mut faulty = self.faulty.borrow_mut();
         faulty.extend(world.damaged_nodes());
         faulty.extend(timeline::wrong_nodes());
-        let given_up = faulty.iter().filter(|_| now >= world.quiet_from_ms());
-        for node in self.roster.lock().left.iter().chain(given_up) {
-            self.abandoned.borrow_mut().entry(*node).or_insert(now);
+
+        let mut unused = self.roster.lock().left.clone();
+        if now >= world.quiet_from_ms() {
+            unused.extend(faulty.iter());
+        }
+        for node in unused {
+            self.abandoned.borrow_mut().entry(node).or_insert(now);
         }
     }
 
@@ -70,7 +74,8 @@ impl Cluster {
     pub(super) fn replacement(&self, node: u64) -> Option<(u64, u64)> {
         let since_ms = *self.abandoned.borrow().get(&node)?;
         let healthy = self.healthy();
-        Some((*healthy.range(node..).next().or(healthy.first())?, since_ms))
+        let next = healthy.range(node..).next().or(healthy.first())?;
+        Some((*next, since_ms))
     }
 
     /// Carries out the case's admin commands, if it has any.
@@ -79,6 +84,7 @@ impl Cluster {
         if orders.is_empty() {
             return;
         }
+
         let options = Options {
             seed: case.seed,
             cluster: id,

@@ -4,17 +4,20 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use serde_json::json;
+use serde_json::{Value, json};
 use server::outln;
 
+use super::costs::Costs;
 use super::read::{Overrides, load_with};
 use super::settings::Settings;
-use super::{page, run, sentences, tables};
+use super::{Scenario, page, run, sentences, tables};
 use crate::harness::run::OutputArgs;
+use crate::outcome::run_report::RunReport;
 use crate::report::assessment::Assessment;
 use crate::report::overwrite;
 use crate::report::text;
 use crate::report::text::findings::{self, Detail};
+use crate::scenario::examples;
 use crate::support::output::{can_write, write_error};
 
 /// The options of a scenario with a community.
@@ -56,13 +59,16 @@ pub(crate) fn prepare(folder: &Path, names: &[&str], inputs: &[PathBuf]) -> io::
         .try_for_each(|name| can_write(Some(&folder.join(name))).map_err(remedy))
 }
 
-pub(crate) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
+fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     std::fs::write(path, content).map_err(|e| write_error(path, &e))
 }
 
-/// Removes a file if it exists.
-pub(crate) fn remove(path: &Path) -> io::Result<()> {
-    if path.exists() {
+/// Writes a file of results. Without content, removes that of an earlier run, so that it can't pass for this
+/// one's.
+pub(crate) fn replace_result(path: &Path, content: &[u8]) -> io::Result<()> {
+    if !content.is_empty() {
+        write(path, content)
+    } else if path.exists() {
         std::fs::remove_file(path).map_err(|e| write_error(path, &e))
     } else {
         Ok(())
@@ -86,72 +92,56 @@ pub(crate) fn execute_with(
     let scenario = load_with(file, options.overrides, settings).map_err(io::Error::other)?;
     let case = &scenario.case;
     let json = output.args.json;
-    let folder = (options.out.clone()).or_else(|| (!json).then(|| sibling_folder(file, "results")));
-    let html = (output.html.map(Path::to_owned)).or_else(|| Some(folder.as_ref()?.join("report.html")));
-    let names = tables::FILES.map(|(name, _)| name);
-    folder
-        .iter()
-        .try_for_each(|folder| prepare(folder, &names, &scenario.inputs))?;
+
+    let mut folder = options.out.clone();
+    if folder.is_none() && !json {
+        folder = Some(sibling_folder(file, "results"));
+    }
+    let html = match output.html {
+        Some(path) => Some(path.to_owned()),
+        None => folder.as_ref().map(|folder| folder.join("report.html")),
+    };
+
+    // A run can take minutes, so find out first whether its results can be written.
+    if let Some(folder) = &folder {
+        prepare(folder, &tables::FILES.map(|(name, _)| name), &scenario.inputs)?;
+    }
     let mut outputs = Vec::from_iter(html.clone());
     outputs.extend(output.args.log.clone());
     outputs.extend(settings.fault_free_cache.clone());
     overwrite::check(&scenario.inputs, outputs)?;
     can_write(html.as_deref())?;
+
     if !json {
         outln!("{}\n{}\n", case.title, sentences::setting(&scenario));
         scenario.print_warnings();
     }
     let (run, costs) = run::run(&scenario, output.args, settings.fault_free_cache.as_deref())?;
-    let report = &run.report;
+
     if let Some(path) = &html {
         write(path, page::page(&scenario, &run, costs.as_ref()))?;
     }
     if let Some(folder) = &folder {
         for (name, table) in tables::FILES {
-            let path = folder.join(name);
             let content = costs.as_ref().map(table).transpose()?;
-            match content.filter(|content| !content.is_empty()) {
-                Some(content) => write(&path, content)?,
-                // Remove the tables of an earlier run, which would not match this page.
-                None => remove(&path)?,
-            }
+            replace_result(&folder.join(name), &content.unwrap_or_default())?;
         }
     }
+
     let assessment = Assessment::new(case, &run);
     let ok = assessment.ok;
     if json {
-        let mut object = if output.is_replay {
-            json!(run)
-        } else {
-            json!({"file": name.display().to_string(), "title": case.title, "report": run})
-        };
-        object["unmet"] = json!(case.unmet(report));
-        object["inconclusive"] = json!(case.inconclusive(report));
-        object["costs"] = json!(costs);
-        let mut warnings = scenario.warnings.clone();
-        warnings.extend(crate::scenario::examples::warning_of_copy(name));
-        object["warnings"] = json!(warnings);
-        object["summary"] = json!(costs.as_ref().map(sentences::summary));
-        object["caveats"] = json!(costs.as_ref().map(sentences::caveats));
+        let object = to_json(name, &scenario, &run, costs.as_ref(), output);
         outln!("{}", assessment.added_to(object));
         return Ok(ok);
     }
+
     if output.is_replay || !ok {
-        outln!("\n{}", text::course(case, report).trim_end());
+        outln!("\n{}", text::course(case, &run.report).trim_end());
     }
     outln!("\n{}", findings::sections(&assessment, detail).trim_end());
     if let Some(costs) = &costs {
-        outln!(
-            "\n{}\n{}",
-            tables::text(&tables::columns(costs)),
-            sentences::summary(costs).join("\n")
-        );
-        if let Some(totals) = &costs.market {
-            outln!(
-                "{}",
-                tables::text(&tables::market_columns(totals, &costs.currency)).trim_end()
-            );
-        }
+        print_costs(costs);
     }
     if let Some((folder, html)) = folder.zip(html) {
         let tables = costs.map(|_| format!("{} has the tables. ", folder.display()));
@@ -159,4 +149,38 @@ pub(crate) fn execute_with(
     }
     outln!("{}", assessment.summary());
     Ok(ok)
+}
+
+fn to_json(
+    name: &Path,
+    scenario: &Scenario,
+    run: &RunReport,
+    costs: Option<&Costs>,
+    output: &Output,
+) -> Value {
+    let case = &scenario.case;
+    let mut warnings = scenario.warnings.clone();
+    warnings.extend(examples::warning_of_copy(name));
+
+    let mut object = if output.is_replay {
+        json!(run)
+    } else {
+        json!({"file": name.display().to_string(), "title": case.title, "report": run})
+    };
+    object["unmet"] = json!(case.unmet(&run.report));
+    object["inconclusive"] = json!(case.inconclusive(&run.report));
+    object["costs"] = json!(costs);
+    object["warnings"] = json!(warnings);
+    object["summary"] = json!(costs.map(sentences::summary));
+    object["caveats"] = json!(costs.map(sentences::caveats));
+    object
+}
+
+fn print_costs(costs: &Costs) {
+    let members = tables::text(&tables::columns(costs));
+    outln!("\n{members}\n{}", sentences::summary(costs).join("\n"));
+    if let Some(totals) = &costs.market {
+        let market = tables::text(&tables::market_columns(totals, &costs.currency));
+        outln!("{}", market.trim_end());
+    }
 }

@@ -79,28 +79,43 @@ impl Scenario {
 
     /// Returns the same scenario without faults, or `None` if it has none.
     fn without_faults(&self) -> Option<Scenario> {
-        let case = &self.case;
-        (case.rough || !case.steps.is_empty() || !case.corrupt.is_empty()).then(|| {
-            let mut scenario = self.clone();
-            scenario.case.rough = false;
-            scenario.case.steps.clear();
-            scenario.case.corrupt.clear();
-            scenario
-        })
+        if !self.is_disturbed_throughout() && self.case.steps.is_empty() {
+            return None;
+        }
+
+        let mut scenario = self.clone();
+        scenario.case.rough = false;
+        scenario.case.steps.clear();
+        scenario.case.corrupt.clear();
+        Some(scenario)
+    }
+
+    fn is_disturbed_throughout(&self) -> bool {
+        self.case.rough || !self.case.corrupt.is_empty()
     }
 
     /// Returns the virtual time until which a run is undisturbed.
     fn first_fault_ms(&self) -> u64 {
-        if self.case.rough || !self.case.corrupt.is_empty() {
-            0
-        } else {
-            self.case
-                .steps
-                .iter()
-                .map(|(at_ms, _)| *at_ms)
-                .min()
-                .unwrap_or(u64::MAX)
+        if self.is_disturbed_throughout() {
+            return 0;
         }
+        let starts_ms = self.case.steps.iter().map(|(at_ms, _)| *at_ms);
+        starts_ms.min().unwrap_or(u64::MAX)
+    }
+
+    /// Returns the virtual time of an epoch's gate. That of the study's auction is the epoch's start.
+    fn gate_ms(&self, epoch: u64) -> u64 {
+        match &self.market {
+            Some(market) => market.gate_ms(&self.clock, epoch),
+            None => self.clock.start_ms(epoch),
+        }
+    }
+
+    /// Whether a program places a member's orders.
+    fn has_agent(&self, member: usize) -> bool {
+        self.market
+            .as_ref()
+            .is_some_and(|market| market.has_program[member])
     }
 
     pub(crate) fn into_case(self) -> RunSpec {

@@ -12,6 +12,7 @@ fn choose(patterns: &[String], scenario: &Scenario) -> Result<BTreeSet<usize>, S
     if patterns.is_empty() {
         return Err("`member` is empty; expected names, or \"*\" for all members".to_owned());
     }
+
     let community = scenario.replay.community();
     let mut chosen = BTreeSet::new();
     for pattern in patterns {
@@ -23,6 +24,23 @@ fn choose(patterns: &[String], scenario: &Scenario) -> Result<BTreeSet<usize>, S
             ));
         }
         chosen.extend(matching);
+    }
+    Ok(chosen)
+}
+
+/// Records that a program places the orders of the matching members, and returns them.
+fn assign(patterns: &[String], scenario: &mut Scenario) -> Result<BTreeSet<usize>, String> {
+    let chosen = choose(patterns, scenario)?;
+    let Some(market) = &mut scenario.market else {
+        return Err("`member` needs `market = \"cluster\"` in [community]".to_owned());
+    };
+
+    for &member in &chosen {
+        if market.has_program[member] {
+            let name = &scenario.replay.community().member[member].name;
+            return Err(format!("two programs place the orders of {name:?}; remove one"));
+        }
+        market.has_program[member] = true;
     }
     Ok(chosen)
 }
@@ -40,16 +58,9 @@ pub(super) fn add(
     if scenario.market.is_some() {
         variables.push(("GRIDSEAL_MARKET", market::ID.to_owned()));
     }
+
     if let Some(patterns) = table.members() {
-        let chosen = choose(patterns, scenario)?;
-        let Some(market) = &mut scenario.market else {
-            return Err("`member` needs `market = \"cluster\"` in [community]".to_owned());
-        };
-        for member in chosen {
-            if std::mem::replace(&mut market.has_program[member], true) {
-                let name = &scenario.replay.community().member[member].name;
-                return Err(format!("two programs place the orders of {name:?}; remove one"));
-            }
+        for member in assign(patterns, scenario)? {
             members.push((member, table.site.unwrap_or(scenario.nodes[member])));
         }
         if let [(member, _)] = members[..] {
@@ -58,6 +69,7 @@ pub(super) fn add(
         let nodes = Vec::from_iter(members.iter().map(|(_, node)| node.to_string()));
         variables.push(("GRIDSEAL_MEMBER_NODES", nodes.join(" ")));
     }
+
     let role = CommunityRole { members, variables };
     let program = table.read_with(file, &scenario.case.programs, is_node, TIMEOUT_MS, Some(role))?;
     scenario.case.programs.push(program);

@@ -10,10 +10,12 @@ use super::Scenario;
 use super::clients::Shared;
 use super::costs::{Costs, SealedEpoch};
 use super::fault_free_cache::FaultFreeCache;
+use super::market::comparison::Both;
 use super::simulation::simulate;
 use crate::clients::history_file;
 use crate::faults::timeline::{Event, EventKind};
 use crate::harness::run::OutputArgs;
+use crate::outcome::Report;
 use crate::outcome::run_report::RunReport;
 use crate::support::trace::Origin;
 
@@ -24,88 +26,124 @@ pub(super) fn run(
     output: &OutputArgs,
     cache: Option<&Path>,
 ) -> io::Result<(RunReport, Option<Costs>)> {
-    let cache = cache.filter(|_| scenario.market.is_some());
-    let calm = scenario.market.as_ref().and_then(|_| scenario.without_faults());
+    // Without the cluster's market, the study itself gives the fault-free bills.
+    let (baseline, cache) = match scenario.market {
+        Some(_) => (scenario.without_faults(), cache),
+        None => (None, None),
+    };
     // A scenario without faults is itself the fault-free run.
-    let own_cache = cache
-        .filter(|_| calm.is_none())
-        .map(FaultFreeCache::lock)
-        .transpose()?;
+    let own_cache = match baseline {
+        Some(_) => None,
+        None => cache.map(FaultFreeCache::lock).transpose()?,
+    };
+
     let shared = Rc::new(Shared::new(scenario));
-    let mut epochs = None;
-    let mut run = output.record(scenario.case.seed, || simulate(scenario, &shared, &mut epochs))?;
+    let (mut run, epochs) = simulate(scenario, &shared, output)?;
     let Some(epochs) = epochs else {
         return Ok((run, None));
     };
-    if let Some(cache) = own_cache.filter(|_| run.report.ok) {
+    if let Some(cache) = own_cache
+        && run.report.ok
+    {
         cache.store(&epochs)?;
     }
+
     let mut fault_free = None;
-    if let Some(calm) = calm {
-        fault_free = run_fault_free(&calm, output, cache, &mut run)?;
+    if let Some(baseline) = baseline {
+        fault_free = run_fault_free(&baseline, output, cache, &mut run)?;
         if fault_free.is_none() {
             return Ok((run, None));
         }
     }
+
     let report = &mut run.report;
-    let costs = Costs::new(
-        scenario,
-        &shared,
-        &epochs,
-        fault_free.as_ref().unwrap_or(&epochs),
-        &report.timeline,
-    );
+    let both = Both {
+        fault_free: fault_free.as_deref().unwrap_or(&epochs),
+        with_faults: &epochs,
+    };
+    let costs = check_books(scenario, &shared, both, report);
+    add_events(scenario, &epochs, costs.as_ref(), report);
+    Ok((run, costs))
+}
+
+/// Adds the verdict of the `books` checker to the report, and returns the costs if it passed.
+fn check_books(
+    scenario: &Scenario,
+    shared: &Shared,
+    epochs: Both<&[SealedEpoch]>,
+    report: &mut Report,
+) -> Option<Costs> {
+    let costs = Costs::new(scenario, shared, epochs, &report.timeline);
+    let mut has_missed_bids = false;
     match &costs {
-        Ok(costs) => costs
-            .figures()
-            .into_iter()
-            .for_each(|(what, n)| report.count(what, n)),
+        Ok(costs) => {
+            has_missed_bids = costs.members.iter().any(|member| member.missed_bids > 0);
+            for (what, n) in costs.figures() {
+                report.count(what, n);
+            }
+        }
         Err(what) => report.violations.push(Violation {
             at_ms: report.timeline.events.last().map_or(0, |event| event.at_ms),
             checker: checker::BOOKS,
             what: what.clone(),
         }),
     }
-    let has_missed_bids = |costs: &Costs| costs.members.iter().any(|member| member.missed_bids > 0);
-    let qualifier = match costs.as_ref().is_ok_and(has_missed_bids) {
-        _ if scenario.market.is_some() => " in meter values and agreements",
-        true => ", without the missed bids",
-        false => "",
+
+    let qualifier = if scenario.market.is_some() {
+        " in meter values and agreements"
+    } else if has_missed_bids {
+        ", without the missed bids"
+    } else {
+        ""
     };
     let equal = format!("quarter-hour(s) equal to the study's to the watt-hour{qualifier}");
-    report.checked(checker::BOOKS, epochs.len() as u64, equal);
-    let same_books = scenario.clock.epochs().zip(&epochs).filter(|(epoch, sealed)| {
-        sealed.clearing.cleared_ms.is_some() && sealed.clearing.has_orders_of(&scenario.replay, *epoch)
-    });
+    report.checked(checker::BOOKS, epochs.with_faults.len() as u64, equal);
+
+    let same_books = scenario
+        .clock
+        .epochs()
+        .zip(epochs.with_faults)
+        .filter(|(epoch, sealed)| {
+            sealed.clearing.cleared_ms.is_some() && sealed.clearing.has_orders_of(&scenario.replay, *epoch)
+        });
     let same = "book(s) with the study's orders, fills and payments";
     report.checked(checker::BOOKS, same_books.count() as u64, same);
+
     report.ok = report.violations.is_empty();
-    if let Ok(costs) = &costs {
-        let at_ms = report.end_ms();
-        let who = Origin::World;
-        let quantities = scenario.quantities.iter();
-        let measured = quantities
-            .filter_map(|(sentence, quantity)| quantity.measure(sentence, scenario, &epochs, costs));
-        report
-            .timeline
-            .events
-            .extend(measured.map(|what| Event { at_ms, who, what }));
+    costs.ok()
+}
+
+/// Adds the quantities that expectations name, and the seals, to the timeline.
+fn add_events(scenario: &Scenario, epochs: &[SealedEpoch], costs: Option<&Costs>, report: &mut Report) {
+    let clock = &scenario.clock;
+    let end_ms = report.end_ms();
+    let who = Origin::World;
+    let events = &mut report.timeline.events;
+
+    if let Some(costs) = costs {
+        for (sentence, quantity) in &scenario.quantities {
+            if let Some(what) = quantity.measure(sentence, scenario, epochs, costs) {
+                events.push(Event {
+                    at_ms: end_ms,
+                    who,
+                    what,
+                });
+            }
+        }
     }
-    for (epoch, sealed) in scenario.clock.epochs().zip(&epochs) {
-        let events = (0..).zip(&sealed.blocks).map(|(version, (block, at_ms))| Event {
-            at_ms: *at_ms,
-            who: Origin::World,
-            what: EventKind::Sealed {
-                asset: scenario.clock.time_of_day(scenario.clock.start_ms(epoch)),
+
+    for (epoch, sealed) in clock.epochs().zip(epochs) {
+        for (version, (&block, &at_ms)) in (0..).zip(&sealed.blocks) {
+            let what = EventKind::Sealed {
+                asset: clock.time_of_day(clock.start_ms(epoch)),
                 epoch,
                 version,
-                block: Some(*block),
-            },
-        });
-        report.timeline.events.extend(events);
+                block: Some(block),
+            };
+            events.push(Event { at_ms, who, what });
+        }
     }
-    report.timeline.events.sort_by_key(|event| event.at_ms);
-    Ok((run, costs.ok()))
+    events.sort_by_key(|event| event.at_ms);
 }
 
 /// Runs the scenario that `faulty` is compared with. If that fails, so does `faulty`.
@@ -119,13 +157,14 @@ fn run_fault_free(
     if let Some(epochs) = cache.as_ref().and_then(FaultFreeCache::load) {
         return Ok(Some(epochs));
     }
+
     if scenario.case.has_programs() {
         server::errln!("Running the scenario again without faults, for comparison");
     }
     let shared = Rc::new(Shared::new(scenario));
-    let mut epochs = None;
-    let run = || simulate(scenario, &shared, &mut epochs);
-    let own = history_file::suspended(|| OutputArgs::with_json(output.json).record(scenario.case.seed, run))?;
+    let quiet = OutputArgs::with_json(output.json);
+    let (own, epochs) = history_file::suspended(|| simulate(scenario, &shared, &quiet))?;
+
     let report = &mut faulty.report;
     report.wall_s += own.report.wall_s;
     if own.report.ok {
@@ -134,6 +173,7 @@ fn run_fault_free(
         }
         return Ok(epochs);
     }
+
     report.ok = false;
     report.end_early(&[checker::BOOKS]);
     for mut program in own.programs {

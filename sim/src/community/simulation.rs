@@ -1,7 +1,7 @@
 //! Drives a community's cluster until it has healed and certified everything, and reads the seals from its
 //! ledger.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use std::sync::Arc;
 use checkers::{Violation, checker};
 use ledger::model::seal::Seal;
 use ledger::model::statement::Kind;
-use ledger::{AssetId, Epoch, Ledger, ROOT, Timestamp};
+use ledger::{Epoch, Ledger, ROOT, Timestamp};
 use server::base::config::{Archiving, Limits, Log, Sealing, Timing};
 use server::gateway::Backend as _;
 use study::{Replay, SealFigures};
@@ -17,14 +17,15 @@ use study::{Replay, SealFigures};
 use super::Scenario;
 use super::clients::{self, REQUEST_MS, Shared};
 use super::costs::SealedEpoch;
-use super::market::clearings::Clearing;
+use super::market::clearings::{Clearing, asset_id, block_time_ms};
 use super::sites::RunningSites;
 use crate::clients::program::{self, Programs, SiteApi};
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
-use crate::faults::Fault;
-use crate::harness::cluster::{self, ClusterSetup, ClusterView};
+use crate::faults::{Fault, Plan};
+use crate::harness::cluster::{self, ClusterSetup};
 use crate::harness::observer::Observer;
+use crate::harness::run::OutputArgs;
 use crate::outcome::Report;
 use crate::outcome::run_report::RunReport;
 use crate::outcome::trade::NEVER_BILLED;
@@ -37,11 +38,342 @@ const PROGRAM_TIMEOUT_MS: u64 = 30_000;
 /// How often the run checks for new blocks and for completion.
 const POLL_MS: u64 = 20;
 
+/// Simulates a scenario. Returns its epochs too if the cluster certified them all.
+pub(super) fn simulate(
+    scenario: &Scenario,
+    shared: &Rc<Shared>,
+    output: &OutputArgs,
+) -> io::Result<(RunReport, Option<Vec<SealedEpoch>>)> {
+    let mut epochs = None;
+    let run = output.record(scenario.case.seed, || {
+        let mut simulation = Simulation::start(scenario, shared)?;
+        let mut ending = simulation.run_to_end()?;
+        let run = simulation.finish(&mut ending)?;
+        if ending.is_certified() {
+            epochs = ending.epochs;
+        }
+        Ok(run)
+    })?;
+    Ok((run, epochs))
+}
+
+/// How a simulation ended. The default is an early end, because a checker has found a violation.
+#[derive(Default)]
+struct Ending {
+    /// Present if the healthy nodes have sealed everything alike.
+    epochs: Option<Vec<SealedEpoch>>,
+    /// Whether too few nodes are sound for certificates.
+    lacks_signers: bool,
+    /// The checker that failed at the end, and why.
+    failure: Option<(&'static str, String)>,
+}
+
+impl Ending {
+    fn failed(checker: &'static str, what: String) -> Self {
+        Ending {
+            failure: Some((checker, what)),
+            ..Ending::default()
+        }
+    }
+
+    fn is_certified(&self) -> bool {
+        self.epochs.is_some() && !self.lacks_signers
+    }
+
+    /// Records which checks the run got far enough for.
+    fn add_evidence(&self, report: &mut Report) {
+        match &self.epochs {
+            Some(epochs) => {
+                let values = epochs.iter().map(|epoch| epoch.booked.len() as u64).sum();
+                report.checked(
+                    checker::DURABILITY,
+                    values,
+                    "acknowledged value(s) found in the ledger",
+                );
+            }
+            None => report.end_early(&[checker::AGREEMENT, checker::DURABILITY]),
+        }
+
+        match &self.epochs {
+            Some(epochs) if self.is_certified() => {
+                report.checked(
+                    checker::LIVENESS,
+                    epochs.len() as u64,
+                    "quarter-hour(s) sealed and certified",
+                );
+            }
+            _ => report.end_early(&[checker::BOOKS, checker::LIVENESS]),
+        }
+        if self.lacks_signers {
+            report.count(NEVER_BILLED, 1);
+        }
+    }
+}
+
+/// A running scenario. The fields are dropped in this order, so the programs are killed before the nodes stop.
+struct Simulation<'a> {
+    programs: Programs,
+    sites: Option<Rc<RunningSites>>,
+    world: World,
+    observer: Observer,
+    view: cluster::Shared,
+    scenario: &'a Scenario,
+    shared: &'a Shared,
+    /// The virtual time by which everything must be certified.
+    deadline_ms: u64,
+    programs_from_ms: u64,
+    /// By log index: when a node first had that block or a later one.
+    created_ms: BTreeMap<u64, u64>,
+}
+
+impl<'a> Simulation<'a> {
+    fn start(scenario: &'a Scenario, shared: &'a Rc<Shared>) -> io::Result<Self> {
+        let case = &scenario.case;
+        let view = cluster::Shared::default();
+        let origin_ms = scenario.clock.origin_ms().unwrap_or(0);
+        let setup = configure(scenario, origin_ms, Arc::clone(&view))?;
+        let plan = case.plan();
+
+        let mut observer = Observer::of_case(case, &view, &shared.cluster.roster);
+        for (node, _) in case.corrupt.iter().filter(|(_, how)| !how.is_of_ledger()) {
+            observer.watch.distrust_signer(*node);
+        }
+        observer.origin_ms = origin_ms;
+
+        let world = create_world(scenario, shared, &setup, &view, plan)?;
+        for host in world.nodes() {
+            // This also removes the clock skew that `rough` adds, which would be many minutes on the
+            // community's clock.
+            host.clock()
+                .jump(origin_ms.cast_signed() - host.clock().now_ms().cast_signed());
+        }
+
+        let due_ms = last_seal_due_ms(scenario);
+        let sites = RunningSites::start(scenario, shared).map_err(io::Error::other)?;
+        let for_programs = program::Cluster {
+            seed: case.seed,
+            genesis: setup.genesis.clone(),
+            origin_ms,
+            end_ms: due_ms + PROGRAM_TIMEOUT_MS,
+            history: Arc::clone(&shared.cluster.history),
+            services: Arc::clone(&shared.cluster.services),
+            gateways: cluster::sound_gateways(case, &view),
+            sites: sites.clone().map(|sites| sites as Rc<dyn SiteApi>),
+        };
+
+        Ok(Simulation {
+            programs: Programs::new(case.programs.iter(), for_programs),
+            sites,
+            world,
+            observer,
+            view,
+            scenario,
+            shared,
+            deadline_ms: due_ms + CERTIFY_TIMEOUT_MS,
+            programs_from_ms: programs_from_ms(scenario),
+            created_ms: BTreeMap::new(),
+        })
+    }
+
+    fn run_to_end(&mut self) -> io::Result<Ending> {
+        while !self.observer.watch.is_broken() {
+            self.world.step()?;
+            let now_ms = self.world.now_ms();
+
+            if let Some(sites) = &self.sites {
+                sites.advance(now_ms);
+            }
+            if self.shared.is_set_up.get() && now_ms >= self.programs_from_ms {
+                let failures = self.programs.step(&self.world, || true)?;
+                self.view.lock().violations.extend(failures);
+            }
+            self.observer.look(&self.world);
+
+            if now_ms.is_multiple_of(POLL_MS)
+                && let Some(ending) = self.poll(now_ms)
+            {
+                return Ok(ending);
+            }
+        }
+        Ok(Ending::default())
+    }
+
+    /// Notes the cluster's changes and new blocks. Returns `None` if the run goes on.
+    fn poll(&mut self, now_ms: u64) -> Option<Ending> {
+        if !self.view.lock().violations.is_empty() {
+            return Some(Ending::default());
+        }
+
+        self.shared.cluster.update(&self.world);
+        if let Some(index) = self.newest_block() {
+            self.created_ms.entry(index).or_insert(now_ms);
+        }
+
+        if let Some(why) = self.world.clients_failed() {
+            return Some(Ending::failed(checker::ANSWERS, why));
+        }
+        if now_ms > self.deadline_ms {
+            return Some(self.end_at_deadline());
+        }
+        if !self.programs.have_ended() {
+            return None;
+        }
+        self.end_if_settled(true)
+    }
+
+    /// Returns the log index of the newest block that any node has.
+    fn newest_block(&self) -> Option<u64> {
+        let view = self.view.lock();
+        let gateways = self
+            .world
+            .nodes()
+            .iter()
+            .filter_map(|host| view.gateway(host.id()));
+        let heads = gateways.filter_map(|gateway| Some(gateway.ledger().read().head()?.header.index));
+        heads.max()
+    }
+
+    fn end_at_deadline(&self) -> Ending {
+        if self.observer.has_sound_quorum() {
+            let what = format!(
+                "not everything was sealed and certified {CERTIFY_TIMEOUT_MS} ms after the last grace period"
+            );
+            return Ending::failed(checker::LIVENESS, what);
+        }
+
+        // So few sound nodes owe no certificate, but they must still have every acknowledged value.
+        Ending {
+            lacks_signers: true,
+            ..self.end_if_settled(false).unwrap_or_default()
+        }
+    }
+
+    /// Reads the epochs once the clients are done, and every healthy node is running, has sealed everything,
+    /// and has the same newest block, with its certificate if it needs one.
+    fn end_if_settled(&self, needs_certificate: bool) -> Option<Ending> {
+        if !self.shared.is_done.get() {
+            return None;
+        }
+
+        let view = self.view.lock();
+        let healthy = self.shared.cluster.healthy();
+        let mut positions = Vec::new();
+        for host in self
+            .world
+            .nodes()
+            .iter()
+            .filter(|host| healthy.contains(&host.id()))
+        {
+            let ledger = view.gateway(host.id())?.ledger().read();
+            let head = ledger.head()?.header.index;
+            let lacks_certificate = needs_certificate && ledger.certified() != Some(head);
+            if !host.is_running() || lacks_certificate || !has_sealed_all(&ledger, self.scenario) {
+                return None;
+            }
+            positions.push((head, ledger.applied()));
+        }
+        positions.dedup();
+        if positions.len() != 1 {
+            return None;
+        }
+
+        let ledger = view.gateway(*healthy.first()?)?.ledger().read();
+        let replay = self.shared.replay.borrow();
+        let assets = replay.sealed_assets();
+        let epochs = replay
+            .epochs()
+            .map(|epoch| read_epoch(&ledger, &replay, &assets, epoch, &self.created_ms));
+        Some(match epochs.collect() {
+            Ok(epochs) => Ending {
+                epochs: Some(epochs),
+                ..Ending::default()
+            },
+            Err(what) => Ending::failed(checker::DURABILITY, what),
+        })
+    }
+
+    /// Ends the programs, and collects what the checkers have found.
+    fn finish(mut self, ending: &mut Ending) -> io::Result<RunReport> {
+        let scenario = self.scenario;
+        let cluster = &self.shared.cluster;
+        let mut run = self.wind_down(ending)?;
+        let report = &mut run.report;
+        let at_ms = self.world.now_ms();
+        let history = cluster.history.lock();
+
+        let violations;
+        let mut evidence;
+        if scenario.market.is_some() || scenario.case.has_programs() {
+            // Orders and the programs' writes are checked against a replay of the log.
+            trace::enter(at_ms, Origin::World);
+            self.observer.watch.set_services(cluster.services.lock().clone());
+            let (conclusion, examined) =
+                self.observer
+                    .conclude_with_evidence(at_ms, &history, ending.is_certified());
+            violations = conclusion.violations;
+            report.reached = conclusion.reached;
+            evidence = examined;
+        } else {
+            violations = [self.observer.watch.violations(), &checkers::check(&history)].concat();
+            report.reached = self.observer.watch.reached();
+            evidence = self.observer.evidence();
+        }
+
+        for node in &cluster.roster.lock().left {
+            evidence.leave_out(
+                *node,
+                "it is not a member at the end",
+                &[checker::AGREEMENT, checker::LIVENESS],
+            );
+        }
+        report.add_evidence(evidence);
+        ending.add_evidence(report);
+
+        report.violations = std::mem::take(&mut self.view.lock().violations);
+        report.violations.extend(violations);
+        if let Some((checker, what)) = ending.failure.take() {
+            report.violations.push(Violation { at_ms, checker, what });
+        }
+
+        report.count("rules", self.view.lock().rules());
+        for (what, n) in &history.counts {
+            report.count(what, *n);
+        }
+        Ok(run)
+    }
+
+    /// Takes the last steps, and returns a report that has no verdicts yet.
+    fn wind_down(&mut self, ending: &mut Ending) -> io::Result<RunReport> {
+        if ending.is_certified()
+            && let (Some(sites), Some(epochs)) = (&self.sites, &mut ending.epochs)
+        {
+            sites.record(epochs);
+        }
+
+        // Run a little longer, so that the nodes record their last certificates in the timeline.
+        for _ in 0..=cluster::IDLE_SAMPLE_INTERVAL_MS {
+            self.world.step()?;
+        }
+        self.world.miss_armed();
+
+        let mut run = RunReport::from(Report::new(self.scenario.case.seed, &self.world));
+        run.add_programs(self.programs.finish(self.world.now_ms()));
+        run.deliveries = std::mem::take(&mut self.observer.deliveries);
+        for ppa in &mut run.deliveries.ppas {
+            for id in [&mut ppa.id, &mut ppa.seller, &mut ppa.buyer] {
+                *id = self.scenario.replay.name_of(id);
+            }
+        }
+        Ok(run)
+    }
+}
+
 /// Configures a cluster with the product's defaults, except for compressed time and an archive that stays
 /// empty.
 fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::Result<ClusterSetup> {
     let mut setup =
         ClusterSetup::of(&scenario.case, &scenario.case.joiners(), view).map_err(io::Error::other)?;
+
     let cluster = &mut setup.cluster;
     cluster.epoch_ms = scenario.clock.quarter_ms;
     cluster.limits = Limits::default();
@@ -66,6 +398,7 @@ fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::
         most_statements: unlimited,
         ..Archiving::default()
     };
+
     setup.genesis = setup
         .genesis
         .clone()
@@ -75,30 +408,23 @@ fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::
     Ok(setup)
 }
 
-pub(super) fn simulate(
+/// Starts the nodes and the community's clients.
+fn create_world(
     scenario: &Scenario,
     shared: &Rc<Shared>,
-    epochs: &mut Option<Vec<SealedEpoch>>,
-) -> io::Result<RunReport> {
-    let case = &scenario.case;
-    let clock = &scenario.clock;
-    let view = cluster::Shared::default();
-    let origin_ms = clock.origin_ms().unwrap_or(0);
-    let setup = configure(scenario, origin_ms, Arc::clone(&view))?;
-    let plan = case.plan();
-    let mut observer = Observer::of_case(case, &view, &shared.cluster.roster);
-    for (node, _) in case.corrupt.iter().filter(|(_, how)| !how.is_of_ledger()) {
-        observer.watch.distrust_signer(*node);
-    }
-    observer.origin_ms = origin_ms;
-    let leader_view = Arc::clone(&view);
+    setup: &ClusterSetup,
+    view: &cluster::Shared,
+    plan: Plan,
+) -> io::Result<World> {
     let client_state = (Rc::new(scenario.clone()), Rc::clone(shared));
-    let change_view = Arc::clone(&view);
+    let leader_view = Arc::clone(view);
+    let change_view = Arc::clone(view);
     let key_setup = setup.clone();
     let cluster_id = setup.id();
-    let mut world = World::new(Setup {
-        seed: case.seed,
-        nodes: case.nodes,
+
+    World::new(Setup {
+        seed: scenario.case.seed,
+        nodes: scenario.case.nodes,
         node: setup.program(),
         clients: Some(Rc::new(move |machine: Machine| {
             let (scenario, shared) = client_state.clone();
@@ -107,219 +433,40 @@ pub(super) fn simulate(
         leader: Rc::new(move || leader_view.lock().leader()),
         leader_of_change: Rc::new(move || change_view.lock().leader_of_change()),
         new_key: Rc::new(move |node| key_setup.renew_key(node)),
-        rough: case.rough,
+        rough: scenario.case.rough,
         plan,
-    })?;
-    for host in world.nodes() {
-        // This also removes the clock skew that `rough` adds, which would be many minutes on the community's
-        // clock.
-        host.clock()
-            .jump(origin_ms.cast_signed() - host.clock().now_ms().cast_signed());
-    }
-    let jumps = case.steps.iter().map(|(_, fault)| match fault.effect() {
+    })
+}
+
+/// Returns the end of the last grace period, which every jump of a clock may postpone.
+fn last_seal_due_ms(scenario: &Scenario) -> u64 {
+    let clock = &scenario.clock;
+    let jumps_ms = scenario.case.steps.iter().map(|(_, fault)| match fault.effect() {
         Fault::Clock(_, ms) => ms.unsigned_abs(),
         _ => 0,
     });
-    let due_ms = clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps.sum::<u64>();
-    let limit_ms = due_ms + CERTIFY_TIMEOUT_MS;
-    let sites = RunningSites::start(scenario, shared).map_err(io::Error::other)?;
-    let for_programs = program::Cluster {
-        seed: case.seed,
-        genesis: setup.genesis.clone(),
-        origin_ms,
-        end_ms: due_ms + PROGRAM_TIMEOUT_MS,
-        history: Arc::clone(&shared.cluster.history),
-        services: Arc::clone(&shared.cluster.services),
-        gateways: cluster::sound_gateways(case, &view),
-        sites: sites.clone().map(|sites| sites as Rc<dyn SiteApi>),
-    };
-    let mut programs = Programs::new(case.programs.iter(), for_programs);
-    // Programs start when the next gate is that of the first epoch.
-    let first = clock.epochs().start;
-    let first_gate_ms = scenario
-        .market
-        .as_ref()
-        .map_or(clock.start_ms(first), |market| market.gate_ms(clock, first));
-    let programs_from_ms = first_gate_ms - clock.quarter_ms + POLL_MS;
-    // By log index: when a node first had that block or a later one.
-    let mut created_ms = BTreeMap::new();
-    let mut failure = None;
-    let mut lacks_signers = false;
-    // What the sound nodes have sealed, if they are too few to certify it.
-    let mut uncertified = None;
-    while epochs.is_none() && failure.is_none() && !observer.watch.is_broken() {
-        world.step()?;
-        let now = world.now_ms();
-        if let Some(sites) = &sites {
-            sites.advance(now);
-        }
-        if shared.is_set_up.get() && now >= programs_from_ms {
-            let failures = programs.step(&world, || true)?;
-            view.lock().violations.extend(failures);
-        }
-        observer.look(&world);
-        if !now.is_multiple_of(POLL_MS) {
-            continue;
-        }
-        let view = view.lock();
-        if !view.violations.is_empty() {
-            break;
-        }
-        shared.cluster.update(&world);
-        let gateways = world.nodes().iter().filter_map(|host| view.gateway(host.id()));
-        let heads = gateways.filter_map(|gateway| Some(gateway.ledger().read().head()?.header.index));
-        if let Some(head) = heads.max() {
-            created_ms.entry(head).or_insert(now);
-        }
-        let read_if_settled = |needs_certificate| {
-            let healthy = shared.cluster.healthy();
-            if !shared.is_done.get() || !is_settled(&world, &view, &healthy, scenario, needs_certificate) {
-                return None;
-            }
-            let gateway = view.gateway(*healthy.first()?)?;
-            Some(read(
-                &gateway.ledger().read(),
-                &shared.replay.borrow(),
-                &created_ms,
-            ))
-        };
-        if let Some(why) = world.clients_failed() {
-            failure = Some((checker::ANSWERS, why));
-        } else if now > limit_ms && !observer.has_sound_quorum() {
-            lacks_signers = true;
-            match read_if_settled(false).transpose() {
-                Ok(read) => uncertified = read,
-                Err(what) => failure = Some((checker::DURABILITY, what)),
-            }
-            break;
-        } else if now > limit_ms {
-            let what = format!(
-                "not everything was sealed and certified {CERTIFY_TIMEOUT_MS} ms after the last grace period"
-            );
-            failure = Some((checker::LIVENESS, what));
-        } else if programs.have_ended()
-            && let Some(result) = read_if_settled(true)
-        {
-            match result {
-                Ok(read) => *epochs = Some(read),
-                Err(what) => failure = Some((checker::DURABILITY, what)),
-            }
-        }
-    }
-    if let (Some(sites), Some(epochs)) = (&sites, epochs.as_mut()) {
-        sites.record(epochs);
-    }
-    // Run a little longer, so that the nodes record their last certificates in the timeline.
-    for _ in 0..=cluster::IDLE_SAMPLE_INTERVAL_MS {
-        world.step()?;
-    }
-    world.miss_armed();
-    let mut run = RunReport::from(Report::new(case.seed, &world));
-    let at_ms = world.now_ms();
-    run.add_programs(programs.finish(at_ms));
-    run.deliveries = std::mem::take(&mut observer.deliveries);
-    for ppa in &mut run.deliveries.ppas {
-        for id in [&mut ppa.id, &mut ppa.seller, &mut ppa.buyer] {
-            *id = scenario.replay.name_of(id);
-        }
-    }
-    let report = &mut run.report;
-    let history = shared.cluster.history.lock();
-    let (violations, mut evidence);
-    if scenario.market.is_some() || case.has_programs() {
-        // Orders and the programs' writes are checked against a replay of the log.
-        trace::enter(at_ms, Origin::World);
-        observer
-            .watch
-            .set_services(shared.cluster.services.lock().clone());
-        let (conclusion, examined) = observer.conclude_with_evidence(at_ms, &history, epochs.is_some());
-        violations = conclusion.violations;
-        report.reached = conclusion.reached;
-        evidence = examined;
-    } else {
-        violations = [observer.watch.violations(), &checkers::check(&history)].concat();
-        report.reached = observer.watch.reached();
-        evidence = observer.evidence();
-    }
-    for node in &shared.cluster.roster.lock().left {
-        evidence.leave_out(
-            *node,
-            "it is not a member at the end",
-            &[checker::AGREEMENT, checker::LIVENESS],
-        );
-    }
-    report.add_evidence(evidence);
-    match epochs.as_ref().or(uncertified.as_ref()) {
-        Some(sealed) => {
-            let values = sealed.iter().map(|epoch| epoch.booked.len() as u64).sum();
-            report.checked(
-                checker::DURABILITY,
-                values,
-                "acknowledged value(s) found in the ledger",
-            );
-        }
-        None => report.end_early(&[checker::AGREEMENT, checker::DURABILITY]),
-    }
-    match epochs {
-        Some(epochs) => report.checked(
-            checker::LIVENESS,
-            epochs.len() as u64,
-            "quarter-hour(s) sealed and certified",
-        ),
-        None => report.end_early(&[checker::BOOKS, checker::LIVENESS]),
-    }
-    if lacks_signers {
-        report.count(NEVER_BILLED, 1);
-    }
-    report.count("rules", view.lock().rules());
-    report.violations = std::mem::take(&mut view.lock().violations);
-    report.violations.extend(violations);
-    report
-        .violations
-        .extend(failure.map(|(checker, what)| Violation { at_ms, checker, what }));
-    for (what, n) in &history.counts {
-        report.count(what, *n);
-    }
-    Ok(run)
+    clock.start_ms(clock.epochs().end + scenario.grace_epochs) + jumps_ms.sum::<u64>()
 }
 
-/// Whether every healthy node is running, has sealed everything, and has the same newest block, with its
-/// certificate if it needs one.
-fn is_settled(
-    world: &World,
-    view: &ClusterView,
-    healthy: &BTreeSet<u64>,
-    scenario: &Scenario,
-    needs_certificate: bool,
-) -> bool {
-    let hosts = world.nodes().iter().filter(|host| healthy.contains(&host.id()));
-    let certified = hosts.map(|host| {
-        let ledger = view
-            .gateway(host.id())
-            .filter(|_| host.is_running())?
-            .ledger()
-            .read();
-        let mut epochs = scenario
-            .clock
-            .epochs()
-            .rev()
-            .filter_map(|epoch| Epoch::new(epoch).ok());
-        let is_sealed = epochs.all(|epoch| ledger.open_assets(epoch).iter().all(|asset| *asset == *ROOT));
-        let head = ledger.head()?.header.index;
-        let lacks_certificate = needs_certificate && ledger.certified() != Some(head);
-        (is_sealed && !lacks_certificate).then_some((head, ledger.applied()))
-    });
-    let certified: BTreeSet<_> = certified.collect();
-    certified.len() == 1 && !certified.contains(&None)
+/// Programs start when the next gate is that of the first epoch.
+fn programs_from_ms(scenario: &Scenario) -> u64 {
+    scenario.gate_ms(scenario.clock.epochs().start) - scenario.clock.quarter_ms + POLL_MS
+}
+
+fn has_sealed_all(ledger: &Ledger, scenario: &Scenario) -> bool {
+    // The newest epoch is the most likely to be open.
+    let mut epochs = scenario
+        .clock
+        .epochs()
+        .rev()
+        .filter_map(|epoch| Epoch::new(epoch).ok());
+    epochs.all(|epoch| ledger.open_assets(epoch).iter().all(|asset| *asset == *ROOT))
 }
 
 fn figures(seal: &Seal) -> SealFigures {
-    let contracts = seal.contracts.iter();
-    let contracts = contracts.map(|served| {
-        (
-            served.contract.to_string(),
-            served.total.unwrap_or_default().get(),
-        )
+    let contracts = seal.contracts.iter().map(|served| {
+        let total_wh = served.total.unwrap_or_default().get();
+        (served.contract.to_string(), total_wh)
     });
     SealFigures {
         net: seal.energy_in.get() - seal.energy_out.get(),
@@ -329,47 +476,46 @@ fn figures(seal: &Seal) -> SealFigures {
     }
 }
 
-/// Reads every epoch's seals and clearing. Fails if an acknowledged value is missing.
-fn read(
+/// Reads an epoch's seals and clearing. Fails if an acknowledged value is missing.
+fn read_epoch(
     ledger: &Ledger,
     replay: &Replay,
+    assets: &[String],
+    number: u64,
     created_ms: &BTreeMap<u64, u64>,
-) -> Result<Vec<SealedEpoch>, String> {
-    let asset = |id: &str| AssetId::try_from(id).map_err(|_| format!("invalid asset id {id:?}"));
-    let assets = replay.sealed_assets();
-    let read_epoch = |number: u64| {
-        let epoch = Epoch::new(number).map_err(|_| format!("invalid epoch {number}"))?;
-        let mut sealed = SealedEpoch::default();
-        let mut versions = Vec::new();
-        for id in &assets {
-            versions.extend(ledger.seals(&asset(id)?, epoch).iter().map(|record| (id, record)));
+) -> Result<SealedEpoch, String> {
+    let epoch = Epoch::new(number).map_err(|_| format!("invalid epoch {number}"))?;
+    let mut sealed = SealedEpoch::default();
+
+    let mut versions = Vec::new();
+    for id in assets {
+        for record in ledger.seals(&asset_id(id)?, epoch) {
+            let at_ms = block_time_ms(created_ms, record.index).unwrap_or(0);
+            sealed.blocks.insert(record.index, at_ms);
+            versions.push((id, record));
         }
-        for (_, record) in &versions {
-            let created = created_ms.range(record.index..).map(|(_, at_ms)| *at_ms).min();
-            sealed.blocks.insert(record.index, created.unwrap_or(0));
+    }
+    for (id, record) in versions {
+        if sealed.blocks.keys().next() == Some(&record.index) {
+            sealed.first.insert(id.clone(), figures(&record.seal));
         }
-        for (id, record) in versions {
-            if sealed.blocks.keys().next() == Some(&record.index) {
-                sealed.first.insert(id.clone(), figures(&record.seal));
-            }
-            sealed.last.insert(id.clone(), figures(&record.seal));
-        }
-        for totals in replay.totals(number).0 {
-            // A member's totals are booked by one entry.
-            let meter = totals[0]["meterId"].as_str().unwrap_or_default();
-            let journal = ledger
-                .journal(&asset(meter)?, epoch)
-                .unwrap_or_default()
-                .statements;
-            let value = journal
-                .iter()
-                .find(|statement| matches!(statement.kind, Kind::Metered { .. }));
-            let lost =
-                || format!("the acknowledged value of {meter} for epoch {number} is not in the ledger");
-            sealed.booked.push(value.ok_or_else(lost)?.id.index);
-        }
-        sealed.clearing = Clearing::read(ledger, replay, epoch, &sealed.first, created_ms)?;
-        Ok(sealed)
-    };
-    replay.epochs().map(read_epoch).collect()
+        sealed.last.insert(id.clone(), figures(&record.seal));
+    }
+
+    let (totals_by_member, _) = replay.totals(number);
+    for totals in totals_by_member {
+        // A member's totals are booked by one entry, so any of them gives its index.
+        let meter = totals[0]["meterId"].as_str().unwrap_or_default();
+        let journal = ledger.journal(&asset_id(meter)?, epoch).unwrap_or_default();
+        let mut statements = journal.statements.iter();
+        let Some(value) = statements.find(|statement| matches!(statement.kind, Kind::Metered { .. })) else {
+            return Err(format!(
+                "the acknowledged value of {meter} for epoch {number} is not in the ledger"
+            ));
+        };
+        sealed.booked.push(value.id.index);
+    }
+
+    sealed.clearing = Clearing::read(ledger, replay, epoch, &sealed.first, created_ms)?;
+    Ok(sealed)
 }

@@ -79,6 +79,7 @@ impl RunningSites {
             .sites
             .borrow()
             .describe(&self.shared.replay.borrow(), members);
+
         if let Some(market) = &scenario.market {
             description["terms"] = market.terms.clone();
             description["gate_minutes"] = json!(market.gate_minutes);
@@ -95,6 +96,7 @@ impl RunningSites {
         let replay = self.shared.replay.borrow();
         let has_ended = |epoch: &u64| clock.start_ms(epoch + 1) <= now_ms;
         let ended = Vec::from_iter((from.max(clock.epochs().start)..sites.epoch()).filter(has_ended));
+
         let site = |&member: &usize| {
             let values = Vec::from_iter(ended.iter().map(|epoch| replay.net_draw(*epoch, member)));
             let mut site = json!({"values": values, "batteries": sites.batteries(member)});
@@ -114,6 +116,7 @@ impl RunningSites {
                 "the batteries take no decision for epoch {epoch} now; decide within the first minute of a simulated quarter-hour"
             ));
         }
+
         let counts = Vec::from_iter(
             members
                 .iter()
@@ -124,6 +127,7 @@ impl RunningSites {
                 "`charge` needs a list for each member, with the lengths {counts:?}"
             ));
         }
+
         self.decisions
             .borrow_mut()
             .extend(members.iter().copied().zip(charge));

@@ -102,6 +102,11 @@ impl Clock {
         virtual_ms * QUARTER_MS / self.quarter_ms
     }
 
+    /// Returns the seconds on the clock between two virtual times, or 0 if they are in the wrong order.
+    pub(crate) fn seconds_between(&self, from_ms: u64, until_ms: u64) -> u64 {
+        self.to_community(until_ms.saturating_sub(from_ms)) / 1_000
+    }
+
     fn end_minute(&self) -> u64 {
         self.minutes.last().map_or(0, |last| last + 15)
     }

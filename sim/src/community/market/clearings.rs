@@ -46,6 +46,15 @@ pub(crate) struct Clearing {
     pub(crate) positions: Vec<Position>,
 }
 
+pub(crate) fn asset_id(id: &str) -> Result<AssetId, String> {
+    AssetId::try_from(id).map_err(|_| format!("invalid asset id {id:?}"))
+}
+
+/// Returns when a node first had the block at `index`. Polling may miss a block, so a later one counts too.
+pub(crate) fn block_time_ms(created_ms: &BTreeMap<u64, u64>, index: u64) -> Option<u64> {
+    created_ms.range(index..).map(|(_, at_ms)| *at_ms).min()
+}
+
 impl Clearing {
     /// `created_ms` has, by log index, the time at which a node first had that block or a later one.
     pub(crate) fn read(
@@ -55,8 +64,7 @@ impl Clearing {
         first_seals: &Seals,
         created_ms: &BTreeMap<u64, u64>,
     ) -> Result<Self, String> {
-        let id = |id: &str| AssetId::try_from(id).map_err(|_| format!("invalid asset id {id:?}"));
-        let market = id(ID)?;
+        let market = asset_id(ID)?;
         let mut positions = vec![Position::default(); replay.community().member.len()];
         let Some(record) = ledger.clearing(&market, epoch) else {
             return Ok(Clearing {
@@ -64,12 +72,14 @@ impl Clearing {
                 ..Clearing::default()
             });
         };
+
         let clearing = &record.cleared.clearing;
         for (member, position) in positions.iter_mut().enumerate() {
-            let asset = id(&replay.member_asset(member))?;
+            let asset = asset_id(&replay.member_asset(member))?;
             let Some(found) = ledger.position(&market, &asset, epoch) else {
                 continue;
             };
+
             let fill_wh = found.fill.bought - found.fill.sold;
             let settle = |backed: Option<i64>| {
                 let imbalance = clearing.terms.imbalance(&found.fill, backed.unwrap_or(0));
@@ -82,17 +92,23 @@ impl Clearing {
                     imbalance_payment,
                 })
             };
-            let is_in_first = first_seals.contains_key(asset.as_str());
+
+            // If the first block has no seal of the asset, nothing backed its fill then.
+            let mut first_backed = None;
+            if first_seals.contains_key(asset.as_str()) {
+                first_backed = ledger.backed(&asset, epoch, Some(0));
+            }
             *position = Position {
                 revision: found.placed.revision,
                 orders: found.placed.orders.iter().map(|order| json!(order)).collect(),
-                first: settle(ledger.backed(&asset, epoch, Some(0)).filter(|_| is_in_first))?,
+                first: settle(first_backed)?,
                 last: settle(ledger.backed(&asset, epoch, None))?,
                 batteries: Vec::new(),
             };
         }
+
         Ok(Clearing {
-            cleared_ms: created_ms.range(record.index..).map(|(_, at_ms)| *at_ms).min(),
+            cleared_ms: block_time_ms(created_ms, record.index),
             price: clearing.price,
             volume: clearing.volume,
             surplus: clearing.surplus,
@@ -121,6 +137,7 @@ impl Clearing {
     pub(crate) fn check(&self, market: &Market, replay: &Replay, epoch: u64) -> Result<(), String> {
         let is_same_book = self.has_orders_of(replay, epoch);
         let in_study = replay.fills_in_study(epoch)?;
+
         for (member, (position, (energy, paid))) in self.positions.iter().zip(in_study).enumerate() {
             let name = &replay.community().member[member].name;
             if !market.has_program[member]
@@ -136,6 +153,7 @@ impl Clearing {
                     "epoch {epoch}: the program of {name} placed orders outside the member's `from` and `until`"
                 ));
             }
+
             let Fill { fill_wh, payment, .. } = position.last;
             if is_same_book && (fill_wh, payment) != (energy, paid) {
                 return Err(format!(

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use study::{BatteryStep, Bills, Replay, Seals, Sites, Welfare};
 
-use super::clearings::{Clearing, Fill};
+use super::clearings::{Clearing, Fill, Position};
 use super::{ID, Market};
 use crate::community::Scenario;
 
@@ -60,6 +60,7 @@ impl<'a> Run<'a> {
             .iter()
             .map(|clearing| clearing.fills(|position| position.last));
         let bills = replay.bills_with_fills(seals, &Vec::from_iter(fills))?;
+
         let auctions = clearings.iter().map(|clearing| {
             let imbalances = clearing
                 .positions
@@ -68,6 +69,7 @@ impl<'a> Run<'a> {
             (clearing.surplus, imbalances.collect())
         });
         let saved = replay.bills_without_market()?.owed() - bills.owed();
+
         Ok(Run {
             welfare: Welfare::new(replay, sites, saved, auctions).map_err(|error| error.to_string())?,
             cuts: sites.cuts(replay),
@@ -91,20 +93,20 @@ impl Divergence {
     fn find(scenario: &Scenario, market: &Market, runs: &Both<Run>) -> Option<Self> {
         let clock = &scenario.clock;
         let fault_ms = scenario.first_fault_ms();
-        clock.epochs().enumerate().find_map(|(quarter, epoch)| {
-            let differs = |member: usize| {
-                let Both {
-                    fault_free,
-                    with_faults,
-                } = runs.map(|run| &run.clearings[quarter].positions[member]);
-                let decided_ms = clock.start_ms(epoch) + clock.decision_ms();
-                (market.gate_ms(clock, epoch) <= fault_ms && fault_free.orders != with_faults.orders)
-                    || (decided_ms <= fault_ms && fault_free.batteries != with_faults.batteries)
-            };
-            let member =
-                (0..scenario.nodes.len()).find(|member| market.has_program[*member] && differs(*member))?;
-            Some(Divergence { quarter, member })
-        })
+
+        for (quarter, epoch) in clock.epochs().enumerate() {
+            let ordered_before_faults = market.gate_ms(clock, epoch) <= fault_ms;
+            let decided_before_faults = clock.start_ms(epoch) + clock.decision_ms() <= fault_ms;
+            for member in (0..scenario.nodes.len()).filter(|member| market.has_program[*member]) {
+                let positions = runs.map(|run| &run.clearings[quarter].positions[member]);
+                let orders_differ = positions.fault_free.orders != positions.with_faults.orders;
+                let batteries_differ = positions.fault_free.batteries != positions.with_faults.batteries;
+                if (ordered_before_faults && orders_differ) || (decided_before_faults && batteries_differ) {
+                    return Some(Divergence { quarter, member });
+                }
+            }
+        }
+        None
     }
 }
 
@@ -167,6 +169,27 @@ pub(crate) struct Participation {
     pub(crate) unanswered: bool,
 }
 
+impl Participation {
+    /// `sent` has the member's requests for this auction in the run with faults.
+    fn new(positions: Both<&Position>, sent: &[&OrderRequest], is_repeatable: bool) -> Self {
+        let position = positions.with_faults;
+        // An agent that can't read the market sends nothing, so the fault-free run shows whether it would have.
+        let has_orders = (is_repeatable && !positions.fault_free.orders.is_empty())
+            || sent.iter().any(|request| !request.placed.orders.is_empty());
+        let is_answered = sent
+            .iter()
+            .any(|request| request.placed.revision == position.revision && request.outcome == Outcome::Done);
+
+        Participation {
+            fill: positions.map(|position| position.last),
+            orders: positions.map(|position| position.orders.clone()),
+            batteries: positions.map(|position| position.batteries.clone()),
+            missed: has_orders && position.revision == 0,
+            unanswered: position.last.fill_wh != 0 && !is_answered,
+        }
+    }
+}
+
 /// One quarter-hour's auction.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Auction {
@@ -200,54 +223,56 @@ pub(crate) fn auctions(
 ) -> Vec<Auction> {
     let clock = &scenario.clock;
     let replay = &scenario.replay;
+
     let mut by_list: BTreeMap<(u64, String), Vec<&OrderRequest>> = BTreeMap::new();
     for request in requests.iter().filter(|request| request.placed.market == ID) {
         let key = (request.placed.epoch, request.placed.asset.clone());
         by_list.entry(key).or_default().push(request);
     }
     let is_repeatable = Divergence::find(scenario, market, runs).is_none();
-    let auction = |(n, epoch): (usize, u64)| {
-        let clearings = runs.map(|run| run.clearings[n]);
-        let participation = |member: usize| {
+
+    let mut auctions = Vec::new();
+    for (quarter, epoch) in clock.epochs().enumerate() {
+        let clearings = runs.map(|run| run.clearings[quarter]);
+        let members = (0..scenario.nodes.len()).map(|member| {
             let positions = clearings.map(|clearing| &clearing.positions[member]);
-            let position = positions.with_faults;
-            let key = (epoch, replay.member_asset(member));
-            let sent = || by_list.get(&key).into_iter().flatten();
-            // An agent that can't read the market sends nothing, so the fault-free run shows whether it would
-            // have.
-            let has_orders = (is_repeatable && !positions.fault_free.orders.is_empty())
-                || sent().any(|request| !request.placed.orders.is_empty());
-            let is_answered = sent().any(|request| {
-                request.placed.revision == position.revision && request.outcome == Outcome::Done
-            });
-            Participation {
-                fill: positions.map(|position| position.last),
-                orders: positions.map(|position| position.orders.clone()),
-                batteries: positions.map(|position| position.batteries.clone()),
-                missed: has_orders && position.revision == 0,
-                unanswered: position.last.fill_wh != 0 && !is_answered,
-            }
-        };
-        let delay_s =
-            |at_ms: u64| clock.to_community(at_ms.saturating_sub(market.gate_ms(clock, epoch))) / 1_000;
-        Auction {
+            let sent = by_list.get(&(epoch, replay.member_asset(member)));
+            Participation::new(positions, sent.map_or(&[], Vec::as_slice), is_repeatable)
+        });
+        let gate_ms = market.gate_ms(clock, epoch);
+        let cleared_ms = clearings.with_faults.cleared_ms;
+
+        auctions.push(Auction {
             volume_wh: clearings.map(|clearing| clearing.volume),
             price: clearings.map(|clearing| clearing.price),
-            delay_s: clearings.with_faults.cleared_ms.map(delay_s),
-            members: (0..scenario.nodes.len()).map(participation).collect(),
-        }
-    };
-    clock.epochs().enumerate().map(auction).collect()
+            delay_s: cleared_ms.map(|at_ms| clock.seconds_between(gate_ms, at_ms)),
+            members: members.collect(),
+        });
+    }
+    auctions
 }
 
 impl Run<'_> {
-    fn sum(&self, select: fn(&Clearing) -> i64) -> i64 {
-        self.clearings.iter().copied().map(select).sum()
+    fn volume_wh(&self) -> i64 {
+        self.clearings.iter().map(|clearing| clearing.volume).sum()
+    }
+
+    fn positions(&self) -> impl Iterator<Item = &Position> {
+        self.clearings.iter().flat_map(|clearing| &clearing.positions)
+    }
+
+    fn imbalance_wh(&self) -> i64 {
+        self.positions()
+            .map(|position| position.last.imbalance_wh.abs())
+            .sum()
+    }
+
+    fn unserved_wh(&self) -> i64 {
+        self.cuts.iter().flatten().map(|[unserved, _]| unserved).sum()
     }
 
     fn clipped_decisions(&self) -> u64 {
-        let positions = self.clearings.iter().flat_map(|clearing| &clearing.positions);
-        let steps = positions.flat_map(|position| &position.batteries);
+        let steps = self.positions().flat_map(|position| &position.batteries);
         steps.filter(|step| step.clipped).count() as u64
     }
 
@@ -269,19 +294,12 @@ impl Run<'_> {
         let value =
             |clearing: &&Clearing| i128::from(clearing.volume) * i128::from(clearing.price.unwrap_or(0));
         let total: i128 = self.clearings.iter().map(value).sum();
-        let volume = self.sum(|clearing| clearing.volume);
-        total.checked_div(volume.into())?.try_into().ok()
+        total.checked_div(self.volume_wh().into())?.try_into().ok()
     }
 }
 
 impl Totals {
     pub(crate) fn new(scenario: &Scenario, market: &Market, runs: &Both<Run>, auctions: &[Auction]) -> Self {
-        let imbalance = |clearing: &Clearing| {
-            let positions = clearing.positions.iter();
-            positions
-                .map(|position| position.last.imbalance_wh.abs())
-                .sum::<i64>()
-        };
         let later_than = |seconds: u64| {
             auctions
                 .iter()
@@ -290,21 +308,26 @@ impl Totals {
         };
         let volumes = auctions.iter().map(|auction| auction.volume_wh);
         let members = auctions.iter().flat_map(|auction| &auction.members);
-        let in_study = scenario.replay.bills_in_study().members.iter();
-        let differences = in_study
-            .zip(&runs.fault_free.bills.members)
-            .map(|(a, b)| a.amount.abs_diff(b.amount));
+        let has_lines = runs.with_faults.cuts.is_some();
+
+        // Programs place other orders than the study's, so their bills aren't comparable.
+        let mut difference_from_study = None;
+        if !market.has_program.contains(&true) {
+            let in_study = &scenario.replay.bills_in_study().members;
+            let bills = in_study.iter().zip(&runs.fault_free.bills.members);
+            difference_from_study = bills.map(|(a, b)| a.amount.abs_diff(b.amount)).max();
+        }
+
         Totals {
-            volume_wh: runs.map(|run| run.sum(|clearing| clearing.volume)),
+            volume_wh: runs.map(Run::volume_wh),
             mean_price: runs.map(Run::mean_price),
-            imbalance_wh: runs.map(|run| run.sum(imbalance)),
+            imbalance_wh: runs.map(Run::imbalance_wh),
             welfare: runs.map(|run| run.welfare.total()),
             saved: runs.map(|run| run.welfare.saved),
             kept: runs.map(|run| run.welfare.kept),
             stored_value: runs.map(|run| run.welfare.stored_value),
             unspent_wh: runs.map(|run| run.welfare.unspent_wh),
-            unserved_wh: (runs.with_faults.cuts.as_ref())
-                .map(|_| runs.map(|run| run.cuts.iter().flatten().map(|[unserved, _]| unserved).sum())),
+            unserved_wh: has_lines.then(|| runs.map(Run::unserved_wh)),
             extra_unserved_wh: runs.map(|run| run.welfare.extra_unserved_wh),
             efficiency: runs.map(Run::efficiency),
             clipped_decisions: runs.map(Run::clipped_decisions),
@@ -316,7 +339,7 @@ impl Totals {
             late_auctions: later_than(LATE_S),
             cleared_after_start: later_than(LATE_S.max(market.gate_minutes * 60)),
             unanswered_orders: members.filter(|member| member.unanswered).count() as u64,
-            difference_from_study: differences.max().filter(|_| !market.has_program.contains(&true)),
+            difference_from_study,
         }
     }
 

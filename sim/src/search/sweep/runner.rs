@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::SweepArgs;
 use super::printer::Printer;
-use crate::community::command::{prepare, remove, sibling_folder, write};
+use crate::community::command::{prepare, replace_result, sibling_folder};
 use crate::search::child::{self, CaseOutcome};
 use crate::support::program::{self, shell_words};
 
@@ -98,15 +98,11 @@ pub(super) struct Folder {
 }
 
 impl Folder {
-    /// Writes the files that have content. The other results of an earlier sweep are removed, so that they
-    /// can't pass for this one's.
+    /// Replaces all results of an earlier sweep with these.
     pub(super) fn replace_results(&self, files: &[(&str, Vec<u8>)]) -> io::Result<()> {
         for name in FILES {
-            let path = self.path.join(name);
-            match files.iter().find(|(given, _)| *given == name) {
-                Some((_, content)) if !content.is_empty() => write(&path, content)?,
-                _ => remove(&path)?,
-            }
+            let file = files.iter().find(|(given, _)| *given == name);
+            replace_result(&self.path.join(name), file.map_or(&[], |(_, content)| content))?;
         }
         Ok(())
     }
