@@ -153,7 +153,7 @@ impl Client<'_> {
         result
     }
 
-    /// Returns what [`Self::attempt`] does for this response.
+    /// Turns a response into the result of [`Self::attempt`].
     fn interpret(
         &self,
         response: Response,
@@ -163,7 +163,8 @@ impl Client<'_> {
     ) -> Result<Option<Value>, String> {
         match (response.status, error_code(&response)) {
             (200, _) => Ok(Some(response.body)),
-            // An earlier attempt may have created the contract, and its idempotency key may have expired since.
+            // An earlier attempt may have created the contract, and its idempotency key may have expired
+            // since.
             (409, "contract_exists") => Ok(Some(Value::Null)),
             // The order was delayed, or the cluster's time differs from the member's. It misses this auction.
             (409, "gate_closed" | "beyond_horizon") if action == ORDER => Ok(Some(Value::Null)),

@@ -12,6 +12,8 @@ const RIGHT: f64 = 22.0;
 const TOP: f64 = 50.0;
 const BOTTOM: f64 = 42.0;
 const LEGEND_ROW: f64 = 16.0;
+/// A line with more points has no markers and error bars, which would hide it.
+const MAX_MARKED_POINTS: usize = 16;
 const FAULT_COLOUR: &str = "#fbe9d0";
 /// Colours that are distinguishable with colour blindness, each with its own dash pattern.
 const STYLES: [(&str, &str); 6] = [
@@ -23,11 +25,29 @@ const STYLES: [(&str, &str); 6] = [
     ("#3b424b", "1 5"),
 ];
 
+/// A value between the two ends of its error bar.
+#[derive(Clone, Copy)]
+pub(crate) struct Spread {
+    pub(crate) low: f64,
+    pub(crate) mean: f64,
+    pub(crate) high: f64,
+}
+
+impl Spread {
+    pub(crate) fn exact(value: f64) -> Self {
+        Spread {
+            low: value,
+            mean: value,
+            high: value,
+        }
+    }
+}
+
 /// A line through points with ascending `x`.
 pub(crate) struct Line {
     pub(crate) name: String,
-    /// Each point is `x` with the lower end of its error bar, `y`, and the upper end.
-    pub(crate) points: Vec<(f64, [f64; 3])>,
+    /// Each point is `x` and `y`.
+    pub(crate) points: Vec<(f64, Spread)>,
 }
 
 pub(crate) struct Chart {
@@ -83,15 +103,122 @@ fn step(top: f64) -> u64 {
         .unwrap_or(u64::MAX)
 }
 
+/// Converts a chart's values to positions in the picture.
+struct Axes {
+    /// The edges of the plotting area, besides [`LEFT`].
+    right: f64,
+    ceiling: f64,
+    floor: f64,
+    /// The values at the ends of the x axis.
+    first: f64,
+    last: f64,
+    /// The tick interval of the y axis in hundredths, and its lowest and highest tick as multiples of that.
+    step: f64,
+    lowest: i32,
+    highest: i32,
+}
+
+impl Axes {
+    fn of(chart: &Chart, width: f64, extra_height: f64) -> Self {
+        let points = || chart.lines.iter().flat_map(|line| &line.points);
+        let bottom = points().map(|(_, y)| y.low).fold(0.0, f64::min);
+        let top = points().map(|(_, y)| y.high).fold(0.01, f64::max);
+        let step = step(top - bottom) as f64;
+
+        Axes {
+            right: width - RIGHT,
+            ceiling: TOP + extra_height,
+            floor: HEIGHT + extra_height - BOTTOM,
+            first: chart.x_labels.first().map_or(0.0, |(x, _)| *x),
+            last: chart.x_labels.last().map_or(0.0, |(x, _)| *x),
+            step,
+            lowest: (bottom * 100.0 / step).floor() as i32,
+            highest: (1..5).find(|n| f64::from(*n) * step >= top * 100.0).unwrap_or(5),
+        }
+    }
+
+    fn x(&self, value: f64) -> f64 {
+        if self.last > self.first {
+            LEFT + 8.0 + (value - self.first) / (self.last - self.first) * (self.right - LEFT - 16.0)
+        } else {
+            (LEFT + self.right) / 2.0
+        }
+    }
+
+    fn y(&self, value: f64) -> f64 {
+        let above_lowest = value * 100.0 - f64::from(self.lowest) * self.step;
+        let range = f64::from(self.highest - self.lowest) * self.step;
+        self.floor - above_lowest / range * (self.floor - self.ceiling)
+    }
+
+    /// Draws the grid lines and the labels of both axes.
+    fn draw(&self, x_labels: &[(f64, String)], out: &mut Vec<String>) {
+        for tick in self.lowest..=self.highest {
+            let value = f64::from(tick) * self.step / 100.0;
+            let y = self.y(value);
+            out.push(format!(
+                "<path d=\"M{LEFT} {y:.1}H{}\" stroke=\"#e3e6eb\"/>",
+                self.right
+            ));
+            out.push(text(LEFT - 6.0, y + 4.0, "end", &value.to_string()));
+        }
+
+        let mut next_free_x = f64::MIN;
+        for (value, label) in x_labels {
+            let x = self.x(*value);
+            if x >= next_free_x {
+                out.push(text(x, self.floor + 17.0, "middle", label));
+                next_free_x = x + 8.0 * label.len() as f64 + 6.0;
+            }
+        }
+    }
+}
+
+impl Line {
+    /// Draws the line, and its entry at this place in the [legend](Chart::legend).
+    fn draw(
+        &self,
+        axes: &Axes,
+        (colour, dashes): (&str, &str),
+        (legend_x, below): (f64, f64),
+        out: &mut Vec<String>,
+    ) {
+        let point = |(x, y): &(f64, Spread)| format!("{:.1} {:.1}", axes.x(*x), axes.y(y.mean));
+        let path = Vec::from_iter(self.points.iter().map(point)).join("L");
+        out.push(format!(
+            "<path d=\"M{legend_x} {}h22M{path}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"/>",
+            32.0 + below
+        ));
+        out.push(text(legend_x + 27.0, 36.0 + below, "start", &self.name));
+        if self.points.len() > MAX_MARKED_POINTS {
+            return;
+        }
+
+        for (at, spread) in &self.points {
+            let x = axes.x(*at);
+            let low = axes.y(spread.low);
+            let mean = axes.y(spread.mean);
+            let high = axes.y(spread.high);
+            out.push(format!(
+                "<path d=\"M{x:.1} {low:.1}V{high:.1}\" stroke=\"{colour}\"/><circle cx=\"{x:.1}\" cy=\"{mean:.1}\" r=\"3\" fill=\"{colour}\"/>"
+            ));
+        }
+    }
+}
+
 impl Chart {
     /// Lays out the legend's entries: the lines, and then the faults. Returns each one's `x`, and its
     /// distance below the first row.
     fn legend(&self, width: f64) -> Vec<(f64, f64)> {
-        let names = self.lines.iter().map(|line| line.name.as_str());
+        let mut names = Vec::from_iter(self.lines.iter().map(|line| line.name.as_str()));
+        if !self.faults.is_empty() {
+            names.push("fault");
+        }
+
         let mut x = LEFT;
         let mut y = 0.0;
         let mut places = Vec::new();
-        for name in names.chain(self.faults.first().map(|_| "fault")) {
+        for name in names {
             let length = 40.0 + 6.5 * name.chars().count() as f64;
             if x > LEFT && x + length > width {
                 x = LEFT;
@@ -105,63 +232,32 @@ impl Chart {
 
     /// `extra_height` is the room for the legend's further rows.
     fn draw(&self, width: f64, extra_height: f64) -> Vec<String> {
-        let points = || self.lines.iter().flat_map(|line| &line.points);
-        let first = self.x_labels.first().map_or(0.0, |(x, _)| *x);
-        let last = self.x_labels.last().map_or(0.0, |(x, _)| *x);
-        let bottom = points().map(|(_, [min, ..])| *min).fold(0.0, f64::min);
-        let top = points().map(|(_, [.., max])| *max).fold(0.01, f64::max);
-        let step = step(top - bottom) as f64;
-        let lowest = (bottom * 100.0 / step).floor() as i32;
-        let steps = (1..5).find(|n| f64::from(*n) * step >= top * 100.0).unwrap_or(5);
-        let right = width - RIGHT;
-        let ceiling = TOP + extra_height;
-        let floor = HEIGHT + extra_height - BOTTOM;
-        let x = |value: f64| {
-            if last > first {
-                LEFT + 8.0 + (value - first) / (last - first) * (right - LEFT - 16.0)
-            } else {
-                (LEFT + right) / 2.0
-            }
-        };
-        let y = |value: f64| {
-            floor
-                - (value * 100.0 - f64::from(lowest) * step) / (f64::from(steps - lowest) * step)
-                    * (floor - ceiling)
-        };
-        let mut out = vec![
-            format!(
-                "<g font-weight=\"bold\">{}</g>",
-                text(LEFT, 16.0, "start", &self.title)
-            ),
-            text(
-                (LEFT + right) / 2.0,
-                floor + BOTTOM - 6.0,
-                "middle",
-                &self.x_title,
-            ),
-        ];
+        let axes = Axes::of(self, width, extra_height);
+        let Axes {
+            right,
+            ceiling,
+            floor,
+            ..
+        } = axes;
+        let title = text(LEFT, 16.0, "start", &self.title);
+        let x_title = text(
+            (LEFT + right) / 2.0,
+            floor + BOTTOM - 6.0,
+            "middle",
+            &self.x_title,
+        );
+        let mut out = vec![format!("<g font-weight=\"bold\">{title}</g>"), x_title];
+
         for fault in &self.faults {
             // Even a fault without a duration, or one after the last label, is visible.
-            let from = x(fault.start).clamp(LEFT, right - 2.0);
-            let until = x(fault.end).min(right).max(from + 2.0);
+            let from = axes.x(fault.start).clamp(LEFT, right - 2.0);
+            let until = axes.x(fault.end).min(right).max(from + 2.0);
             out.push(format!(
                 "<path class=\"shaded-fault\" d=\"M{from:.1} {ceiling}H{until:.1}V{floor}H{from:.1}Z\" fill=\"{FAULT_COLOUR}\"/>"
             ));
         }
-        for value in (lowest..=steps).map(|n| f64::from(n) * step / 100.0) {
-            out.push(format!(
-                "<path d=\"M{LEFT} {:.1}H{right}\" stroke=\"#e3e6eb\"/>",
-                y(value)
-            ));
-            out.push(text(LEFT - 6.0, y(value) + 4.0, "end", &value.to_string()));
-        }
-        let mut next_free_x = f64::MIN;
-        for (value, label) in &self.x_labels {
-            if x(*value) >= next_free_x {
-                out.push(text(x(*value), floor + 17.0, "middle", label));
-                next_free_x = x(*value) + 8.0 * label.len() as f64 + 6.0;
-            }
-        }
+        axes.draw(&self.x_labels, &mut out);
+
         let legend = self.legend(width);
         if let Some(&(legend_x, below)) = legend.get(self.lines.len()) {
             out.push(format!(
@@ -170,30 +266,9 @@ impl Chart {
             ));
             out.push(text(legend_x + 27.0, 36.0 + below, "start", "fault"));
         }
-        for ((line, (colour, dashes)), (legend_x, below)) in
-            self.lines.iter().zip(STYLES.iter().cycle()).zip(legend)
-        {
-            if line.points.is_empty() {
-                continue;
-            }
-            let path = line
-                .points
-                .iter()
-                .map(|(at, [_, mean, _])| format!("{:.1} {:.1}", x(*at), y(*mean)));
-            out.push(format!(
-                "<path d=\"M{legend_x} {}h22M{}\" fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"/>",
-                32.0 + below,
-                path.collect::<Vec<_>>().join("L")
-            ));
-            out.push(text(legend_x + 27.0, 36.0 + below, "start", &line.name));
-            for (at, [min, mean, max]) in line.points.iter().filter(|_| line.points.len() <= 16) {
-                let x = x(*at);
-                let min = y(*min);
-                let mean = y(*mean);
-                let max = y(*max);
-                out.push(format!(
-                    "<path d=\"M{x:.1} {min:.1}V{max:.1}\" stroke=\"{colour}\"/><circle cx=\"{x:.1}\" cy=\"{mean:.1}\" r=\"3\" fill=\"{colour}\"/>"
-                ));
+        for ((line, style), place) in self.lines.iter().zip(STYLES.iter().cycle()).zip(legend) {
+            if !line.points.is_empty() {
+                line.draw(&axes, *style, place, &mut out);
             }
         }
         out

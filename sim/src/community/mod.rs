@@ -1,11 +1,11 @@
 //! Scenarios in which a study's community trades under faults, and what the faults cost each member
 //! (docs/guides/outages.md).
 //!
-//! - The input: `read` parses the file, with its `programs` and what it `expect`s. A
+//! - The input: `read` parses the file, `programs` its programs, and `expect` its expectations. A
 //!   [sweep](crate::search::sweep) repeats it with other `settings`.
-//! - The run: `simulation` drives the cluster, while `clients` report the members' values and `cluster` follows
-//!   changes of its nodes. `market` is the auction that the cluster clears, and `sites` lets the agents that
-//!   bid in it read their meters and operate their batteries.
+//! - The run: `simulation` drives the cluster, while `clients` report the members' values and `cluster`
+//!   follows changes of its nodes. `market` is the auction that the cluster clears, and `sites` lets the
+//!   agents that bid in it read their meters and operate their batteries.
 //! - The result: `run` has `costs` bill and check the seals, and `compression` finds the runs that compressed
 //!   time distorts. `command` presents the costs as `sentences`, `tables` and a `page`.
 

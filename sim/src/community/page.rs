@@ -3,10 +3,11 @@
 use std::ops::Range;
 
 use super::Scenario;
-use super::costs::{Costs, MemberCosts};
-use super::figure::{self, Chart, Line};
+use super::costs::{Costs, MemberCosts, QuarterCosts};
+use super::figure::{self, Chart, Line, Spread};
 use super::market::comparison::{Auction, Both, Totals};
-use super::{sentences, tables};
+use super::sentences;
+use super::tables::{self, Column};
 use crate::outcome::Report;
 use crate::outcome::run_report::RunReport;
 use crate::report::html::{self, Additions, escaped};
@@ -22,19 +23,20 @@ const MARKET_EXPLANATION: &str = "The fault-free run has the same agents and see
     that the market realised of the largest gains from trade that the meter values and tariffs allow. An auction without trade has no price.";
 
 pub(super) fn page(scenario: &Scenario, run: &RunReport, costs: Option<&Costs>) -> String {
-    let clock = &scenario.clock;
-    let epochs = scenario.clock.epochs();
-    let label_suffix = match epochs.end - epochs.start {
-        ..=16 => "",
-        17..=100 => ":00",
-        _ => "00:00",
+    let section = costs.map(|costs| section(costs, &faults(scenario, &run.report)));
+    let additions = Additions {
+        lead: lead(scenario, costs),
+        axis: time_labels(scenario),
+        section: section.unwrap_or_default(),
     };
-    let starts = (epochs.start..=epochs.end + scenario.grace_epochs).map(|epoch| clock.start_ms(epoch));
-    let labels = starts.map(|at_ms| (at_ms, clock.time_of_day(at_ms)));
+    html::page_with(&scenario.case, run, &scenario.text, Some(&additions))
+}
+
+fn lead(scenario: &Scenario, costs: Option<&Costs>) -> String {
     let mut lead = format!(
         "<p>{}. A quarter-hour lasts {} virtual seconds.</p>",
         escaped(&sentences::setting(scenario)),
-        clock.quarter_ms as f64 / 1e3
+        scenario.clock.quarter_ms as f64 / 1e3
     );
     for warning in &scenario.warnings {
         lead += &format!("\n<p><strong>Warning:</strong> {}</p>", escaped(warning));
@@ -43,16 +45,22 @@ pub(super) fn page(scenario: &Scenario, run: &RunReport, costs: Option<&Costs>) 
         let summary = escaped(&sentences::summary(costs).join(" "));
         lead += &format!("\n<p class=\"summary\">{summary} <a href=\"#costs\">Who paid what</a></p>");
     }
-    let additions = Additions {
-        lead,
-        axis: labels
-            .filter(|(_, label)| label.ends_with(label_suffix))
-            .collect(),
-        section: costs
-            .map(|costs| section(costs, &faults(scenario, &run.report)))
-            .unwrap_or_default(),
+    lead
+}
+
+/// Labels every quarter-hour, hour or midnight, depending on the length of the period.
+fn time_labels(scenario: &Scenario) -> Vec<(u64, String)> {
+    let clock = &scenario.clock;
+    let epochs = clock.epochs();
+    let suffix = match epochs.end - epochs.start {
+        ..=16 => "",
+        17..=100 => ":00",
+        _ => "00:00",
     };
-    html::page_with(&scenario.case, run, &scenario.text, Some(&additions))
+
+    let starts = (epochs.start..=epochs.end + scenario.grace_epochs).map(|epoch| clock.start_ms(epoch));
+    let labels = starts.map(|at_ms| (at_ms, clock.time_of_day(at_ms)));
+    labels.filter(|(_, label)| label.ends_with(suffix)).collect()
 }
 
 /// Returns when faults were in force, in fractional epochs.
@@ -81,61 +89,52 @@ fn section(costs: &Costs, faults: &[Range<f64>]) -> String {
         "{market}<h2 id=\"costs\">Who paid what</h2>\n<p class=\"about\">{EXPLANATION}{auction}</p>\n<div class=\"wide\">{}</div>\n\
          <h2>Energy traded among members</h2>\n<div class=\"wide\">{}</div>",
         table(costs),
-        figure::draw(&[chart(costs, faults)], 2.6)
+        figure::draw(&[traded_chart(costs, faults)], 2.6)
     )
+}
+
+fn headings(columns: &[Column]) -> String {
+    String::from_iter(columns.iter().map(|column| format!("<th>{}</th>", column.name)))
+}
+
+fn row_cells(columns: &[Column], row: usize) -> String {
+    let cells = columns.iter().map(|column| escaped(&column.cells[row]));
+    String::from_iter(cells.map(|cell| format!("<td>{cell}</td>")))
 }
 
 fn market_section(costs: &Costs, totals: &Totals, faults: &[Range<f64>]) -> String {
     let columns = tables::market_columns(totals, &costs.currency);
-    let mut rows = String::from_iter(columns.iter().map(|(_, name, _)| format!("<th>{name}</th>")));
-    for n in 0..columns[0].2.len() {
+    let mut rows = headings(&columns);
+    for row in 0..columns[0].cells.len() {
         rows += "</tr>\n<tr>";
-        rows.extend(
-            columns
-                .iter()
-                .map(|(.., cells)| format!("<td>{}</td>", escaped(&cells[n]))),
-        );
+        rows += &row_cells(&columns, row);
     }
-    let compare = |title: String, unit: f64, select: fn(&Auction) -> Both<Option<i64>>| {
-        let line = |name: &str, pick: fn(Both<Option<i64>>) -> Option<i64>| {
-            let points = costs.quarters.iter().filter_map(|quarter| {
-                let value = pick(select(quarter.auction.as_ref()?))?;
-                Some((quarter.epoch as f64, [value as f64 / unit; 3]))
-            });
-            Line {
-                name: name.to_owned(),
-                points: points.collect(),
-            }
-        };
+
+    let compare = |title: &str, unit: f64, select: fn(&Auction) -> Both<Option<i64>>| {
+        let both = |quarter: &QuarterCosts| quarter.auction.as_ref().map(select);
         let lines = vec![
-            line("fault-free", |both| both.fault_free),
-            line("with faults", |both| both.with_faults),
+            line(costs, "fault-free", unit, |quarter| both(quarter)?.fault_free),
+            line(costs, "with faults", unit, |quarter| both(quarter)?.with_faults),
         ];
-        Chart {
-            title,
-            lines,
-            ..chart(costs, faults)
-        }
+        chart(costs, title, lines, faults)
     };
-    let charts = [
-        compare("Volume, kWh".into(), 1e3, |auction| {
-            auction.volume_wh.map(|wh| Some(*wh))
-        }),
-        compare(format!("Price, {}/kWh", costs.currency), 1e6, |auction| {
-            auction.price
-        }),
-    ];
-    let batteries = totals.final_stored_wh.with_faults.map(|_| {
-        let title = "Charge of all batteries after the quarter-hour, kWh".into();
-        let chart = compare(title, 1e3, |auction| auction.stored_wh().map(|wh| Some(*wh)));
-        format!("<div class=\"wide\">{}</div>\n", figure::draw(&[chart], 2.6))
+    let volume = compare("Volume, kWh", 1e3, |auction| {
+        auction.volume_wh.map(|wh| Some(*wh))
     });
-    format!(
+    let price_title = format!("Price, {}/kWh", costs.currency);
+    let price = compare(&price_title, 1e6, |auction| auction.price);
+
+    let mut out = format!(
         "<h2 id=\"market\">The market</h2>\n<p class=\"about\">{MARKET_EXPLANATION}</p>\n\
-         <table class=\"costs\">\n<tr>{rows}</tr>\n</table>\n<div class=\"wide\">{}</div>\n{}",
-        figure::draw(&charts, 1.3),
-        batteries.unwrap_or_default()
-    )
+         <table class=\"costs\">\n<tr>{rows}</tr>\n</table>\n<div class=\"wide\">{}</div>\n",
+        figure::draw(&[volume, price], 1.3)
+    );
+    if totals.final_stored_wh.with_faults.is_some() {
+        let title = "Charge of all batteries after the quarter-hour, kWh";
+        let charge = compare(title, 1e3, |auction| auction.stored_wh().map(|wh| Some(*wh)));
+        out += &format!("<div class=\"wide\">{}</div>\n", figure::draw(&[charge], 2.6));
+    }
+    out
 }
 
 /// A column of bars: its heading, and a function that returns a member's amount.
@@ -143,7 +142,7 @@ type Bars = (&'static str, fn(&MemberCosts) -> i64);
 
 fn table(costs: &Costs) -> String {
     let columns = tables::columns(costs);
-    let mut bars: Vec<Bars> = vec![("at the first seal", |m| m.first_seal.amount - m.fault_free.amount)];
+    let mut bars: Vec<Bars> = vec![("at the first seal", MemberCosts::first_seal_loss)];
     if costs.has_auction {
         bars.push(("in the end", MemberCosts::loss));
     }
@@ -151,12 +150,31 @@ fn table(costs: &Costs) -> String {
         .iter()
         .flat_map(|(_, amount_of)| costs.members.iter().map(amount_of));
     let largest = amounts.map(i64::abs).max().unwrap_or(0).max(1) as f64;
-    let mut out = "<table class=\"costs\">\n<tr>".to_owned();
-    for group in columns.chunk_by(|a, b| a.0 == b.0) {
+
+    let mut out = format!(
+        "<table class=\"costs\">\n<tr>{}",
+        table_head(costs, &columns, &bars)
+    );
+    for (row, member) in costs.members.iter().enumerate() {
+        out += match member.late_values + member.missed_bids {
+            0 => "</tr>\n<tr>",
+            _ => "</tr>\n<tr class=\"late\">",
+        };
+        out += &row_cells(&columns, row);
+        for (_, amount_of) in &bars {
+            out += &bar_cells(amount_of(member), largest, &costs.currency);
+        }
+    }
+    out + "</tr>\n</table>\n<p class=\"legend\">Members with late values or missed bids are shaded.</p>"
+}
+
+fn table_head(costs: &Costs, columns: &[Column], bars: &[Bars]) -> String {
+    let mut out = String::new();
+    for group in columns.chunk_by(|a, b| a.group == b.group) {
         out += &format!(
             "<th colspan=\"{}\" class=\"group\">{}</th>",
             group.len(),
-            escaped(&group[0].0)
+            escaped(&group[0].group)
         );
     }
     let meaning = if costs.is_repeatable() {
@@ -169,61 +187,50 @@ fn table(costs: &Costs) -> String {
         2 * bars.len(),
         escaped(&costs.currency)
     );
-    out.extend(columns.iter().map(|(_, name, _)| format!("<th>{name}</th>")));
-    out.extend(
-        bars.iter()
-            .map(|(name, _)| format!("<th colspan=\"2\" class=\"middle\">{name}</th>")),
-    );
-    for (n, member) in costs.members.iter().enumerate() {
-        out += match member.late_values + member.missed_bids {
-            0 => "</tr>\n<tr>",
-            _ => "</tr>\n<tr class=\"late\">",
-        };
-        out.extend(
-            columns
-                .iter()
-                .map(|(.., cells)| format!("<td>{}</td>", escaped(&cells[n]))),
-        );
-        for amount in bars.iter().map(|(_, amount_of)| amount_of(member)) {
-            let width = 50.0 * amount.abs() as f64 / largest;
-            let (class, left) = if amount > 0 {
-                ("more", 50.0)
-            } else {
-                ("less", 50.0 - width)
-            };
-            out += &format!(
-                "<td>{}</td><td class=\"bar\"><i class=\"{class}\" style=\"margin-left:{left:.1}%;width:{width:.1}%\"></i></td>",
-                tables::signed(tables::money(amount, &costs.currency))
-            );
-        }
+
+    out += &headings(columns);
+    for (name, _) in bars {
+        out += &format!("<th colspan=\"2\" class=\"middle\">{name}</th>");
     }
-    out + "</tr>\n</table>\n<p class=\"legend\">Members with late values or missed bids are shaded.</p>"
+    out
 }
 
-fn chart(costs: &Costs, faults: &[Range<f64>]) -> Chart {
-    let quarters = || {
-        costs
-            .quarters
-            .iter()
-            .map(|quarter| (quarter.epoch as f64, quarter))
-    };
-    let line = |(n, name): (usize, &str)| Line {
+/// Shows an amount, and a bar from the middle of the next cell, which the `largest` amount fills to the edge.
+fn bar_cells(amount: i64, largest: f64, currency: &str) -> String {
+    let width = 50.0 * amount.abs() as f64 / largest;
+    let class = if amount > 0 { "more" } else { "less" };
+    let left = if amount > 0 { 50.0 } else { 50.0 - width };
+    format!(
+        "<td>{}</td><td class=\"bar\"><i class=\"{class}\" style=\"margin-left:{left:.1}%;width:{width:.1}%\"></i></td>",
+        tables::signed(tables::money(amount, currency))
+    )
+}
+
+fn traded_chart(costs: &Costs, faults: &[Range<f64>]) -> Chart {
+    let stages = ["fault-free", "first seal", "final"].into_iter().enumerate();
+    let lines = stages.map(|(stage, name)| line(costs, name, 1e3, |quarter| Some(quarter.traded_wh[stage])));
+    chart(costs, "kWh per quarter-hour", lines.collect(), faults)
+}
+
+/// Returns a line through the quarter-hours that have a value, in multiples of `unit`.
+fn line(costs: &Costs, name: &str, unit: f64, value_of: impl Fn(&QuarterCosts) -> Option<i64>) -> Line {
+    let points = costs.quarters.iter().filter_map(|quarter| {
+        let value = value_of(quarter)? as f64 / unit;
+        Some((quarter.epoch as f64, Spread::exact(value)))
+    });
+    Line {
         name: name.to_owned(),
-        points: quarters()
-            .map(|(x, quarter)| (x, [quarter.traded_wh[n] as f64 / 1e3; 3]))
-            .collect(),
-    };
+        points: points.collect(),
+    }
+}
+
+fn chart(costs: &Costs, title: &str, lines: Vec<Line>, faults: &[Range<f64>]) -> Chart {
+    let label = |quarter: &QuarterCosts| (quarter.epoch as f64, quarter.start.clone());
     Chart {
-        title: "kWh per quarter-hour".into(),
+        title: title.to_owned(),
         x_title: "start of the quarter-hour".into(),
+        x_labels: costs.quarters.iter().map(label).collect(),
+        lines,
         faults: faults.to_vec(),
-        x_labels: quarters()
-            .map(|(x, quarter)| (x, quarter.start.clone()))
-            .collect(),
-        lines: ["fault-free", "first seal", "final"]
-            .into_iter()
-            .enumerate()
-            .map(line)
-            .collect(),
     }
 }

@@ -32,118 +32,125 @@ pub(crate) fn setting(scenario: &Scenario) -> String {
 
 /// Returns a few sentences that summarize who paid what.
 pub(super) fn summary(costs: &Costs) -> Vec<String> {
-    let members = &costs.members;
-    let currency = &costs.currency;
-    let total = |amount_of: &dyn Fn(&MemberCosts) -> i64| {
-        let count = members.iter().filter(|member| amount_of(member) != 0).count();
-        (
-            counted(count as u64, "member"),
-            members.iter().map(amount_of).sum::<i64>(),
-        )
-    };
-    let sides = |amount_of: fn(&MemberCosts) -> i64| {
-        [1, -1].map(|sign| {
-            let (who, amount) = total(&|member| (sign * amount_of(member)).max(0));
-            (who, format!("{} {currency}", money(amount, currency)))
-        })
-    };
-    let [fault_free_kwh, first_kwh, final_kwh] = costs.traded_wh.map(kwh);
-    let (who, late) = total(&|member| member.late_values.cast_signed());
-    let mut lines = vec![match late {
-        0 => "Every value was in its quarter-hour's first seal.".to_owned(),
-        _ => format!(
-            "{} of {who} ({} kWh) came after the first seal.",
-            counted(late.unsigned_abs(), "value"),
-            kwh(members.iter().map(|member| member.late_wh).sum())
-        ),
-    }];
-    let (who, missed) = total(&|member| member.missed_bids.cast_signed());
+    let mut lines = lateness(costs);
+    if costs.is_repeatable() {
+        lines.extend(first_seals(costs));
+        lines.extend(final_bills(costs));
+    }
+    lines.extend(general_caveats(costs));
+
+    let longest_s = costs.members.iter().map(|member| member.longest_wait_s).max();
+    lines.push(format!(
+        "The longest wait for a certificate was {} min.",
+        minutes(longest_s.unwrap_or(0))
+    ));
+    if let Some(totals) = &costs.market {
+        lines.extend(market_summary(totals, costs));
+    }
+    lines
+}
+
+/// Adds up the members' positive amounts. Also returns how many members have one, as in `2 members`.
+fn total(costs: &Costs, amount_of: impl Fn(&MemberCosts) -> i64) -> (i64, String) {
+    let amounts = Vec::from_iter(costs.members.iter().map(amount_of).filter(|amount| *amount > 0));
+    (amounts.iter().sum(), counted(amounts.len() as u64, "member"))
+}
+
+/// Like [`total`], as in `2 members 0.15 EUR`.
+fn total_money(costs: &Costs, amount_of: impl Fn(&MemberCosts) -> i64) -> String {
+    let (amount, who) = total(costs, amount_of);
+    format!("{who} {} {}", money(amount, &costs.currency), costs.currency)
+}
+
+fn lateness(costs: &Costs) -> Vec<String> {
+    let mut lines = Vec::new();
+    let (late, who) = total(costs, |member| member.late_values.cast_signed());
+    if late == 0 {
+        lines.push("Every value was in its quarter-hour's first seal.".to_owned());
+    } else {
+        let values = counted(late, "value");
+        let late_kwh = kwh(costs.members.iter().map(|member| member.late_wh).sum());
+        lines.push(format!(
+            "{values} of {who} ({late_kwh} kWh) came after the first seal."
+        ));
+    }
+
+    let (missed, who) = total(costs, |member| member.missed_bids.cast_signed());
     if missed > 0 {
         lines.push(format!(
             "{} of {who} missed the auction's gate.",
-            counted(missed.unsigned_abs(), "bid")
+            counted(missed, "bid")
         ));
     }
-    if costs.is_repeatable()
-        && members
-            .iter()
-            .any(|member| member.first_seal != member.fault_free)
-    {
-        let [(over, more), (under, less)] = sides(MemberCosts::first_seal_loss);
-        lines.push(format!(
-            "The first seals billed {over} {more} too much and {under} {less} too little."
-        ));
-        lines.push(format!(
-            "They show {first_kwh} kWh traded among members, instead of {fault_free_kwh} kWh."
-        ));
-    }
-    let [(losers, lost), (winners, won)] = sides(MemberCosts::loss);
-    lines.push(
-        match (
-            unrepeatable(costs),
-            members.iter().all(|member| member.loss() == 0),
-        ) {
-            (Some(caveat), _) => caveat,
-            (None, true) if costs.has_fixed_trades => {
-                "In the end, every bill equals the fault-free one, but faults can't touch the trades."
-                    .to_owned()
-            }
-            (None, true) if costs.has_firm_agreements => {
-                "In the end, every bill equals the fault-free one, but faults can't touch the PPAs."
-                    .to_owned()
-            }
-            (None, true) => "In the end, every bill equals the fault-free one.".to_owned(),
-            (None, false) => {
-                format!("In the end, the faults cost {losers} {lost} and saved {winners} {won}.")
-            }
-        },
-    );
-    if costs.is_repeatable() && members.iter().any(|member| member.loss() != 0) {
-        let net_loss = money(members.iter().map(MemberCosts::loss).sum(), currency);
-        lines.push(format!(
-            "The community's net loss is {net_loss} {currency}. Its members traded {final_kwh} kWh, against {fault_free_kwh} kWh without faults."
-        ));
-    }
-    lines.extend(compressed(costs));
-    lines.extend(unserved_summary(costs));
-    let longest = members.iter().map(|member| member.longest_wait_s).max();
-    lines.push(format!(
-        "The longest wait for a certificate was {} min.",
-        minutes(longest.unwrap_or(0))
-    ));
-    lines.extend(
-        costs
-            .market
-            .iter()
-            .flat_map(|totals| market_summary(totals, costs)),
-    );
     lines
+}
+
+fn first_seals(costs: &Costs) -> Vec<String> {
+    if costs
+        .members
+        .iter()
+        .all(|member| member.first_seal == member.fault_free)
+    {
+        return Vec::new();
+    }
+
+    let over = total_money(costs, MemberCosts::first_seal_loss);
+    let under = total_money(costs, |member| -member.first_seal_loss());
+    let [fault_free_kwh, first_kwh, _] = costs.traded_wh.map(kwh);
+    vec![
+        format!("The first seals billed {over} too much and {under} too little."),
+        format!("They show {first_kwh} kWh traded among members, instead of {fault_free_kwh} kWh."),
+    ]
+}
+
+fn final_bills(costs: &Costs) -> Vec<String> {
+    if costs.members.iter().all(|member| member.loss() == 0) {
+        let caveat = if costs.has_fixed_trades {
+            ", but faults can't touch the trades"
+        } else if costs.has_firm_agreements {
+            ", but faults can't touch the PPAs"
+        } else {
+            ""
+        };
+        return vec![format!(
+            "In the end, every bill equals the fault-free one{caveat}."
+        )];
+    }
+
+    let currency = &costs.currency;
+    let lost = total_money(costs, MemberCosts::loss);
+    let won = total_money(costs, |member| -member.loss());
+    let net_loss = money(costs.members.iter().map(MemberCosts::loss).sum(), currency);
+    let [fault_free_kwh, _, final_kwh] = costs.traded_wh.map(kwh);
+    vec![
+        format!("In the end, the faults cost {lost} and saved {won}."),
+        format!(
+            "The community's net loss is {net_loss} {currency}. Its members traded {final_kwh} kWh, against {fault_free_kwh} kWh without faults."
+        ),
+    ]
 }
 
 /// Returns those sentences of the [`summary`] that say why a figure may mislead.
 pub(super) fn caveats(costs: &Costs) -> Vec<String> {
-    let mut lines = Vec::from_iter(unrepeatable(costs));
-    lines.extend(compressed(costs));
-    lines.extend(unserved_summary(costs));
-    lines.extend(market_caveats(costs));
-    lines
+    [general_caveats(costs), market_caveats(costs)].concat()
 }
 
-fn unrepeatable(costs: &Costs) -> Option<String> {
-    let first = costs.market?.divergence?;
-    Some(format!(
-        "The agents aren't repeatable: before any fault, {:?} decided differently for {} in the two runs. {UNREPEATABLE_ADVICE}",
-        costs.members[first.member].name, costs.quarters[first.quarter].start
-    ))
-}
-
-fn compressed(costs: &Costs) -> Option<String> {
-    costs.depends_on_quarter_hour.then(|| {
-        format!(
+fn general_caveats(costs: &Costs) -> Vec<String> {
+    let mut lines = Vec::new();
+    if let Some(first) = costs.market.and_then(|totals| totals.divergence) {
+        lines.push(format!(
+            "The agents aren't repeatable: before any fault, {:?} decided differently for {} in the two runs. {UNREPEATABLE_ADVICE}",
+            costs.members[first.member].name, costs.quarters[first.quarter].start
+        ));
+    }
+    if costs.depends_on_quarter_hour {
+        lines.push(format!(
             "The cluster lost its majority or sealed late, so this result depends on `quarter_hour`. {}",
             compression::ADVICE
-        )
-    })
+        ));
+    }
+    lines.extend(unserved_summary(costs));
+    lines
 }
 
 fn market_caveats(costs: &Costs) -> Vec<String> {
@@ -175,6 +182,7 @@ fn unserved_summary(costs: &Costs) -> Vec<String> {
             kwh(with_faults)
         ));
     }
+
     let extra = costs.market.map(|totals| totals.extra_unserved_wh);
     if extra.is_some_and(|wh| wh.fault_free != 0 || wh.with_faults != 0) {
         lines.push("The welfare compares different unserved energy than without a market, and counts darkness as a gain.".to_owned());
@@ -201,15 +209,19 @@ fn market_summary(totals: &Totals, costs: &Costs) -> Vec<String> {
         ),
     ];
     lines.extend(market_caveats(costs));
+
     // The study and the ledger round different amounts, which can add two millionths in each quarter-hour.
-    lines.extend(totals.difference_from_study.map(|difference| if difference <= 2 * costs.quarters.len() as u64 {
-"The fault-free bills agree with the study's.".to_owned()
-} else {
-format!(
+    let max_rounding = 2 * costs.quarters.len() as u64;
+    match totals.difference_from_study {
+        None => {}
+        Some(difference) if difference <= max_rounding => {
+            lines.push("The fault-free bills agree with the study's.".to_owned());
+        }
+        Some(difference) => lines.push(format!(
             "The fault-free bills differ from the study's by up to {} {}, because the cluster settles imbalance differently.",
             exact(difference.cast_signed()),
             costs.currency
-        )
-}));
+        )),
+    }
     lines
 }

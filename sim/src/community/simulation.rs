@@ -110,7 +110,8 @@ impl Ending {
     }
 }
 
-/// A running scenario. The fields are dropped in this order, so the programs are killed before the nodes stop.
+/// A running scenario. The fields are dropped in this order, so the programs are killed before the nodes
+/// stop.
 struct Simulation<'a> {
     programs: Programs,
     sites: Option<Rc<RunningSites>>,

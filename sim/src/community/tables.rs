@@ -7,8 +7,9 @@ use serde_json::Value;
 use super::costs::{Costs, MemberCosts, QuarterCosts};
 use super::market::comparison::{Both, Participation, Totals};
 
-/// A row of a CSV file, as pairs of heading and value.
-pub(crate) type Row = Vec<(String, String)>;
+/// A value in a CSV file, after its heading.
+pub(crate) type Cell = (String, String);
+pub(crate) type Row = Vec<Cell>;
 
 type Writer = fn(&Costs) -> io::Result<Vec<u8>>;
 
@@ -60,144 +61,156 @@ pub(super) fn signed(number: String) -> String {
     }
 }
 
+/// Formats a value that may be missing.
+pub(crate) fn or_empty(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
+}
+
+/// A column of a table for the terminal or the page.
+pub(crate) struct Column {
+    /// The heading that it shares with its neighbours, or nothing.
+    pub(crate) group: String,
+    pub(crate) name: &'static str,
+    pub(crate) cells: Vec<String>,
+}
+
+impl Column {
+    pub(crate) fn new(group: &str, name: &'static str, cells: impl Iterator<Item = String>) -> Self {
+        Column {
+            group: group.to_owned(),
+            name,
+            cells: cells.collect(),
+        }
+    }
+}
+
 /// Returns the table that compares the market's totals in the two runs.
 pub(super) fn market_columns(totals: &Totals, currency: &str) -> Vec<Column> {
-    let price = |price: &Option<i64>| price.map_or("none".to_owned(), |price| decimal(price, 1_000_000, 4));
+    let energy = |name: &str, wh: Both<i64>| (format!("{name}, kWh"), wh.map(|wh| kwh(*wh)));
     let amounts = |name: &str, both: Both<i64>| {
         (
             format!("{name}, {currency}"),
             both.map(|amount| money(*amount, currency)),
         )
     };
+    let price = |price: &Option<i64>| price.map_or("none".to_owned(), |price| decimal(price, 1_000_000, 4));
+    let percent = |share: &Option<i64>| share.map_or("none".to_owned(), |share| decimal(share, 10_000, 1));
     let has_batteries = totals.final_stored_wh.with_faults.is_some();
+
     let mut rows = vec![
-        ("volume, kWh".to_owned(), totals.volume_wh.map(|wh| kwh(*wh))),
+        energy("volume", totals.volume_wh),
         (
             format!("mean price, {currency}/kWh"),
             totals.mean_price.map(price),
         ),
-        (
-            "imbalance, kWh".to_owned(),
-            totals.imbalance_wh.map(|wh| kwh(*wh)),
-        ),
+        energy("imbalance", totals.imbalance_wh),
         amounts("welfare", totals.welfare),
     ];
     if let Some(unserved) = totals.unserved_wh {
         let extra = totals.extra_unserved_wh.map(|wh| signed(kwh(*wh)));
         rows.push(("unserved beyond no market, kWh".to_owned(), extra));
-        rows.push(("unserved, kWh".to_owned(), unserved.map(|wh| kwh(*wh))));
+        rows.push(energy("unserved", unserved));
     }
-    rows.extend([
-        amounts("members save", totals.saved),
-        amounts("market keeps", totals.kept),
-    ]);
-    rows.extend(has_batteries.then(|| amounts("stored value", totals.stored_value)));
-    let percent = |share: &Option<i64>| share.map_or("none".to_owned(), |share| decimal(share, 10_000, 1));
+    rows.push(amounts("members save", totals.saved));
+    rows.push(amounts("market keeps", totals.kept));
+    if has_batteries {
+        rows.push(amounts("stored value", totals.stored_value));
+    }
     rows.push(("efficiency, %".to_owned(), totals.efficiency.map(percent)));
     if has_batteries {
-        rows.extend([
-            (
-                "stored at the end, kWh".to_owned(),
-                totals.final_stored_wh.map(|wh| kwh(wh.unwrap_or(0))),
-            ),
-            (
-                "clipped battery decisions".to_owned(),
-                totals.clipped_decisions.map(u64::to_string),
-            ),
-        ]);
+        let stored_wh = totals.final_stored_wh.map(|wh| wh.unwrap_or(0));
+        let clipped = totals.clipped_decisions.map(u64::to_string);
+        rows.push(energy("stored at the end", stored_wh));
+        rows.push(("clipped battery decisions".to_owned(), clipped));
     }
-    let rows = Vec::from_iter(
-        rows.into_iter()
-            .map(|(name, both)| [name, both.fault_free, both.with_faults]),
-    );
-    let column = |(n, name): (usize, &'static str)| {
-        (
-            String::new(),
-            name,
-            rows.iter().map(|row| row[n].clone()).collect(),
-        )
-    };
-    ["market", "fault-free", "with faults"]
-        .into_iter()
-        .enumerate()
-        .map(column)
-        .collect()
-}
 
-/// A table column: the heading of its group, its own heading, and its cells.
-pub(crate) type Column = (String, &'static str, Vec<String>);
+    let values = || rows.iter().map(|(_, both)| both.clone());
+    vec![
+        Column::new("", "market", rows.iter().map(|(name, _)| name.clone())),
+        Column::new("", "fault-free", values().map(|both| both.fault_free)),
+        Column::new("", "with faults", values().map(|both| both.with_faults)),
+    ]
+}
 
 /// Returns the members' table.
 pub(crate) fn columns(costs: &Costs) -> Vec<Column> {
-    let column = |group: &str, name, cell: &dyn Fn(&MemberCosts) -> String| {
-        (group.to_owned(), name, costs.members.iter().map(cell).collect())
+    let mut columns = Vec::new();
+    let mut add = |group: &str, name, cell: &dyn Fn(&MemberCosts) -> String| {
+        columns.push(Column::new(group, name, costs.members.iter().map(cell)));
     };
     let money = |amount| money(amount, &costs.currency);
+
+    add("", "member", &|m| match m.agent {
+        Some(true) => format!("{} (agent)", m.name),
+        _ => m.name.clone(),
+    });
+    add("", "node", &|m| m.node.to_string());
+    add("late", "values", &|m| m.late_values.to_string());
+    add("late", "kWh", &|m| kwh(m.late_wh));
+    if costs.has_auction {
+        add("missed", "bids", &|m| m.missed_bids.to_string());
+    }
+    if costs.market.is_some() {
+        add("unanswered", "orders", &|m| {
+            m.unanswered_orders.unwrap_or(0).to_string()
+        });
+    }
+
     let bill = format!("bill, {}", costs.currency);
-    let wait = "certificate, min";
-    let mut columns = vec![
-        column("", "member", &|m| match m.agent {
-            Some(true) => format!("{} (agent)", m.name),
-            _ => m.name.clone(),
-        }),
-        column("", "node", &|m| m.node.to_string()),
-        column("late", "values", &|m| m.late_values.to_string()),
-        column("late", "kWh", &|m| kwh(m.late_wh)),
-    ];
-    columns.extend(
-        costs
-            .has_auction
-            .then(|| column("missed", "bids", &|m| m.missed_bids.to_string())),
-    );
-    let unanswered = |m: &MemberCosts| m.unanswered_orders.unwrap_or(0).to_string();
-    columns.extend(costs.market.map(|_| column("unanswered", "orders", &unanswered)));
-    columns.extend([
-        column(&bill, "fault-free", &|m| money(m.fault_free.amount)),
-        column(&bill, "first seal", &|m| money(m.first_seal.amount)),
-        column(&bill, "final", &|m| money(m.corrected.amount)),
-    ]);
+    add(&bill, "fault-free", &|m| money(m.fault_free.amount));
+    add(&bill, "first seal", &|m| money(m.first_seal.amount));
+    add(&bill, "final", &|m| money(m.corrected.amount));
     if costs.members.iter().any(|member| member.unserved_wh.is_some()) {
         let unserved = |m: &MemberCosts| m.unserved_wh.unwrap_or_default();
-        columns.extend([
-            column("unserved, kWh", "fault-free", &|m| kwh(unserved(m).fault_free)),
-            column("unserved, kWh", "final", &|m| kwh(unserved(m).with_faults)),
-        ]);
+        add("unserved, kWh", "fault-free", &|m| kwh(unserved(m).fault_free));
+        add("unserved, kWh", "final", &|m| kwh(unserved(m).with_faults));
     }
-    columns.extend([
-        column("corrections", "bill", &|m| signed(money(m.correction()))),
-        column("corrections", "traded kWh", &|m| {
-            signed(kwh(m.traded_correction()))
-        }),
-        column(wait, "mean", &|m| minutes(m.mean_wait_s)),
-        column(wait, "longest", &|m| minutes(m.longest_wait_s)),
-    ]);
+
+    add("corrections", "bill", &|m| signed(money(m.correction())));
+    add("corrections", "traded kWh", &|m| {
+        signed(kwh(m.traded_correction()))
+    });
+    add("certificate, min", "mean", &|m| minutes(m.mean_wait_s));
+    add("certificate, min", "longest", &|m| minutes(m.longest_wait_s));
     columns
 }
 
 /// Lays out columns for the terminal. The first is aligned left.
 pub(crate) fn text(columns: &[Column]) -> String {
-    let mut lines = vec![String::new(); 2 + columns.first().map_or(0, |(.., cells)| cells.len())];
     let length = |text: &str| text.chars().count();
-    for (n, group) in columns.chunk_by(|a, b| a.0 == b.0).enumerate() {
-        let start = length(&lines[1]);
-        for (k, (_, name, cells)) in group.iter().enumerate() {
-            let cells = || std::iter::once(*name).chain(cells.iter().map(String::as_str));
+    let mut group_line = String::new();
+    // The columns' own headings, and then the rows.
+    let mut lines = vec![String::new(); 1 + columns.first().map_or(0, |column| column.cells.len())];
+
+    for (n, group) in columns.chunk_by(|a, b| a.group == b.group).enumerate() {
+        let heading = &group[0].group;
+        let mut group_width = 0;
+        for (k, column) in group.iter().enumerate() {
+            let cells = || std::iter::once(column.name).chain(column.cells.iter().map(String::as_str));
             let mut width = cells().map(length).max().unwrap_or(0);
             if k + 1 == group.len() {
-                width = width.max(length(&group[0].0).saturating_sub(length(&lines[1]) - start));
+                // The last column makes room for the group's heading.
+                width = width.max(length(heading).saturating_sub(group_width));
             }
-            for (line, cell) in lines[1..].iter_mut().zip(cells()) {
+            group_width += width + 2;
+
+            for (line, cell) in lines.iter_mut().zip(cells()) {
                 let cell = cell.replace(char::is_control, "\u{fffd}");
-                line.push_str(&match n + k {
-                    0 => format!("{cell:<width$}  "),
-                    _ => format!("{cell:>width$}  "),
-                });
+                if n == 0 && k == 0 {
+                    *line += &format!("{cell:<width$}  ");
+                } else {
+                    *line += &format!("{cell:>width$}  ");
+                }
             }
         }
-        let width = length(&lines[1]) - start;
-        lines[0].push_str(&format!("{:<width$} ", group[0].0));
-        lines[1..].iter_mut().for_each(|line| line.push(' '));
+
+        group_line += &format!("{heading:<group_width$} ");
+        for line in &mut lines {
+            line.push(' ');
+        }
     }
+
+    lines.insert(0, group_line);
     lines
         .iter()
         .map(|line| format!("{}\n", line.trim_end()))
@@ -216,7 +229,7 @@ pub(crate) fn csv(rows: impl Iterator<Item = Row>) -> io::Result<Vec<u8>> {
     file.into_inner().map_err(|e| e.into_error())
 }
 
-pub(crate) fn cell(name: &str, value: impl ToString) -> (String, String) {
+pub(crate) fn cell(name: &str, value: impl ToString) -> Cell {
     (name.to_owned(), value.to_string())
 }
 
@@ -226,7 +239,7 @@ pub(crate) fn exact(millionths: i64) -> String {
 }
 
 /// Returns the cells `fault_free_NAME` and `NAME`.
-pub(crate) fn cells(name: &str, both: Both<impl ToString>) -> [(String, String); 2] {
+pub(crate) fn cells(name: &str, both: Both<impl ToString>) -> [Cell; 2] {
     [
         cell(&format!("fault_free_{name}"), both.fault_free),
         cell(name, both.with_faults),
@@ -266,24 +279,23 @@ pub(crate) fn member_row(member: &MemberCosts) -> Row {
             cell(&format!("{stage}_to_grid_wh"), bill.to_grid),
         ]);
     }
-    row.extend(
-        member
-            .unanswered_orders
-            .map(|count| cell("unanswered_orders", count)),
-    );
-    row.extend(member.agent.map(|agent| cell("agent", agent)));
-    for (name, wh) in [
-        ("unserved_wh", member.unserved_wh),
-        ("curtailed_wh", member.curtailed_wh),
-    ] {
-        row.extend(wh.into_iter().flat_map(|wh| cells(name, wh)));
+
+    if let Some(count) = member.unanswered_orders {
+        row.push(cell("unanswered_orders", count));
+    }
+    if let Some(agent) = member.agent {
+        row.push(cell("agent", agent));
+    }
+    if let Some(wh) = member.unserved_wh {
+        row.extend(cells("unserved_wh", wh));
+    }
+    if let Some(wh) = member.curtailed_wh {
+        row.extend(cells("curtailed_wh", wh));
     }
     row
 }
 
 pub(crate) fn quarter_row(quarter: &QuarterCosts) -> Row {
-    let seconds =
-        |name: &str, delay_s: Option<u64>| cell(name, delay_s.map(|s| s.to_string()).unwrap_or_default());
     let mut row = vec![
         cell("epoch", quarter.epoch),
         cell("start", &quarter.start),
@@ -298,13 +310,13 @@ pub(crate) fn quarter_row(quarter: &QuarterCosts) -> Row {
         row.extend(cells("volume_wh", auction.volume_wh));
         row.extend(cells(
             "price",
-            auction.price.map(|price| price.map(exact).unwrap_or_default()),
+            auction.price.map(|price| or_empty(price.map(exact))),
         ));
-        row.push(seconds("clearing_delay_s", auction.delay_s));
+        row.push(cell("clearing_delay_s", or_empty(auction.delay_s)));
     }
 
-    row.push(seconds("first_seal_delay_s", quarter.first_seal_delay_s));
-    row.push(seconds("last_seal_delay_s", quarter.last_seal_delay_s));
+    row.push(cell("first_seal_delay_s", or_empty(quarter.first_seal_delay_s)));
+    row.push(cell("last_seal_delay_s", or_empty(quarter.last_seal_delay_s)));
     row
 }
 
@@ -345,10 +357,7 @@ fn batteries_csv(costs: &Costs) -> io::Result<Vec<u8>> {
             let mut row = key.clone();
             let step = part.batteries.map(|steps| steps[n]);
             row.push(cell("battery", study::spreadsheet_text(name)));
-            row.extend(cells(
-                "wanted_wh",
-                step.map(|step| step.wanted_wh.map(|wh| wh.to_string()).unwrap_or_default()),
-            ));
+            row.extend(cells("wanted_wh", step.map(|step| or_empty(step.wanted_wh))));
             row.extend(cells("charged_wh", step.map(|step| step.charged_wh)));
             row.extend(cells("stored_wh", step.map(|step| step.stored_wh)));
             row.extend(cells("clipped", step.map(|step| step.clipped)));
@@ -365,7 +374,7 @@ fn orders_csv(costs: &Costs, select: fn(&Both<Vec<Value>>) -> &Vec<Value>) -> io
             row.extend([
                 cell("side", order["side"].as_str().unwrap_or_default()),
                 cell("energy_wh", &order["energy"]),
-                cell("price", order["price"].as_i64().map(exact).unwrap_or_default()),
+                cell("price", or_empty(order["price"].as_i64().map(exact))),
             ]);
             row
         })

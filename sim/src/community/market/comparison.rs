@@ -173,7 +173,8 @@ impl Participation {
     /// `sent` has the member's requests for this auction in the run with faults.
     fn new(positions: Both<&Position>, sent: &[&OrderRequest], is_repeatable: bool) -> Self {
         let position = positions.with_faults;
-        // An agent that can't read the market sends nothing, so the fault-free run shows whether it would have.
+        // An agent that can't read the market sends nothing, so the fault-free run shows whether it would
+        // have.
         let has_orders = (is_repeatable && !positions.fault_free.orders.is_empty())
             || sent.iter().any(|request| !request.placed.orders.is_empty());
         let is_answered = sent

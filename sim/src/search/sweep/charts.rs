@@ -2,43 +2,47 @@
 
 use super::grid::{Axis, Coordinate, Point, quantities};
 use super::results::Sample;
-use crate::community::figure::{self, Chart, Line};
+use crate::community::figure::{self, Chart, Line, Spread};
 
-/// A chart's title, its column of sweep.csv, and the number to divide that by.
-type Figure = (String, &'static str, f64);
+/// What a chart shows.
+struct Figure {
+    title: String,
+    /// Its column of sweep.csv, and the number to divide that by.
+    column: &'static str,
+    unit: f64,
+}
 
 fn figures(samples: &[Sample], axis: Axis) -> Vec<Figure> {
     let costs = &samples[0].runs[0].costs;
-    let money = |title: &str, column| -> Figure { (format!("{title}, {}", costs.currency), column, 1.0) };
+    let figure = |title: &str, column, unit| Figure {
+        title: title.to_owned(),
+        column,
+        unit,
+    };
+    let money = |title: &str, column| figure(&format!("{title}, {}", costs.currency), column, 1.0);
     // Unserved energy lowers the bills, so each chart of a difference in money is followed by that in
     // unserved energy.
-    let unserved = |title: &str, column| -> Option<Figure> {
-        (costs.has_unserved_column()).then(|| (format!("{title}, kWh"), column, 1e3))
+    let unserved = |title: &str, column| {
+        let has_lines = costs.has_unserved_column();
+        has_lines.then(|| figure(&format!("{title}, kWh"), column, 1e3))
     };
     let added_by_faults = unserved("Unserved energy added by the faults", "added_unserved_wh");
+
     if costs.market.is_some() && axis != Axis::Grace {
-        let third = match axis {
-            Axis::Gate => (
-                "Late clearings after delivery began".to_owned(),
-                "cleared_after_start",
-                1.0,
-            ),
-            _ => ("Allocative efficiency, %".to_owned(), "efficiency", 0.01),
-        };
         let mut figures = vec![money("Welfare", "welfare")];
         figures.extend(unserved("Unserved energy beyond no market", "extra_unserved_wh"));
         figures.push(money("Welfare lost to the faults", "lost_welfare"));
         figures.extend(added_by_faults);
-        figures.push(third);
+        figures.push(match axis {
+            Axis::Gate => figure("Late clearings after delivery began", "cleared_after_start", 1.0),
+            _ => figure("Allocative efficiency, %", "efficiency", 0.01),
+        });
         return figures;
     }
+
     let mut figures = vec![
         money("Bills corrected after the first seal", "corrected"),
-        (
-            "Mean time to a certificate, minutes".to_owned(),
-            "mean_certificate_s",
-            60.0,
-        ),
+        figure("Mean time to a certificate, minutes", "mean_certificate_s", 60.0),
     ];
     if samples.iter().any(Sample::has_auction) {
         figures.push(money("Bills changed for good", "changed_for_good"));
@@ -119,27 +123,23 @@ impl Layout {
         }
     }
 
-    /// Makes a chart of each point's value, which stands between the two ends of its error bar.
-    pub(super) fn chart(&self, title: String, values: &[Option<[f64; 3]>]) -> Chart {
-        let lines = values
-            .chunks(self.ticks.len())
-            .zip(&self.line_names)
-            .map(|(values, name)| {
-                let points = values
-                    .iter()
-                    .zip(&self.ticks)
-                    .filter_map(|(value, (position, _))| Some((*position, (*value)?)));
-                Line {
-                    name: name.clone(),
-                    points: ascending(points.collect()),
-                }
+    /// Makes a chart of each point's value.
+    pub(super) fn chart(&self, title: String, values: &[Option<Spread>]) -> Chart {
+        let mut lines = Vec::new();
+        for (values, name) in values.chunks(self.ticks.len()).zip(&self.line_names) {
+            let at_ticks = self.ticks.iter().zip(values);
+            let points = at_ticks.filter_map(|((position, _), value)| Some((*position, (*value)?)));
+            lines.push(Line {
+                name: name.clone(),
+                points: ascending(points.collect()),
             });
+        }
 
         Chart {
             title,
             x_title: self.x_title.clone(),
             x_labels: ascending(self.ticks.clone()),
-            lines: lines.collect(),
+            lines,
             faults: Vec::new(),
         }
     }
@@ -148,19 +148,21 @@ impl Layout {
 /// Draws a community's means with their confidence intervals. A point without a sample stays empty.
 pub(super) fn draw(points: &[Point], samples: &[Sample]) -> String {
     let layout = Layout::of(points.iter());
-    let chart = |(title, column, unit): Figure| {
+    let chart = |Figure { title, column, unit }| {
         let values = points.iter().map(|point| {
             let sample = samples.iter().find(|sample| std::ptr::eq(sample.point, point))?;
             let estimate = sample.estimate(column)?;
             let mean = estimate.mean / unit;
             let margin = estimate.margin.unwrap_or(0.0) / unit;
-            Some([mean - margin, mean, mean + margin])
+            Some(Spread {
+                low: mean - margin,
+                mean,
+                high: mean + margin,
+            })
         });
         layout.chart(title, &Vec::from_iter(values))
     };
 
-    figure::draw(
-        &Vec::from_iter(figures(samples, layout.axis).into_iter().map(chart)),
-        1.0,
-    )
+    let charts = figures(samples, layout.axis).into_iter().map(chart);
+    figure::draw(&Vec::from_iter(charts), 1.0)
 }

@@ -6,24 +6,29 @@ use std::path::{Path, PathBuf};
 
 use checkers::wording::counted;
 
+use super::charts;
+use super::differences::{self, Pair};
 use super::grid::{Axis, Grid, Point, Repetition};
 use super::printer::Printer;
 use super::results::{self, Run, Sample};
 use super::runner::{self, Folder, Runner};
-use super::{charts, differences};
+use crate::clients::program;
 use crate::community::read::load_each;
-use crate::community::{compression, sentences, tables};
+use crate::community::{Scenario, Settings, compression, sentences, tables};
 use crate::report::overwrite;
 use crate::scenario::ProgramSpec;
-use crate::search::child;
+use crate::search::child::{self, CaseOutcome};
 
 /// A change to or from summer time makes a day this many quarter-hours shorter or longer.
 const SUMMER_TIME_EPOCHS: u64 = 4;
 /// The subfolder that holds the fault-free runs while the sweep lasts.
 const CACHE: &str = ".fault-free-runs";
 
+/// Returns whether every run kept all guarantees, and some combination has bills.
 pub(super) fn run(runner: &Runner, grid: &Grid) -> io::Result<bool> {
-    let (points, repetitions, inputs) = plan(runner, grid)?;
+    let mut inputs = BTreeSet::new();
+    let (points, repetitions) = plan(runner, grid, &mut inputs)?;
+    let inputs = Vec::from_iter(inputs);
     let folder = runner.lock_folder(&inputs)?;
 
     // The runs that an interrupted sweep left behind may be those of other programs.
@@ -35,6 +40,7 @@ pub(super) fn run(runner: &Runner, grid: &Grid) -> io::Result<bool> {
     std::fs::create_dir(&cache)?;
     let outcomes = execute(runner, &points, &repetitions, &cache);
     std::fs::remove_dir_all(&cache)?;
+
     let Some(outcomes) = outcomes?.into_iter().collect::<Option<Vec<Outcome>>>() else {
         folder.replace_results(&[])?;
         return Ok(false);
@@ -57,6 +63,19 @@ enum Outcome {
     Billed(Box<Run>),
     /// Too few voters were sound for certificates.
     Unbilled,
+}
+
+impl Outcome {
+    fn new(repetition: Repetition, case: CaseOutcome) -> io::Result<Self> {
+        let Some(costs) = case.costs else {
+            return Ok(Outcome::Unbilled);
+        };
+        Ok(Outcome::Billed(Box::new(Run {
+            repetition,
+            counts: case.outcome.counts,
+            costs: serde_json::from_value(costs)?,
+        })))
+    }
 }
 
 /// Returns the points whose runs all have bills, and names the others. A mean over only some of a point's
@@ -92,23 +111,27 @@ fn billed_points<'a>(
     billed
 }
 
-/// Checks the file with every combination of settings, prints its warnings, and returns the points, their
-/// repetitions and their input files.
-fn plan(runner: &Runner, grid: &Grid) -> io::Result<(Vec<Point>, Vec<Repetition>, Vec<PathBuf>)> {
+/// Checks the file with every combination of settings, prints its warnings, and returns the points and their
+/// repetitions. Adds the files that it reads to `inputs`.
+fn plan(
+    runner: &Runner,
+    grid: &Grid,
+    inputs: &mut BTreeSet<PathBuf>,
+) -> io::Result<(Vec<Point>, Vec<Repetition>)> {
     let args = runner.args;
     let days = grid.days();
-    let mut programs = Vec::<ProgramSpec>::new();
-    let mut file_seed = 0;
     let combinations = grid.combinations(&args.nodes, &args.grace);
     let mut on_each_day = Vec::new();
     for day in &days {
-        on_each_day.extend(combinations.iter().cloned().map(|(overrides, mut settings)| {
+        for (overrides, mut settings) in combinations.iter().cloned() {
             settings.day = *day;
-            (overrides, settings)
-        }));
+            on_each_day.push((overrides, settings));
+        }
     }
+
+    let mut programs = Vec::<ProgramSpec>::new();
+    let mut file_seed = 0;
     let mut lengths = BTreeSet::new();
-    let mut inputs = BTreeSet::new();
     let points = load_each(&args.file, &on_each_day, |scenario, settings| {
         let epochs = scenario.clock.epochs();
         lengths.insert((epochs.end - epochs.start, settings.day));
@@ -120,23 +143,12 @@ fn plan(runner: &Runner, grid: &Grid) -> io::Result<(Vec<Point>, Vec<Repetition>
         }
         inputs.extend(scenario.inputs.iter().cloned());
         file_seed = scenario.case.seed;
-        let mut settings = settings.clone();
-        settings.gate = scenario.market.as_ref().map(|market| market.gate_minutes);
-        Point {
-            nodes: scenario.case.nodes,
-            grace_epochs: Some(scenario.grace_epochs),
-            settings,
-            reseeds_bids: args.seeds.is_some() && scenario.replay.has_random_bids(),
-            commands: scenario
-                .case
-                .programs
-                .iter()
-                .map(|program| program.command.clone())
-                .collect(),
-        }
+        point_of(&scenario, settings.clone(), args.seeds.is_some())
     });
     let mut points = points.map_err(io::Error::other)?;
+    // The other days were only loaded to check them. They are repetitions of the same points.
     points.truncate(combinations.len());
+
     if let (Some((shortest, Some(day))), Some((longest, _))) = (lengths.first(), lengths.last())
         && longest - shortest > SUMMER_TIME_EPOCHS
     {
@@ -145,14 +157,23 @@ fn plan(runner: &Runner, grid: &Grid) -> io::Result<(Vec<Point>, Vec<Repetition>
         );
         return Err(io::Error::other(what));
     }
-    programs.iter().for_each(crate::clients::program::announce);
-    let seeds = args.seeds.clone().map_or_else(|| vec![file_seed], Vec::from_iter);
+    programs.iter().for_each(program::announce);
+
+    let seeds = args.seeds_or(file_seed);
     let on_day = |day| seeds.iter().map(move |&seed| Repetition { day, seed });
-    Ok((
-        points,
-        days.into_iter().flat_map(on_day).collect(),
-        Vec::from_iter(inputs),
-    ))
+    Ok((points, days.into_iter().flat_map(on_day).collect()))
+}
+
+fn point_of(scenario: &Scenario, mut settings: Settings, has_seeds: bool) -> Point {
+    settings.gate = scenario.market.as_ref().map(|market| market.gate_minutes);
+    let programs = scenario.case.programs.iter();
+    Point {
+        nodes: scenario.case.nodes,
+        grace_epochs: Some(scenario.grace_epochs),
+        settings,
+        reseeds_bids: has_seeds && scenario.replay.has_random_bids(),
+        commands: programs.map(|program| program.command.clone()).collect(),
+    }
 }
 
 /// Returns the runs by point and repetition, with `None` for each that failed.
@@ -164,100 +185,119 @@ fn execute(
 ) -> io::Result<Vec<Option<Outcome>>> {
     // Consecutive points differ only in the faults' length, so they have the same fault-free runs.
     let lengths = BTreeSet::from_iter(points.iter().map(|point| point.settings.fault_length)).len();
-    let mut queue =
-        Vec::from_iter((0..points.len()).flat_map(|n| (0..repetitions.len()).map(move |k| (n, k))));
+    let count = points.len() * repetitions.len();
+    let point_of_run = |run: usize| run / repetitions.len();
+    let mut queue = Vec::from_iter(0..count);
     // In this order, a run rarely waits for a fault-free run that another is still computing.
-    queue.sort_by_key(|(n, _)| n % lengths);
+    queue.sort_by_key(|run| point_of_run(*run) % lengths);
 
-    let mut runs = child::each(queue.iter().enumerate(), runner.jobs(), |(started, &(n, k))| {
-        let repetition = repetitions[k];
-        let shared = (lengths > 1).then(|| cache.join(format!("{}-{k}.json", n / lengths)));
-        let Some(case) = runner.replay(&points[n].options(repetition), shared, started, queue.len())? else {
-            return Ok(((n, k), None));
-        };
-        let Some(costs) = case.costs else {
-            return Ok(((n, k), Some(Outcome::Unbilled)));
-        };
+    let mut outcomes = child::each(queue.iter().enumerate(), runner.jobs(), |(started, &run)| {
+        let point = point_of_run(run);
+        let position = run % repetitions.len();
+        let repetition = repetitions[position];
+        let shared = (lengths > 1).then(|| cache.join(format!("{}-{position}.json", point / lengths)));
 
-        let run = Run {
-            repetition,
-            counts: case.outcome.counts,
-            costs: serde_json::from_value(costs)?,
-        };
-        Ok(((n, k), Some(Outcome::Billed(Box::new(run)))))
+        let case = runner.replay(&points[point].options(repetition), shared, started, count)?;
+        let outcome = case.map(|case| Outcome::new(repetition, case)).transpose()?;
+        Ok((run, outcome))
     })?;
-    runs.sort_by_key(|(key, _)| *key);
-    Ok(runs.into_iter().map(|(_, run)| run).collect())
+    outcomes.sort_by_key(|(run, _)| *run);
+    Ok(outcomes.into_iter().map(|(_, outcome)| outcome).collect())
 }
 
-/// Writes the files and prints the table.
+/// Writes the files and prints the tables.
 fn report(
     points: &[Point],
     billed: &[(&Point, Vec<Run>)],
     folder: &Folder,
     printer: &Printer,
 ) -> io::Result<()> {
-    let by_point = || billed.iter().map(|(point, runs)| (*point, runs));
-    let runs = || billed.iter().flat_map(|(_, runs)| runs);
-    let diverges = |run: &Run| run.costs.market.is_some_and(|market| market.divergence.is_some());
-    // One such run discredits all runs of the same programs, including those that agree by chance.
-    let unrepeatable = by_point().filter(|(_, runs)| runs.iter().any(diverges));
-    let unrepeatable = BTreeSet::from_iter(unrepeatable.map(|(point, _)| &point.commands));
-    let samples = Vec::from_iter(by_point().map(|(point, runs)| Sample {
+    // One run that diverges discredits all runs of the same programs, including those that agree by chance.
+    let diverging = billed.iter().filter(|(_, runs)| runs.iter().any(Run::diverges));
+    let unrepeatable = BTreeSet::from_iter(diverging.map(|(point, _)| &point.commands));
+    let samples = Vec::from_iter(billed.iter().map(|(point, runs)| Sample {
         point,
         runs,
         is_repeatable: !unrepeatable.contains(&point.commands),
     }));
+
     let pairs = differences::pairs(&samples);
     folder.replace_results(&[
-        (runner::RUNS, results::runs_csv(&samples)?),
-        (runner::MEMBERS, results::members_csv(&samples)?),
-        (runner::QUARTERS, results::quarters_csv(&samples)?),
-        (runner::SUMMARY, results::summary_csv(&samples)?),
-        (runner::DIFFERENCES, differences::csv(&pairs)?),
+        (runner::RUNS, tables::csv(samples.iter().flat_map(Sample::rows))?),
+        (
+            runner::MEMBERS,
+            tables::csv(samples.iter().flat_map(Sample::member_rows))?,
+        ),
+        (
+            runner::QUARTERS,
+            tables::csv(samples.iter().flat_map(Sample::quarter_rows))?,
+        ),
+        (
+            runner::SUMMARY,
+            tables::csv(samples.iter().flat_map(Sample::summary))?,
+        ),
+        (
+            runner::DIFFERENCES,
+            tables::csv(pairs.iter().flat_map(Pair::rows))?,
+        ),
         (runner::FIGURE, charts::draw(points, &samples).into_bytes()),
     ])?;
 
     printer.set_time_zone(samples[0].runs[0].costs.time_zone.clone());
-    printer.print(tables::text(&results::columns(&samples)));
+    print_tables(&samples, &pairs, printer);
+    let runs = Vec::from_iter(samples.iter().flat_map(|sample| sample.runs));
+    print_caveats(&runs, printer);
+    printer.print_success(format!("All checks passed in {} runs.", runs.len()), &folder.path);
+    Ok(())
+}
+
+fn print_tables(samples: &[Sample], pairs: &[Pair], printer: &Printer) {
+    printer.print(tables::text(&results::columns(samples)));
     for (axis, what) in [(Axis::Variant, "variants"), (Axis::Parameter, "parameter values")] {
-        if let Some(columns) = differences::columns(&pairs, axis) {
+        if let Some(columns) = differences::columns(pairs, axis) {
+            let table = tables::text(&columns);
             printer.print(format!(
-                "Differences between {what}, paired by day and seed:\n{}",
-                tables::text(&columns)
+                "Differences between {what}, paired by day and seed:\n{table}"
             ));
         }
     }
-    match (samples[0].days().count(), samples[0].runs.len()) {
-        (_, 1) => {}
-        (1, seeds) => printer.print(format!(
-            "The figures are means over {seeds} seeds, and ± gives the 95 % confidence interval."
-        )),
-        (days, _) => printer.print(format!(
-            "The figures are means over {days} days, and ± gives the 95 % confidence interval."
-        )),
+
+    let runs = samples[0].runs.len();
+    if runs > 1 {
+        let over = match samples[0].days().count() {
+            1 => format!("{runs} seeds"),
+            days => format!("{days} days"),
+        };
+        printer.print(format!(
+            "The figures are means over {over}, and ± gives the 95 % confidence interval."
+        ));
     }
-    if let count @ 1.. = runs().filter(|run| run.costs.depends_on_quarter_hour).count() {
+}
+
+fn print_caveats(runs: &[&Run], printer: &Printer) {
+    let count = |applies: fn(&Run) -> bool| runs.iter().filter(|run| applies(run)).count();
+
+    let stalled = count(|run| run.costs.depends_on_quarter_hour);
+    if stalled > 0 {
         printer.print_caveat(format!(
-            "In {count} of the runs, the cluster lost its majority or sealed late, so their results depend on `quarter_hour`. {}",
+            "In {stalled} of the runs, the cluster lost its majority or sealed late, so their results depend on `quarter_hour`. {}",
             compression::ADVICE
         ));
     }
-    let is_cut_short = |run: &&Run| run.costs.market.is_some_and(|market| market.is_cut_short());
-    if let count @ 1.. = runs().filter(is_cut_short).count() {
+
+    let cut_short = count(|run| run.costs.market.is_some_and(|market| market.is_cut_short()));
+    if cut_short > 0 {
         printer.print_caveat(format!(
-            "In {count} of the runs, the meter values end before the batteries have the charge that they would have without a market. {}",
+            "In {cut_short} of the runs, the meter values end before the batteries have the charge that they would have without a market. {}",
             sentences::CUT_SHORT_ADVICE
         ));
     }
-    if !unrepeatable.is_empty() {
-        let count = runs().filter(|run| diverges(run)).count();
+
+    let diverging = count(Run::diverges);
+    if diverging > 0 {
         printer.print_caveat(format!(
-            "The agents aren't repeatable: {count} of the runs differed from the fault-free one before any fault. {}",
+            "The agents aren't repeatable: {diverging} of the runs differed from the fault-free one before any fault. {}",
             sentences::UNREPEATABLE_ADVICE
         ));
     }
-    let verdict = format!("All checks passed in {} runs.", runs().count());
-    printer.print_success(verdict, &folder.path);
-    Ok(())
 }

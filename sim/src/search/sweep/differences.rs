@@ -4,12 +4,11 @@
 //! removes that common variation, which the intervals of the two means would both contain.
 
 use std::collections::BTreeMap;
-use std::io;
 
 use super::grid::{Axis, Coordinate};
-use super::results::{self, Sample};
+use super::results::{self, Sample, Table};
 use super::statistics::Estimate;
-use crate::community::tables::{self, Column, Row, cell};
+use crate::community::tables::{Column, Row, cell};
 
 /// A point, and the one that is subtracted from it.
 pub(super) struct Pair<'a> {
@@ -24,24 +23,23 @@ pub(super) struct Pair<'a> {
 pub(super) fn pairs<'a>(samples: &'a [Sample<'a>]) -> Vec<Pair<'a>> {
     let mut pairs = Vec::new();
     for axis in 0..samples[0].point.coordinates().len() {
-        // By the values of the other settings: the first and the latest sample.
-        let mut earlier = BTreeMap::new();
-        for (n, sample) in samples.iter().enumerate() {
+        // By the values of the other settings: the samples so far.
+        let mut groups: BTreeMap<Row, Vec<&Sample>> = BTreeMap::new();
+        for sample in samples {
             let mut others = sample.settings();
             others.remove(axis);
-            let (first, latest) = earlier.entry(others).or_insert((n, n));
-            let mut baselines = vec![*first, std::mem::replace(latest, n)];
-            baselines.dedup();
-            pairs.extend(
-                baselines
-                    .into_iter()
-                    .filter(|other| *other != n)
-                    .map(|other| Pair {
-                        sample,
-                        baseline: &samples[other],
-                        setting: samples[other].point.coordinates().swap_remove(axis),
-                    }),
-            );
+            let earlier = groups.entry(others).or_default();
+            let baselines = match earlier[..] {
+                [first, .., previous] => vec![first, previous],
+                _ => earlier.clone(),
+            };
+            earlier.push(sample);
+
+            pairs.extend(baselines.into_iter().map(|baseline| Pair {
+                sample,
+                baseline,
+                setting: baseline.point.coordinates().swap_remove(axis),
+            }));
         }
     }
     pairs
@@ -61,63 +59,46 @@ impl Pair<'_> {
         self.sample.estimate_of(&differences)
     }
 
-    fn rows(&self) -> Vec<Row> {
+    /// The rows of differences.csv.
+    pub(super) fn rows(&self) -> Vec<Row> {
         let mut key = self.sample.settings();
         let (column, value) = results::setting(&self.setting);
         key.extend([cell("setting", column), cell("baseline", value)]);
-        // The variants of a study have the same members, so all points have the same figures.
-        let figures = self.sample.figures().into_iter().zip(self.baseline.figures());
-        let rows = figures.filter_map(|(mut figure, baseline)| {
-            figure.values = subtract(&figure.values, &baseline.values);
-            self.sample.summarize(key.clone(), &figure)
-        });
-        rows.collect()
-    }
-}
 
-/// Returns differences.csv, which is empty without pairs.
-pub(super) fn csv(pairs: &[Pair]) -> io::Result<Vec<u8>> {
-    tables::csv(pairs.iter().flat_map(Pair::rows))
+        // The variants of a study have the same members, so all points have the same figures.
+        let mut rows = Vec::new();
+        for (mut figure, baseline) in self.sample.figures().into_iter().zip(self.baseline.figures()) {
+            figure.values = subtract(&figure.values, &baseline.values);
+            rows.extend(self.sample.summarize(key.clone(), &figure));
+        }
+        rows
+    }
 }
 
 /// Returns the terminal's table of the pairs that differ along an axis, if there are any.
 pub(super) fn columns(pairs: &[Pair], axis: Axis) -> Option<Vec<Column>> {
     let pairs = Vec::from_iter(pairs.iter().filter(|pair| pair.setting.axis == axis));
     let costs = &pairs.first()?.sample.runs[0].costs;
-    let mut columns = results::setting_columns(&Vec::from_iter(pairs.iter().map(|pair| pair.sample.point)));
-    let baselines = pairs.iter().map(|pair| pair.setting.argument.clone());
-    let varied = columns.iter().rposition(|(_, name, _)| *name == axis.option())?;
-    columns.insert(varied + 1, (String::new(), "minus", baselines.collect()));
-    let figures = match costs.market {
-        Some(_) => [
-            ("welfare", "fault-free", "fault_free_welfare"),
-            ("welfare", "lost", "lost_welfare"),
-        ],
-        None => [
-            ("bills", "corrected", "corrected"),
-            ("bills", "changed for good", "changed_for_good"),
-        ],
-    };
-    for (group, name, figure) in figures {
-        let estimates = pairs.iter().map(|pair| pair.estimate(figure));
-        columns.push(results::money_column(group, name, &costs.currency, estimates));
-    }
     let has_auction = pairs
         .iter()
         .any(|pair| pair.sample.has_auction() || pair.baseline.has_auction());
-    columns.extend(results::trade_columns(&costs.currency, has_auction, |figure| {
-        pairs.iter().map(|pair| pair.estimate(figure)).collect()
-    }));
-    for (name, figure) in results::UNSERVED
-        .into_iter()
-        .filter(|_| costs.has_unserved_column())
-    {
-        let cells = pairs.iter().map(|pair| {
-            pair.estimate(figure).map_or("unknown".to_owned(), |estimate| {
-                results::fixed(estimate.mean / 1e3, 2)
-            })
-        });
-        columns.push(("unserved, kWh".to_owned(), name, cells.collect()));
+
+    let mut columns = results::setting_columns(pairs.iter().map(|pair| pair.sample.point));
+    let baselines = pairs.iter().map(|pair| pair.setting.argument.clone());
+    let varied = columns.iter().rposition(|column| column.name == axis.option())?;
+    columns.insert(varied + 1, Column::new("", "minus", baselines));
+
+    let mut table = Table {
+        columns,
+        costs,
+        estimates: &|figure| pairs.iter().map(|pair| pair.estimate(figure)).collect(),
+    };
+    if costs.market.is_some() {
+        table.add_welfare();
+    } else {
+        table.add_bills(true);
     }
-    Some(columns)
+    table.add_trade(has_auction);
+    table.add_unserved();
+    Some(table.columns)
 }

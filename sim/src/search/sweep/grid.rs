@@ -1,6 +1,7 @@
 //! The combinations of settings that a sweep runs.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::ops::RangeInclusive;
 
 use clap::Args;
@@ -87,20 +88,16 @@ fn vary<T: Clone + PartialEq>(all: &mut Vec<Combination>, values: &[T], set: imp
 impl Grid {
     /// Returns the distinct days in order, or a single `None` for the file's.
     pub(super) fn days(&self) -> Vec<Option<Date>> {
+        if self.day.is_empty() {
+            return vec![None];
+        }
+
         let mut days = BTreeSet::new();
         for range in &self.day {
-            days.extend(
-                range
-                    .start()
-                    .series(1.day())
-                    .take_while(|day| range.contains(day)),
-            );
+            let series = range.start().series(1.day());
+            days.extend(series.take_while(|day| range.contains(day)));
         }
-        if self.day.is_empty() {
-            vec![None]
-        } else {
-            days.into_iter().map(Some).collect()
-        }
+        days.into_iter().map(Some).collect()
     }
 
     /// Whether it varies something that only a community has.
@@ -235,49 +232,32 @@ impl Point {
     pub(super) fn coordinates(&self) -> Vec<Coordinate> {
         let settings = &self.settings;
         let mut all = Vec::new();
-        let mut add = |axis, argument, column: &str, value| {
+        let mut add = |axis, argument: String, column: &str, value: &dyn Display| {
             all.push(Coordinate {
                 axis,
                 argument,
                 column: column.to_owned(),
-                value,
+                value: value.to_string(),
             });
         };
+
         if let Some(name) = &settings.variant {
-            add(Axis::Variant, name.clone(), "variant", name.clone());
+            add(Axis::Variant, name.clone(), "variant", name);
         }
-        add(
-            Axis::Nodes,
-            self.nodes.to_string(),
-            "nodes",
-            self.nodes.to_string(),
-        );
+        add(Axis::Nodes, self.nodes.to_string(), "nodes", &self.nodes);
         if let Some(epochs) = self.grace_epochs {
-            add(
-                Axis::Grace,
-                grace(epochs),
-                "grace_minutes",
-                (epochs * 15).to_string(),
-            );
+            add(Axis::Grace, grace(epochs), "grace_minutes", &(epochs * 15));
         }
         if let Some(gate) = settings.gate {
-            add(Axis::Gate, format!("{gate}m"), "gate_minutes", gate.to_string());
+            add(Axis::Gate, format!("{gate}m"), "gate_minutes", &gate);
         }
         for (name, value) in &settings.parameters {
-            add(
-                Axis::Parameter,
-                format!("{name}={value}"),
-                &format!("parameter_{name}"),
-                value.clone(),
-            );
+            let column = format!("parameter_{name}");
+            add(Axis::Parameter, format!("{name}={value}"), &column, value);
         }
         if let Some(minutes) = settings.fault_length {
-            add(
-                Axis::FaultLength,
-                format!("{minutes}m"),
-                "fault_minutes",
-                minutes.to_string(),
-            );
+            let argument = format!("{minutes}m");
+            add(Axis::FaultLength, argument, "fault_minutes", &minutes);
         }
         all
     }
@@ -285,8 +265,12 @@ impl Point {
     /// Returns the options with which `replay` repeats a run.
     pub(super) fn options(&self, Repetition { day, seed }: Repetition) -> Vec<String> {
         let mut options = vec![format!("--seed={seed}")];
-        options.extend(self.reseeds_bids.then(|| format!("--bid-seed={seed}")));
-        options.extend(day.map(|day| format!("--day={day}")));
+        if self.reseeds_bids {
+            options.push(format!("--bid-seed={seed}"));
+        }
+        if let Some(day) = day {
+            options.push(format!("--day={day}"));
+        }
         for Coordinate { axis, argument, .. } in self.coordinates() {
             options.push(format!("--{}={argument}", axis.option()));
         }

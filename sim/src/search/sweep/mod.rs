@@ -1,8 +1,8 @@
 //! Runs a scenario for every combination of settings, on each day and with each seed, one child process each.
 //!
-//! `grid` lists the combinations, and `runner` runs them. `community` sweeps a community: `results` and `charts`
-//! present its runs, and `differences` compares them in pairs, with the confidence intervals of `statistics`.
-//! `trade` and `trade_results` sweep a scenario's own trade. `printer` prints text or JSON.
+//! `grid` lists the combinations, and `runner` runs them. `community` sweeps a community: `results` and
+//! `charts` present its runs, and `differences` compares them in pairs, with the confidence intervals of
+//! `statistics`. `trade` and `trade_results` sweep a scenario's own trade. `printer` prints text or JSON.
 
 mod charts;
 mod community;
@@ -56,6 +56,12 @@ pub struct SweepArgs {
     /// The folder for the tables and the figure; by default `NAME-sweep` next to the file.
     #[arg(long)]
     pub out: Option<PathBuf>,
+}
+
+impl SweepArgs {
+    fn seeds_or(&self, file_seed: u64) -> Vec<u64> {
+        self.seeds.clone().map_or(vec![file_seed], Vec::from_iter)
+    }
 }
 
 /// Runs a sweep, and returns whether all checks passed in every run. An unmet expectation doesn't fail it.

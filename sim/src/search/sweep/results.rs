@@ -1,7 +1,6 @@
 //! A sweep's results as CSV files and as a table for the terminal.
 
 use std::collections::BTreeMap;
-use std::io;
 
 use serde::Deserialize;
 
@@ -9,7 +8,7 @@ use super::grid::{Axis, Coordinate, Point, Repetition};
 use super::statistics::Estimate;
 use crate::community::costs::{FIGURES, MemberCosts, QuarterCosts};
 use crate::community::market::comparison::Totals;
-use crate::community::tables::{self, Column, Row, cell, cells, exact};
+use crate::community::tables::{self, Cell, Column, Row, cell, cells, exact, or_empty};
 
 /// The part of a run's costs that a sweep keeps.
 #[derive(Deserialize)]
@@ -24,13 +23,6 @@ pub(super) struct Costs {
     quarters: Vec<QuarterCosts>,
 }
 
-/// The terminal's columns of unserved energy, which are shown beside those of the welfare, and their figures.
-pub(super) const UNSERVED: [(&str, &str); 3] = [
-    ("fault-free", "fault_free_unserved_wh"),
-    ("beyond no market", "fault_free_extra_unserved_wh"),
-    ("added by faults", "added_unserved_wh"),
-];
-
 impl Costs {
     pub(super) fn has_unserved_column(&self) -> bool {
         self.market.is_some_and(|totals| totals.unserved_wh.is_some())
@@ -44,8 +36,15 @@ pub(super) struct Run {
 }
 
 impl Run {
+    /// Whether it differed from its fault-free run before any fault.
+    pub(super) fn diverges(&self) -> bool {
+        self.costs
+            .market
+            .is_some_and(|market| market.divergence.is_some())
+    }
+
     /// Returns the cell with its day, if the sweep sets that.
-    fn day(&self) -> Option<(String, String)> {
+    fn day(&self) -> Option<Cell> {
         self.repetition.day.map(|day| cell("day", day))
     }
 }
@@ -68,7 +67,7 @@ pub(super) struct Sample<'a> {
     pub(super) is_repeatable: bool,
 }
 
-pub(super) fn setting(coordinate: &Coordinate) -> (String, String) {
+pub(super) fn setting(coordinate: &Coordinate) -> Cell {
     match coordinate.value.parse::<f64>() {
         Ok(_) => cell(&coordinate.column, &coordinate.value),
         Err(_) => cell(&coordinate.column, study::spreadsheet_text(&coordinate.value)),
@@ -96,7 +95,7 @@ impl Sample<'_> {
     }
 
     /// Returns a cell with a difference from the fault-free run.
-    fn effect(&self, name: &str, value: impl ToString) -> (String, String) {
+    fn effect(&self, name: &str, value: impl ToString) -> Cell {
         if self.is_repeatable {
             cell(name, value)
         } else {
@@ -117,6 +116,7 @@ impl Sample<'_> {
                 .map(setting)
                 .collect()
         };
+
         let mut row = settings(&[Axis::Nodes, Axis::Grace]);
         row.extend([
             cell("seed", run.repetition.seed),
@@ -128,44 +128,12 @@ impl Sample<'_> {
             cell("longest_certificate_s", longest_s),
         ]);
         if let Some(market) = &run.costs.market {
-            let optional = |millionths: &Option<i64>| millionths.map(exact).unwrap_or_default();
             row.extend(settings(&[Axis::Gate]));
-            row.extend(cells("volume_wh", market.volume_wh));
-            row.extend(cells("mean_price", market.mean_price.map(optional)));
-            row.extend(cells("imbalance_wh", market.imbalance_wh));
-            row.extend(cells("welfare", market.welfare.map(|amount| exact(*amount))));
-            row.extend([
-                self.effect("missed_auctions", market.missed_auctions),
-                cell("late_auctions", market.late_auctions),
-                cell("unanswered_orders", market.unanswered_orders),
-                cell("cleared_after_start", market.cleared_after_start),
-                self.effect(
-                    "lost_welfare",
-                    exact(market.welfare.fault_free - market.welfare.with_faults),
-                ),
-            ]);
-            row.extend(cells("efficiency", market.efficiency.map(optional)));
-            row.extend(cells(
-                "final_stored_wh",
-                market.final_stored_wh.map(|wh| wh.unwrap_or(0)),
-            ));
-            row.extend(cells("clipped_decisions", market.clipped_decisions));
+            row.extend(self.market_cells(market));
         }
         row.extend(settings(&[Axis::Variant, Axis::Parameter, Axis::FaultLength]));
         if let Some(market) = &run.costs.market {
-            for (name, part) in [
-                ("saved", market.saved),
-                ("kept", market.kept),
-                ("stored_value", market.stored_value),
-            ] {
-                row.extend(cells(name, part.map(|amount| exact(*amount))));
-            }
-            row.extend(cells("unspent_wh", market.unspent_wh));
-            if let Some(unserved) = market.unserved_wh {
-                row.extend(cells("unserved_wh", unserved));
-                row.extend(cells("extra_unserved_wh", market.extra_unserved_wh));
-                row.push(self.effect("added_unserved_wh", unserved.with_faults - unserved.fault_free));
-            }
+            row.extend(self.welfare_cells(market));
         }
         row.extend(run.day());
 
@@ -182,8 +150,64 @@ impl Sample<'_> {
         row
     }
 
-    fn rows(&self) -> Vec<Row> {
+    fn market_cells(&self, market: &Totals) -> Row {
+        let optional = |millionths: &Option<i64>| or_empty(millionths.map(exact));
+        let lost_welfare = market.welfare.fault_free - market.welfare.with_faults;
+        let final_stored_wh = market.final_stored_wh.map(|wh| wh.unwrap_or(0));
+
+        let mut row = Row::new();
+        row.extend(cells("volume_wh", market.volume_wh));
+        row.extend(cells("mean_price", market.mean_price.map(optional)));
+        row.extend(cells("imbalance_wh", market.imbalance_wh));
+        row.extend(cells("welfare", market.welfare.map(|amount| exact(*amount))));
+        row.extend([
+            self.effect("missed_auctions", market.missed_auctions),
+            cell("late_auctions", market.late_auctions),
+            cell("unanswered_orders", market.unanswered_orders),
+            cell("cleared_after_start", market.cleared_after_start),
+            self.effect("lost_welfare", exact(lost_welfare)),
+        ]);
+        row.extend(cells("efficiency", market.efficiency.map(optional)));
+        row.extend(cells("final_stored_wh", final_stored_wh));
+        row.extend(cells("clipped_decisions", market.clipped_decisions));
+        row
+    }
+
+    /// Returns the parts of the welfare, and the energies that may distort it.
+    fn welfare_cells(&self, market: &Totals) -> Row {
+        let amount = |millionths: &i64| exact(*millionths);
+        let mut row = Row::new();
+        row.extend(cells("saved", market.saved.map(amount)));
+        row.extend(cells("kept", market.kept.map(amount)));
+        row.extend(cells("stored_value", market.stored_value.map(amount)));
+        row.extend(cells("unspent_wh", market.unspent_wh));
+        if let Some(unserved) = market.unserved_wh {
+            row.extend(cells("unserved_wh", unserved));
+            row.extend(cells("extra_unserved_wh", market.extra_unserved_wh));
+            row.push(self.effect("added_unserved_wh", unserved.with_faults - unserved.fault_free));
+        }
+        row
+    }
+
+    /// The rows of sweep.csv.
+    pub(super) fn rows(&self) -> Vec<Row> {
         self.runs.iter().map(|run| self.row(run)).collect()
+    }
+
+    /// The rows of members.csv.
+    pub(super) fn member_rows(&self) -> impl Iterator<Item = Row> {
+        self.runs.iter().flat_map(move |run| {
+            let members = run.costs.members.iter();
+            members.map(move |member| self.member_row(run, member))
+        })
+    }
+
+    /// The rows of quarters.csv.
+    pub(super) fn quarter_rows(&self) -> impl Iterator<Item = Row> {
+        self.runs.iter().flat_map(move |run| {
+            let quarters = run.costs.quarters.iter();
+            quarters.map(move |quarter| self.quarter_row(run, quarter))
+        })
     }
 
     fn member_row(&self, run: &Run, member: &MemberCosts) -> Row {
@@ -217,14 +241,13 @@ impl Sample<'_> {
     /// aren't independent, which is why each of several days counts once.
     pub(super) fn estimate_of(&self, values: &[Option<f64>]) -> Option<Estimate> {
         let of = |values: &[Option<f64>]| Estimate::of(values.iter().flatten().copied());
-        match self.days().count() {
-            1 => of(values),
-            days => Estimate::of(
-                values
-                    .chunks(values.len() / days)
-                    .filter_map(|day| Some(of(day)?.mean)),
-            ),
+        let days = self.days().count();
+        if days == 1 {
+            return of(values);
         }
+
+        let by_day = values.chunks(values.len() / days).filter_map(of);
+        Estimate::of(by_day.map(|day| day.mean))
     }
 
     /// Returns each figure of the community, and each member's bills.
@@ -236,12 +259,14 @@ impl Sample<'_> {
         };
         let settings = self.settings();
         let rows = self.rows();
+
         let mut figures = Vec::new();
         for (column, _) in &rows[0] {
             if column != "seed" && column != "day" && settings.iter().all(|(name, _)| name != column) {
                 figures.push(figure("", &rows, column));
             }
         }
+
         for (n, member) in self.runs[0].costs.members.iter().enumerate() {
             let rows = Vec::from_iter(
                 self.runs
@@ -258,15 +283,12 @@ impl Sample<'_> {
     /// has a value.
     pub(super) fn summarize(&self, mut row: Row, figure: &Figure) -> Option<Row> {
         let Estimate { count, mean, margin } = self.estimate_of(&figure.values)?;
-        let bound = |sign: f64| {
-            margin
-                .map(|margin| fixed(mean + sign * margin, 6))
-                .unwrap_or_default()
-        };
+        let bound = |sign: f64| or_empty(margin.map(|margin| fixed(mean + sign * margin, 6)));
         let (days, seeds) = match self.days().count() {
             1 => (1, count),
             days => (count, self.runs.len() / days),
         };
+
         row.extend([
             cell("member", study::spreadsheet_text(&figure.member)),
             cell("figure", &figure.name),
@@ -275,11 +297,14 @@ impl Sample<'_> {
             cell("ci95_low", bound(-1.0)),
             cell("ci95_high", bound(1.0)),
         ]);
-        row.extend(self.runs[0].repetition.day.map(|_| cell("days", days)));
+        if self.runs[0].repetition.day.is_some() {
+            row.push(cell("days", days));
+        }
         Some(row)
     }
 
-    fn summary(&self) -> Vec<Row> {
+    /// The rows of summary.csv.
+    pub(super) fn summary(&self) -> Vec<Row> {
         let settings = self.settings();
         let figures = self.figures();
         figures
@@ -294,147 +319,120 @@ pub(super) fn fixed(value: f64, places: u32) -> String {
     tables::decimal((value * 1e6).round() as i64, 1_000_000, places)
 }
 
-pub(super) fn runs_csv(samples: &[Sample]) -> io::Result<Vec<u8>> {
-    tables::csv(samples.iter().flat_map(Sample::rows))
-}
-
-pub(super) fn members_csv(samples: &[Sample]) -> io::Result<Vec<u8>> {
-    tables::csv(samples.iter().flat_map(|sample| {
-        sample.runs.iter().flat_map(move |run| {
-            run.costs
-                .members
-                .iter()
-                .map(move |member| sample.member_row(run, member))
-        })
-    }))
-}
-
-pub(super) fn quarters_csv(samples: &[Sample]) -> io::Result<Vec<u8>> {
-    tables::csv(samples.iter().flat_map(|sample| {
-        sample.runs.iter().flat_map(move |run| {
-            let quarters = run.costs.quarters.iter();
-            quarters.map(move |quarter| sample.quarter_row(run, quarter))
-        })
-    }))
-}
-
-pub(super) fn summary_csv(samples: &[Sample]) -> io::Result<Vec<u8>> {
-    tables::csv(samples.iter().flat_map(Sample::summary))
-}
-
 /// Returns the terminal's columns with the settings of these points.
-pub(super) fn setting_columns(points: &[&Point]) -> Vec<Column> {
+pub(super) fn setting_columns<'a>(points: impl Iterator<Item = &'a Point>) -> Vec<Column> {
+    let rows = Vec::from_iter(points.map(Point::coordinates));
     let column = |(n, coordinate): (usize, &Coordinate)| {
-        let cells = points
-            .iter()
-            .map(|point| point.coordinates().swap_remove(n).argument);
-        (String::new(), coordinate.axis.option(), cells.collect())
+        let arguments = rows.iter().map(|row| row[n].argument.clone());
+        Column::new("", coordinate.axis.option(), arguments)
     };
-    points[0].coordinates().iter().enumerate().map(column).collect()
+    rows[0].iter().enumerate().map(column).collect()
 }
 
-/// Returns a column of amounts with their confidence intervals, for the terminal.
-pub(super) fn money_column(
-    group: &str,
-    name: &'static str,
-    currency: &str,
-    estimates: impl Iterator<Item = Option<Estimate>>,
-) -> Column {
-    let cells = interval_cells(estimates, 1.0, billing::currency::decimals(currency));
-    (format!("{group}, {currency}"), name, cells)
+/// Builds a table of estimates for the terminal. To keep it narrow, only money and trade have confidence
+/// intervals.
+pub(super) struct Table<'a> {
+    pub(super) columns: Vec<Column>,
+    pub(super) costs: &'a Costs,
+    /// Gives each row's estimate of a column of sweep.csv.
+    pub(super) estimates: &'a dyn Fn(&str) -> Vec<Option<Estimate>>,
 }
 
-/// Formats means with their confidence intervals, in multiples of `unit`.
-fn interval_cells(estimates: impl Iterator<Item = Option<Estimate>>, unit: f64, places: u32) -> Vec<String> {
-    let amount = |value: f64| fixed(value / unit, places);
-    let cells = estimates.map(|estimate| match estimate {
-        None => "unknown".to_owned(),
-        Some(Estimate {
-            mean, margin: None, ..
-        }) => amount(mean),
-        Some(Estimate {
-            mean,
-            margin: Some(margin),
-            ..
-        }) => format!("{} ± {}", amount(mean), amount(margin)),
-    });
-    cells.collect()
-}
-
-/// Returns the terminal's columns of the traded energy and the net loss. `estimates` gives a figure's
-/// estimate for each row.
-pub(super) fn trade_columns(
-    currency: &str,
-    has_auction: bool,
-    estimates: impl Fn(&str) -> Vec<Option<Estimate>>,
-) -> Vec<Column> {
-    let traded = |name: &'static str, figure: &str| {
-        let cells = interval_cells(estimates(figure).into_iter(), 1e3, 2);
-        ("traded, kWh".to_owned(), name, cells)
-    };
-    let net_loss = |name: &'static str, figure: &str| {
-        money_column("net loss", name, currency, estimates(figure).into_iter())
-    };
-
-    let mut columns = vec![
-        traded("first seal", "first_seal_traded_wh"),
-        traded("final", "final_traded_wh"),
-        net_loss("first seal", "first_seal_net_loss"),
-    ];
-    // Without an auction, the corrections undo every loss.
-    if has_auction {
-        columns.push(net_loss("final", "net_loss"));
+impl Table<'_> {
+    fn add(&mut self, group: &str, name: &'static str, figure: &str, format: impl Fn(Estimate) -> String) {
+        let estimates = (self.estimates)(figure).into_iter();
+        let cells = estimates.map(|estimate| estimate.map_or("unknown".to_owned(), &format));
+        self.columns.push(Column::new(group, name, cells));
     }
-    columns
+
+    /// Adds a figure's means, in multiples of `unit`.
+    fn add_mean(&mut self, group: &str, name: &'static str, figure: &str, unit: f64, places: u32) {
+        self.add(group, name, figure, |estimate| {
+            fixed(estimate.mean / unit, places)
+        });
+    }
+
+    fn add_money(&mut self, group: &str, name: &'static str, figure: &str) {
+        let group = format!("{group}, {}", self.costs.currency);
+        let places = billing::currency::decimals(&self.costs.currency);
+        self.add(&group, name, figure, |estimate| interval(estimate, 1.0, places));
+    }
+
+    pub(super) fn add_bills(&mut self, with_lasting_changes: bool) {
+        self.add_money("bills", "corrected", "corrected");
+        if with_lasting_changes {
+            self.add_money("bills", "changed for good", "changed_for_good");
+        }
+    }
+
+    pub(super) fn add_welfare(&mut self) {
+        self.add_money("welfare", "fault-free", "fault_free_welfare");
+        self.add_money("welfare", "lost", "lost_welfare");
+    }
+
+    /// Adds the traded energy and the net loss.
+    pub(super) fn add_trade(&mut self, has_auction: bool) {
+        let kwh = |estimate| interval(estimate, 1e3, 2);
+        self.add("traded, kWh", "first seal", "first_seal_traded_wh", kwh);
+        self.add("traded, kWh", "final", "final_traded_wh", kwh);
+
+        self.add_money("net loss", "first seal", "first_seal_net_loss");
+        // Without an auction, the corrections undo every loss.
+        if has_auction {
+            self.add_money("net loss", "final", "net_loss");
+        }
+    }
+
+    /// Adds the unserved energy, if the study has lines.
+    pub(super) fn add_unserved(&mut self) {
+        if self.costs.has_unserved_column() {
+            let group = "unserved, kWh";
+            self.add_mean(group, "fault-free", "fault_free_unserved_wh", 1e3, 2);
+            self.add_mean(group, "beyond no market", "fault_free_extra_unserved_wh", 1e3, 2);
+            self.add_mean(group, "added by faults", "added_unserved_wh", 1e3, 2);
+        }
+    }
 }
 
-/// Returns the terminal's table, with a row for each point. To keep it narrow, only money and trade have
-/// confidence intervals.
+/// Formats a mean with its confidence interval, in multiples of `unit`.
+fn interval(estimate: Estimate, unit: f64, places: u32) -> String {
+    let mean = fixed(estimate.mean / unit, places);
+    match estimate.margin {
+        Some(margin) => format!("{mean} ± {}", fixed(margin / unit, places)),
+        None => mean,
+    }
+}
+
+/// Returns the terminal's table, with a row for each point.
 pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
-    let column = |group: &str, name: &'static str, cell: &dyn Fn(&Sample) -> Option<String>| -> Column {
-        let cells = samples
-            .iter()
-            .map(|sample| cell(sample).unwrap_or_else(|| "unknown".to_owned()));
-        (group.to_owned(), name, cells.collect())
-    };
-    let mean = |group: &str, name, figure: &str, unit: f64, places| {
-        column(group, name, &|sample| {
-            Some(fixed(sample.estimate(figure)?.mean / unit, places))
-        })
-    };
-    let costs = &samples[0].runs[0].costs;
-    let money = |group: &str, name, figure: &str| {
-        let estimates = samples.iter().map(|sample| sample.estimate(figure));
-        money_column(group, name, &costs.currency, estimates)
-    };
-    let mut columns = setting_columns(&Vec::from_iter(samples.iter().map(|sample| sample.point)));
     let has_auction = samples.iter().any(Sample::has_auction);
+    let mut table = Table {
+        columns: setting_columns(samples.iter().map(|sample| sample.point)),
+        costs: &samples[0].runs[0].costs,
+        estimates: &|figure| samples.iter().map(|sample| sample.estimate(figure)).collect(),
+    };
+
+    table.add_mean("late", "values", "late_values", 1.0, 1);
+    if has_auction {
+        table.add_mean("missed", "bids", "missed_bids", 1.0, 1);
+    }
+    table.add_bills(has_auction);
+    table.add_trade(has_auction);
+
     let wait = "certificate, min";
-    columns.push(mean("late", "values", "late_values", 1.0, 1));
-    columns.extend(has_auction.then(|| mean("missed", "bids", "missed_bids", 1.0, 1)));
-    columns.push(money("bills", "corrected", "corrected"));
-    columns.extend(has_auction.then(|| money("bills", "changed for good", "changed_for_good")));
-    columns.extend(trade_columns(&costs.currency, has_auction, |figure| {
-        samples.iter().map(|sample| sample.estimate(figure)).collect()
-    }));
-    columns.push(mean(wait, "mean", "mean_certificate_s", 60.0, 0));
-    columns.push(column(wait, "longest", &|sample| {
+    let longest = samples.iter().map(|sample| {
         let members = sample.runs.iter().flat_map(|run| &run.costs.members);
-        members
-            .map(|member| member.longest_wait_s)
-            .max()
-            .map(tables::minutes)
-    }));
-    if costs.market.is_some() {
-        columns.extend([
-            mean("auctions", "missed", "missed_auctions", 1.0, 1),
-            mean("auctions", "late", "late_auctions", 1.0, 1),
-            money("welfare", "fault-free", "fault_free_welfare"),
-            money("welfare", "lost", "lost_welfare"),
-        ]);
+        let longest_s = members.map(|member| member.longest_wait_s).max();
+        longest_s.map_or("unknown".to_owned(), tables::minutes)
+    });
+    table.add_mean(wait, "mean", "mean_certificate_s", 60.0, 0);
+    table.columns.push(Column::new(wait, "longest", longest));
+
+    if table.costs.market.is_some() {
+        table.add_mean("auctions", "missed", "missed_auctions", 1.0, 1);
+        table.add_mean("auctions", "late", "late_auctions", 1.0, 1);
+        table.add_welfare();
     }
-    if costs.has_unserved_column() {
-        columns.extend(UNSERVED.map(|(name, figure)| mean("unserved, kWh", name, figure, 1e3, 2)));
-    }
-    columns
+    table.add_unserved();
+    table.columns
 }

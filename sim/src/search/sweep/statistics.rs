@@ -19,6 +19,7 @@ impl Estimate {
         let sample = Vec::from_iter(sample);
         let count = sample.len();
         let degrees = sample.len().checked_sub(1)?;
+
         let mean = sample.iter().sum::<f64>() / count as f64;
         let squares: f64 = sample.iter().map(|value| (value - mean).powi(2)).sum();
         let margin =
@@ -47,11 +48,11 @@ fn critical_value(degrees: usize) -> f64 {
 /// Integrates a power of the cosine from 0 to `angle`, by the reduction formula.
 fn cosine_power_integral(power: usize, angle: f64) -> f64 {
     let (sin, cos) = angle.sin_cos();
-    let first = if power.is_multiple_of(2) { angle } else { sin };
-    let powers = (2 + power % 2..=power).step_by(2).map(|n| n as f64);
-    powers.fold(first, |integral, n| {
-        (cos.powf(n - 1.0) * sin + (n - 1.0) * integral) / n
-    })
+    let mut integral = if power.is_multiple_of(2) { angle } else { sin };
+    for n in (2 + power % 2..=power).step_by(2).map(|n| n as f64) {
+        integral = (cos.powf(n - 1.0) * sin + (n - 1.0) * integral) / n;
+    }
+    integral
 }
 
 #[cfg(test)]

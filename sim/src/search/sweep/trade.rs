@@ -49,17 +49,17 @@ pub(super) fn run(runner: &Runner, grid: &Grid) -> io::Result<bool> {
         .printer
         .print(tables::text(&trade_results::columns(&samples)));
     print_notes(&runner.printer, &runs);
-    if let Some((run, (point, seed))) = runs.iter().zip(&queue).find(|(run, _)| !run.unmet.is_empty()) {
+
+    let unmet = Vec::from_iter(runs.iter().zip(&queue).filter(|(run, _)| !run.unmet.is_empty()));
+    if let Some((run, (point, seed))) = unmet.first() {
         runner.printer.print(format!(
             "Expectations were not met in {}. The first is: {}\n  replay with `{}`",
-            counted(
-                runs.iter().filter(|run| !run.unmet.is_empty()).count() as u64,
-                "run(s)"
-            ),
+            counted(unmet.len() as u64, "run(s)"),
             run.unmet[0],
             runner.replay_command(&options(point, *seed))
         ));
     }
+
     let verdict = format!(
         "No guarantee was violated in {}.",
         counted(runs.len() as u64, "run(s)")
@@ -113,10 +113,7 @@ fn plan(runner: &Runner, grid: &Grid, inputs: &mut BTreeSet<PathBuf>) -> io::Res
             "has no [community], which --day, --gate, --grace, --variant and --fault-length need; vary a trade with --nodes and --parameter",
         ));
     }
-    Ok((
-        points,
-        args.seeds.clone().map_or_else(|| vec![file_seed], Vec::from_iter),
-    ))
+    Ok((points, args.seeds_or(file_seed)))
 }
 
 /// Prints each of the runs' notes once.

@@ -6,8 +6,8 @@ use super::charts::Layout;
 use super::grid::{Point, quantities};
 use super::results::{fixed, setting, setting_columns};
 use super::statistics::Estimate;
-use crate::community::figure;
-use crate::community::tables::{Column, Row, cell};
+use crate::community::figure::{self, Spread};
+use crate::community::tables::{Column, Row, cell, or_empty};
 use crate::outcome::PEER_BYTES;
 use crate::report::availability::Wait;
 use crate::report::latency::Latency;
@@ -110,10 +110,6 @@ fn setting_rows(points: &[Point]) -> Vec<Row> {
     rows
 }
 
-fn or_empty(value: Option<impl ToString>) -> String {
-    value.map(|value| value.to_string()).unwrap_or_default()
-}
-
 fn latency_cells(latency: &Latency) -> Row {
     let mut row = Row::new();
     for (name, distribution) in [("write", &latency.write), ("certificate", &latency.certificate)] {
@@ -161,15 +157,13 @@ impl Sample<'_> {
 
     /// The row of summary.csv.
     pub(super) fn summary(&self) -> Row {
-        let [min_ms, mean_ms, max_ms] = self.spread_cells(OUTAGE_MS, 1);
-
         let mut row = self.settings.clone();
         row.extend([cell("runs", self.runs.len()), cell("passed", self.passed())]);
         row.extend(latency_cells(&self.latency));
         row.extend([
-            cell("outage_min_ms", min_ms),
-            cell("outage_mean_ms", mean_ms),
-            cell("outage_max_ms", max_ms),
+            cell("outage_min_ms", self.spread_cell(OUTAGE_MS, |ms| ms.low, 1)),
+            cell("outage_mean_ms", self.mean_cell(OUTAGE_MS, 1)),
+            cell("outage_max_ms", self.spread_cell(OUTAGE_MS, |ms| ms.high, 1)),
             cell("elections_mean", self.mean_cell(ELECTIONS, 2)),
             cell("peer_bytes_mean", self.mean_cell(BYTES, 0)),
         ]);
@@ -181,25 +175,22 @@ impl Sample<'_> {
     }
 
     /// A figure's minimum, mean and maximum over the seeds.
-    fn spread(&self, figure: Figure) -> Option<[f64; 3]> {
+    fn spread(&self, figure: Figure) -> Option<Spread> {
         let values = || self.runs.iter().filter_map(figure);
-        Some([
-            values().reduce(f64::min)?,
-            Estimate::of(values())?.mean,
-            values().reduce(f64::max)?,
-        ])
+        Some(Spread {
+            low: values().reduce(f64::min)?,
+            mean: Estimate::of(values())?.mean,
+            high: values().reduce(f64::max)?,
+        })
     }
 
-    fn spread_cells(&self, figure: Figure, places: u32) -> [String; 3] {
-        let cells = self
-            .spread(figure)
-            .map(|values| values.map(|value| fixed(value, places)));
-        cells.unwrap_or_default()
+    /// Formats a part of a figure's spread.
+    fn spread_cell(&self, figure: Figure, part: fn(Spread) -> f64, places: u32) -> String {
+        or_empty(self.spread(figure).map(|spread| fixed(part(spread), places)))
     }
 
     fn mean_cell(&self, figure: Figure, places: u32) -> String {
-        let [_, mean, _] = self.spread_cells(figure, places);
-        mean
+        self.spread_cell(figure, |spread| spread.mean, places)
     }
 }
 
@@ -209,9 +200,9 @@ fn has_outage(samples: &[Sample]) -> bool {
 
 /// The terminal's table, with a row for each point.
 pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
-    let mut columns = setting_columns(&Vec::from_iter(samples.iter().map(|sample| sample.point)));
+    let mut columns = setting_columns(samples.iter().map(|sample| sample.point));
     let mut add = |group: &str, name: &'static str, cell: &dyn Fn(&Sample) -> String| {
-        columns.push((group.to_owned(), name, samples.iter().map(cell).collect()));
+        columns.push(Column::new(group, name, samples.iter().map(cell)));
     };
 
     add("", "passed", &|sample| {
@@ -230,11 +221,13 @@ pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
         or_empty(sample.latency.certificate.p95_ms)
     });
     if has_outage(samples) {
-        for (position, name) in ["min", "mean", "max"].into_iter().enumerate() {
-            add("outage, ms", name, &|sample| {
-                sample.spread_cells(OUTAGE_MS, 0)[position].clone()
-            });
-        }
+        add("outage, ms", "min", &|sample| {
+            sample.spread_cell(OUTAGE_MS, |ms| ms.low, 0)
+        });
+        add("outage, ms", "mean", &|sample| sample.mean_cell(OUTAGE_MS, 0));
+        add("outage, ms", "max", &|sample| {
+            sample.spread_cell(OUTAGE_MS, |ms| ms.high, 0)
+        });
     }
     add("mean", "elections", &|sample| sample.mean_cell(ELECTIONS, 1));
     add("mean", "traffic, kB", &|sample| sample.mean_cell(KILOBYTES, 0));
@@ -246,7 +239,7 @@ pub(super) fn draw(samples: &[Sample]) -> String {
     let percentile = |title: &str, ms: fn(&Latency) -> Option<u64>| {
         let values = samples
             .iter()
-            .map(|sample| Some([ms(&sample.latency)? as f64; 3]));
+            .map(|sample| Some(Spread::exact(ms(&sample.latency)? as f64)));
         layout.chart(format!("{title}, ms"), &Vec::from_iter(values))
     };
     let spread = |title: &str, figure: Figure| {
