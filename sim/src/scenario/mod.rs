@@ -10,6 +10,7 @@
 pub mod examples;
 pub mod expect;
 mod forger;
+pub(crate) mod mistake;
 pub(crate) mod mix;
 pub(crate) mod parameters;
 pub(crate) mod program_spec;

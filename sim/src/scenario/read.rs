@@ -18,11 +18,11 @@ use crate::faults::Fault;
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step, TimedFault};
 use crate::scenario::Mix;
+use crate::scenario::mistake::Mistake;
 use crate::scenario::program_spec::ProgramTable;
 use crate::scenario::trade::Trade;
 use crate::scenario::trade::day::{self, Day};
 use crate::scenario::trade::meter_list::MeterEntry;
-use crate::scenario::trade::mistake::Mistake;
 use crate::scenario::trade::read::{ChangeEntry, Lists, MAX_DURATION_MS, PpaEntry, read_start};
 
 /// The title of a scenario whose file gives none.

@@ -6,12 +6,12 @@ use std::ops::Range;
 use jiff::civil::Date;
 use toml::{Spanned, Value};
 
-use super::mistake::Mistake;
 use super::{EPOCH_INTERVAL_MS, FaultOnClock};
 use crate::faults::clock::{Clock, LimitOnClock, is_time_of_day, read_day_value, read_times};
 use crate::faults::duration::read_duration;
 use crate::faults::moments::Moments;
 use crate::faults::syntax::Step;
+use crate::scenario::mistake::Mistake;
 
 const NEEDS_DAY: &str = "needs the scenario's day; add `day = 2025-07-01` and `time_zone = \"Europe/Vienna\"` with your own values";
 

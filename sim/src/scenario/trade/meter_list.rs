@@ -7,8 +7,8 @@ use toml::{Spanned, Value};
 
 use super::day::{self, Day};
 use super::meter_file::MeterFile;
-use super::mistake::Mistake;
 use super::{FINAL_CHECKS_METER, MAX_WH, Meter, Trade, Values, names};
+use crate::scenario::mistake::Mistake;
 
 /// The final checks' meter, and the root of all balancing groups.
 const RESERVED: [&str; 2] = [FINAL_CHECKS_METER, "eaf_generic_balancegroup"];

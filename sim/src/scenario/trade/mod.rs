@@ -8,7 +8,6 @@ pub(crate) mod day;
 pub(crate) mod expect;
 mod meter_file;
 pub(crate) mod meter_list;
-pub(crate) mod mistake;
 mod names;
 pub(crate) mod read;
 pub(crate) mod requests;

@@ -10,10 +10,10 @@ use toml::{Spanned, Value};
 use super::amounts::read_energy;
 use super::day::{self, Day};
 use super::meter_list::{MeterEntry, MeterList, read_node};
-use super::mistake::Mistake;
 use super::{Change, ChangeKind, Delivery, EPOCH_INTERVAL_MS, MAX_WH, Ppa, Sources, Trade, names};
 use crate::faults::clock::is_time_of_day;
 use crate::faults::duration::{DurationText, duration, read_duration};
+use crate::scenario::mistake::Mistake;
 
 /// The limit of each list's length.
 const MAX_ENTRIES: usize = 200;
