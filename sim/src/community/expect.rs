@@ -13,8 +13,10 @@ use crate::faults::clock::LimitOnClock;
 use crate::faults::duration::duration;
 use crate::faults::timeline::EventKind;
 use crate::scenario::Expect;
-use crate::scenario::expect::{Claim, CommunityExpectation};
-use crate::scenario::trade::amounts::{read_energy, read_money, read_relation, rounded};
+use crate::scenario::expect::Claim;
+use crate::scenario::nodes::Nodes;
+use crate::scenario::trade::amounts::{AllowedBill, read_allowed_bill, read_allowed_energy, rounded};
+use crate::scenario::trade::expect::TradeSentence;
 
 /// What an expectation is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,35 +30,42 @@ pub(super) enum Quantity {
     },
 }
 
-/// Parses an expectation, and returns the quantity to measure for it, if any. `read_virtual` parses those
-/// that any scenario can state.
-pub(super) fn read(
-    sentence: &str,
-    scenario: &Scenario,
-    read_virtual: impl Fn(&str) -> Result<Expect, String>,
-) -> Result<(Expect, Option<Quantity>), String> {
+/// Parses an expectation, and adds it to the scenario, with the quantity to measure for it, if any.
+pub(super) fn add(scenario: &mut Scenario, sentence: &str, nodes: &Nodes) -> Result<(), String> {
     let sentence = sentence.trim();
     let explain = |what| format!("`{sentence}`: {what}");
-    let measured = match (
-        sentence.strip_prefix("bill of "),
-        sentence.strip_prefix("delivery from "),
-    ) {
-        (Some(rest), _) => Some(read_bill(rest, scenario).map_err(explain)?),
-        (_, Some(rest)) => Some(read_delivery(rest, scenario).map_err(explain)?),
-        _ => None,
+    let end_ms = scenario.case.duration_ms;
+
+    let expect = if let Some(parts) = TradeSentence::split(sentence, "MEMBER").map_err(explain)? {
+        let (quantity, allowed) = read_quantity(&parts, scenario).map_err(explain)?;
+        scenario.quantities.push((sentence.to_owned(), quantity));
+        Expect::with_claim(sentence, Claim::Within(allowed))
+    } else if let Some(translated) = translate(sentence, &scenario.clock).map_err(explain)? {
+        let expect = read_virtual(&translated, nodes, end_ms)?;
+        Expect::with_claim(sentence, Claim::Translated(expect))
+    } else {
+        read_virtual(sentence, nodes, end_ms)?
     };
-    let (claim, quantity) = match measured {
-        Some((quantity, range)) => (Claim::Within(range), Some(quantity)),
-        None => match translate(sentence, &scenario.clock).map_err(explain)? {
-            Some(translated) => (Claim::Translated(read_virtual(&translated)?), None),
-            None => return Ok((read_virtual(sentence)?, None)),
-        },
-    };
-    let sentence = sentence.to_owned();
-    Ok((
-        Expect::Community(Box::new(CommunityExpectation { sentence, claim })),
-        quantity,
-    ))
+    scenario.case.expect.push(expect);
+    Ok(())
+}
+
+/// Parses an expectation whose times are virtual.
+fn read_virtual(sentence: &str, nodes: &Nodes, end_ms: u64) -> Result<Expect, String> {
+    let expect = nodes.read_expectation(sentence)?;
+
+    let end = duration(end_ms);
+    if expect.begins_ms() >= end_ms {
+        return Err(format!("`{expect}` is after the end, {end}"));
+    }
+    if let Expect::WritesResume(limit_ms) | Expect::CertificatesWithin(limit_ms) = expect
+        && limit_ms >= end_ms
+    {
+        return Err(format!(
+            "`{sentence}` can't fail in {end} of virtual time; shorten it, or add `on the community's clock`"
+        ));
+    }
+    Ok(expect)
 }
 
 /// Rewrites a sentence in virtual time, if it uses the community's clock.
@@ -67,6 +76,7 @@ fn translate(sentence: &str, clock: &Clock) -> Result<Option<String>, String> {
     if !(sentence.starts_with("node ") && sentence.contains(':')) {
         return Ok(None);
     }
+
     if let Some((start, window)) = sentence.split_once(" between ") {
         let (from, until) = read_window(window)?;
         let from = duration(clock.at(from)?);
@@ -76,10 +86,8 @@ fn translate(sentence: &str, clock: &Clock) -> Result<Option<String>, String> {
     let Some((start, time)) = sentence.split_once(" at ") else {
         return Ok(None);
     };
-    Ok(Some(format!(
-        "{start} at {}",
-        duration(clock.at(read_minute(time, 0)?)?)
-    )))
+    let at = duration(clock.at(read_minute(time, 0)?)?);
+    Ok(Some(format!("{start} at {at}")))
 }
 
 fn read_minute(text: &str, after: u64) -> Result<u64, String> {
@@ -94,77 +102,68 @@ fn read_window(text: &str) -> Result<(u64, u64), String> {
         .split_once(" and ")
         .ok_or("expected `between TIME and TIME`")?;
     let from = read_minute(from, 0)?;
-    match read_minute(until, from)? {
-        until if from < until => Ok((from, until)),
-        _ => Err("expected the start before the end".into()),
+    let until = read_minute(until, from)?;
+    if from >= until {
+        return Err("expected the start before the end".into());
+    }
+    Ok((from, until))
+}
+
+/// Returns what a sentence is about, and the values that it allows.
+fn read_quantity(
+    sentence: &TradeSentence,
+    scenario: &Scenario,
+) -> Result<(Quantity, RangeInclusive<i64>), String> {
+    let community = scenario.replay.community();
+    match *sentence {
+        TradeSentence::Bill { payer, amount } => {
+            let member = find_member(payer, &community.member)?;
+            let AllowedBill { millionths, places } = read_allowed_bill(amount, Some(&community.currency))?;
+            Ok((Quantity::Bill { member, places }, millionths))
+        }
+        TradeSentence::Delivery { parties, mut energy } => {
+            let agreements = find_agreements(parties, scenario)?;
+            let mut epochs = scenario.clock.epochs();
+            if let Some((amount, window)) = energy.split_once(" between ") {
+                let (from, until) = read_window(window)?;
+                epochs = scenario.clock.between(from, until)?.epochs();
+                energy = amount;
+            }
+            Ok((
+                Quantity::Delivery { agreements, epochs },
+                read_allowed_energy(energy)?,
+            ))
+        }
     }
 }
 
-pub(super) fn find_member(name: &str, scenario: &Scenario) -> Result<usize, String> {
-    let names = || {
-        scenario
-            .replay
-            .community()
-            .member
-            .iter()
-            .map(|member| &member.name)
-    };
-    let position = names().position(|known| known == name);
+pub(super) fn find_member(name: &str, members: &[study::Member]) -> Result<usize, String> {
+    let position = members.iter().position(|member| member.name == name);
     position.ok_or_else(|| {
-        format!(
-            "unknown member {name:?}; expected one of {}",
-            format_names(names())
-        )
+        let names = format_names(members.iter().map(|member| &member.name));
+        format!("unknown member {name:?}; expected one of {names}")
     })
 }
 
-/// Reads `MEMBER is AMOUNT`.
-fn read_bill(text: &str, scenario: &Scenario) -> Result<(Quantity, RangeInclusive<i64>), String> {
-    let (name, amount) = text
-        .rsplit_once(" is ")
-        .ok_or("expected `bill of MEMBER is AMOUNT`")?;
-    let member = find_member(name, scenario)?;
-    let currency = &scenario.replay.community().currency;
-    let (amount, allowed) = read_relation(amount);
-    let number = amount.strip_suffix(currency).unwrap_or(amount).trim_end();
-    let (millionths, places) = read_money(number).ok_or_else(|| {
-        format!("invalid amount `{amount}`; expected one such as `0.96` or `-1.50 {currency}`")
-    })?;
-    Ok((Quantity::Bill { member, places }, allowed(millionths)))
-}
-
-/// Reads `SELLER to BUYER is ENERGY`, optionally followed by `between TIME and TIME`.
-fn read_delivery(text: &str, scenario: &Scenario) -> Result<(Quantity, RangeInclusive<i64>), String> {
-    let (parties, rest) = text
-        .rsplit_once(" is ")
-        .ok_or("expected `delivery from SELLER to BUYER is ENERGY`")?;
+/// Returns the indices of the agreements between `parties`, which are written as `SELLER to BUYER`.
+fn find_agreements(parties: &str, scenario: &Scenario) -> Result<Vec<usize>, String> {
     let members = &scenario.replay.community().member;
-    let name =
-        |(seller, buyer): (usize, usize)| format!("{} to {}", members[seller].name, members[buyer].name);
-    let names: Vec<String> = scenario.replay.agreements().into_iter().map(name).collect();
-    let agreements: Vec<usize> = (0..names.len())
-        .filter(|index| names[*index] == parties)
-        .collect();
-    if agreements.is_empty() {
-        return Err(if names.is_empty() {
-            "the community has no `ppa` that delivers energy".to_owned()
-        } else {
-            format!(
-                "no `ppa` delivers from {parties}; expected one of {}",
-                format_names(names.iter())
-            )
-        });
+    let mut known = Vec::new();
+    for (seller, buyer) in scenario.replay.agreements() {
+        known.push(format!("{} to {}", members[seller].name, members[buyer].name));
     }
-    let (amount, epochs) = match rest.split_once(" between ") {
-        None => (rest, scenario.clock.epochs()),
-        Some((amount, window)) => {
-            let (from, until) = read_window(window)?;
-            (amount, scenario.clock.between(from, until)?.epochs())
-        }
-    };
-    let (amount, allowed) = read_relation(amount);
-    let wh = read_energy(amount)?;
-    Ok((Quantity::Delivery { agreements, epochs }, allowed(wh)))
+    if known.is_empty() {
+        return Err("the community has no `ppa` that delivers energy".to_owned());
+    }
+
+    let agreements = Vec::from_iter((0..known.len()).filter(|index| known[*index] == parties));
+    if agreements.is_empty() {
+        let known = format_names(known.iter());
+        return Err(format!(
+            "no `ppa` delivers from {parties}; expected one of {known}"
+        ));
+    }
+    Ok(agreements)
 }
 
 impl Quantity {
@@ -176,34 +175,32 @@ impl Quantity {
         sealed: &[SealedEpoch],
         costs: &Costs,
     ) -> Option<EventKind> {
-        let (value, shown, quarters) = match self {
-            Quantity::Bill { member, places } => {
-                let rounded = rounded(costs.members[*member].corrected.amount, *places);
-                let shown = format!("{} {}", decimal(rounded, 1_000_000, *places), costs.currency);
-                (rounded, shown, sealed.len() as u64)
-            }
-            Quantity::Delivery { agreements, epochs } => {
-                let mut wh = 0;
-                for (epoch, sealed) in scenario
-                    .clock
-                    .epochs()
-                    .zip(sealed)
-                    .filter(|(epoch, _)| epochs.contains(epoch))
-                {
-                    let deliveries = scenario.replay.deliveries(epoch, &sealed.last).ok()?;
-                    wh += agreements.iter().map(|index| deliveries[*index]).sum::<i64>();
-                }
-                (wh, format!("{wh} Wh"), epochs.end - epochs.start)
-            }
-        };
-        Some(EventKind::Measured {
+        let measured = |value: i64, shown: String, quarters: u64| EventKind::Measured {
             sentence: sentence.to_owned(),
             value,
             evidence: format!(
                 "the seals of {} give {shown}",
                 counted(quarters, "quarter-hour(s)")
             ),
-        })
+        };
+
+        match self {
+            Quantity::Bill { member, places } => {
+                let amount = rounded(costs.members[*member].corrected.amount, *places);
+                let shown = format!("{} {}", decimal(amount, 1_000_000, *places), costs.currency);
+                Some(measured(amount, shown, sealed.len() as u64))
+            }
+            Quantity::Delivery { agreements, epochs } => {
+                let mut wh = 0;
+                for (epoch, sealed) in scenario.clock.epochs().zip(sealed) {
+                    if epochs.contains(&epoch) {
+                        let deliveries = scenario.replay.deliveries(epoch, &sealed.last).ok()?;
+                        wh += agreements.iter().map(|index| deliveries[*index]).sum::<i64>();
+                    }
+                }
+                Some(measured(wh, format!("{wh} Wh"), epochs.end - epochs.start))
+            }
+        }
     }
 }
 

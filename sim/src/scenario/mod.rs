@@ -4,14 +4,15 @@
 //! regression seeds and shrunk failures are all cases. The file determines the run exactly.
 //!
 //! `read` and `write` convert between that file and a `RunSpec`, whose public form is [`Case`]. The built-in
-//! scenarios are in [`examples`]. Nothing here knows a run's result: [`crate::report`] judges the
-//! expectations.
+//! scenarios are in [`examples`]. The reader of [communities](crate::community) shares `mistake`, `nodes` and
+//! `parameters`. Nothing here knows a run's result: [`crate::report`] judges the expectations.
 
 pub mod examples;
 pub mod expect;
 mod forger;
 pub(crate) mod mistake;
 pub(crate) mod mix;
+pub(crate) mod nodes;
 pub(crate) mod parameters;
 pub(crate) mod program_spec;
 mod read;
@@ -29,10 +30,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 pub use self::expect::Expect;
+pub use self::mistake::CaseError;
 pub use self::mix::Mix;
 pub use self::program_spec::ProgramSpec;
-pub use self::read::CaseError;
-pub(crate) use self::read::{Corrupt, UNTITLED, add_wrong_nodes, read_corrupt};
+pub(crate) use self::read::UNTITLED;
 pub use self::released::{Case, load, parse};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 

@@ -3,12 +3,13 @@
 //! It works on the parsed TOML, so a value can't change the file's structure, and errors keep their lines.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, Deserializer};
+
+use super::mistake::Mistake;
 
 /// The keys of a fault that take numbers. TOML allows a placeholder only in a string.
 const NODE_KEYS: [&str; 5] = ["node", "nodes", "other", "from", "to"];
@@ -22,51 +23,8 @@ struct Defaults {
     parameters: BTreeMap<String, Spanned<toml::Value>>,
 }
 
-/// Each `byte` is an offset in the file.
-#[derive(Debug)]
-pub(crate) enum Error {
-    Toml(toml::de::Error),
-    Unknown { name: String, byte: usize },
-    GivenTwice { name: String },
-    InvalidName { name: String, byte: usize },
-    InvalidDefault { byte: usize },
-    Unused { name: String, byte: usize },
-}
-
-impl Error {
-    pub(crate) fn byte(&self) -> usize {
-        match self {
-            Self::Toml(error) => error.span().map_or(0, |span| span.start),
-            Self::GivenTwice { .. } => 0,
-            Self::Unknown { byte, .. }
-            | Self::InvalidName { byte, .. }
-            | Self::InvalidDefault { byte }
-            | Self::Unused { byte, .. } => *byte,
-        }
-    }
-}
-
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Toml(error) => f.write_str(error.message()),
-            Self::Unknown { name, .. } => write!(
-                f,
-                "unknown parameter {name:?}; give it a default value in [parameters]"
-            ),
-            Self::GivenTwice { name } => write!(f, "--parameter sets {name:?} twice; remove one"),
-            Self::InvalidName { name, .. } => {
-                write!(f, "invalid name {name:?}; expected letters, digits, `_` and `-`")
-            }
-            Self::InvalidDefault { .. } => {
-                f.write_str("expected one number, string or boolean; `sweep --parameter` takes a list")
-            }
-            Self::Unused { name, .. } => write!(
-                f,
-                "nothing uses this parameter; add \"{{{name}}}\" to a [[fault]], a `command` or [timing]"
-            ),
-        }
-    }
+fn unknown_parameter(name: &str) -> String {
+    format!("unknown parameter {name:?}; give it a default value in [parameters]")
 }
 
 /// Parses the value of the option `--parameter`.
@@ -80,53 +38,59 @@ pub(crate) fn read_parameter(text: &str) -> Result<(String, String), String> {
 }
 
 /// Parses a scenario with its placeholders replaced. The `given` values replace the defaults.
-pub(crate) fn parse<T: DeserializeOwned>(text: &str, given: &[(String, String)]) -> Result<T, Error> {
-    let defaults: Defaults = toml::from_str(text).map_err(Error::Toml)?;
+pub(crate) fn parse<T: DeserializeOwned>(text: &str, given: &[(String, String)]) -> Result<T, Mistake> {
+    let defaults: Defaults = toml::from_str(text)?;
     let values = defaults.values(given)?;
 
-    let mut document = DeTable::parse(text).map_err(Error::Toml)?;
+    let mut document = DeTable::parse(text)?;
     let mut substitution = Substitution {
         values: &values,
         used: BTreeSet::new(),
     };
     substitution.in_document(document.get_mut())?;
-    let file = T::deserialize(Deserializer::from(document)).map_err(Error::Toml)?;
+    let file = T::deserialize(Deserializer::from(document))?;
 
     for (name, default) in defaults.parameters {
         if !substitution.used.contains(&name) {
-            let byte = default.span().start;
-            return Err(Error::Unused { name, byte });
+            let what = format!(
+                "nothing uses this parameter; add \"{{{name}}}\" to a [[fault]], a `command` or [timing]"
+            );
+            return Err(Mistake::at(&default, what));
         }
     }
     Ok(file)
 }
 
 impl Defaults {
-    fn values(&self, given: &[(String, String)]) -> Result<Values, Error> {
+    fn values(&self, given: &[(String, String)]) -> Result<Values, Mistake> {
         let mut values = Values::new();
         for (name, value) in given.iter().cloned() {
             if !self.parameters.contains_key(&name) {
-                return Err(Error::Unknown { name, byte: 0 });
+                return Err(Mistake::at_start(unknown_parameter(&name)));
             }
             if values.insert(name.clone(), value).is_some() {
-                return Err(Error::GivenTwice { name });
+                let what = format!("--parameter sets {name:?} twice; remove one");
+                return Err(Mistake::at_start(what));
             }
         }
 
         for (name, default) in &self.parameters {
-            let name = name.clone();
-            let byte = default.span().start;
             if !name.chars().all(|c| c.is_alphanumeric() || "_-".contains(c)) {
-                return Err(Error::InvalidName { name, byte });
+                let what = format!("invalid name {name:?}; expected letters, digits, `_` and `-`");
+                return Err(Mistake::at(default, what));
             }
+
             let text = match default.get_ref() {
                 toml::Value::String(text) => text.clone(),
                 value @ (toml::Value::Integer(_) | toml::Value::Float(_) | toml::Value::Boolean(_)) => {
                     value.to_string()
                 }
-                _ => return Err(Error::InvalidDefault { byte }),
+                _ => {
+                    let what = "expected one number, string or boolean; `sweep --parameter` takes a list";
+                    return Err(Mistake::at(default, what));
+                }
             };
-            values.entry(name).or_insert(text);
+            values.entry(name.clone()).or_insert(text);
         }
         Ok(values)
     }
@@ -139,7 +103,7 @@ struct Substitution<'a> {
 }
 
 impl<'a> Substitution<'a> {
-    fn in_document(&mut self, document: &mut DeTable<'a>) -> Result<(), Error> {
+    fn in_document(&mut self, document: &mut DeTable<'a>) -> Result<(), Mistake> {
         for fault in tables(document, "fault") {
             for (key, value) in fault.iter_mut() {
                 for item in items(value) {
@@ -165,16 +129,13 @@ impl<'a> Substitution<'a> {
         Ok(())
     }
 
-    fn in_value(&mut self, value: &mut Spanned<DeValue<'a>>, takes_number: bool) -> Result<(), Error> {
+    fn in_value(&mut self, value: &mut Spanned<DeValue<'a>>, takes_number: bool) -> Result<(), Mistake> {
         let Some(text) = value.get_ref().as_str() else {
             return Ok(());
         };
         // Unlike a command, such a value has no other use for braces.
         if let Some(name) = placeholders(text).find(|name| !self.values.contains_key(*name)) {
-            return Err(Error::Unknown {
-                name: name.to_owned(),
-                byte: value.span().start,
-            });
+            return Err(Mistake::at(value, unknown_parameter(name)));
         }
 
         let integer = self.integer(text);
@@ -237,12 +198,12 @@ fn substitute(word: &str, parameters: &Values) -> String {
     let mut parts = word.split('{');
     let mut result = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        match part
-            .split_once('}')
-            .and_then(|(name, rest)| Some((parameters.get(name)?, rest)))
+        if let Some((name, rest)) = part.split_once('}')
+            && let Some(value) = parameters.get(name)
         {
-            Some((value, rest)) => result.extend([value.as_str(), rest]),
-            None => result.extend(["{", part]),
+            result.extend([value.as_str(), rest]);
+        } else {
+            result.extend(["{", part]);
         }
     }
     result
@@ -258,7 +219,8 @@ mod tests {
     #[test]
     fn only_the_placeholders_of_parameters_are_replaced() {
         let parameters = BTreeMap::from([("a".to_owned(), "{ä}".to_owned())]);
-        let (rng, parts) = (&mut Rng::new(1), ["{", "}", "a", "ä", "{a}", "="]);
+        let rng = &mut Rng::new(1);
+        let parts = ["{", "}", "a", "ä", "{a}", "="];
         for _ in 0..5_000 {
             let word: String = (0..rng.within(0..=6)).map(|_| *rng.pick(&parts)).collect();
             assert_eq!(substitute(&word, &parameters), word.replace("{a}", "{ä}"));

@@ -1,54 +1,33 @@
 //! Parses a case from TOML. Errors give the file, the line and the expected value.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use ledger::state::rules_version::NEWEST;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-use server::byzantine::{ByzantineConfig, Misbehaviour};
+use server::byzantine::Misbehaviour;
 use toml::Spanned;
 
-use super::expect::{Claim, CommunityExpectation};
+use super::expect::Claim;
+use super::mistake::{CaseError, Mistake, read_file};
+use super::nodes::{Corrupt, Nodes, read_count, read_founders};
+use super::program_spec::ProgramTable;
 use super::settings::NodeSettings;
 use super::timing::OwnTiming;
-use super::{Expect, RunSpec, parameters};
+use super::trade::day::{self, Day};
+use super::trade::meter_list::MeterEntry;
+use super::trade::read::{ChangeEntry, Lists, MAX_DURATION_MS, PpaEntry, read_start};
+use super::trade::{FaultOnClock, Trade};
+use super::{Expect, Mix, ProgramSpec, RunSpec, parameters};
 use crate::faults::Fault;
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::syntax::{self, Step, TimedFault};
-use crate::scenario::Mix;
-use crate::scenario::mistake::Mistake;
-use crate::scenario::program_spec::ProgramTable;
-use crate::scenario::trade::Trade;
-use crate::scenario::trade::day::{self, Day};
-use crate::scenario::trade::meter_list::MeterEntry;
-use crate::scenario::trade::read::{ChangeEntry, Lists, MAX_DURATION_MS, PpaEntry, read_start};
 
 /// The title of a scenario whose file gives none.
 pub(crate) const UNTITLED: &str = "Untitled scenario";
 
-/// An error in a case file.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CaseError {
-    /// The file's name.
-    pub file: String,
-    /// The line number, starting at 1, or 0 if the error concerns the whole file.
-    pub line: usize,
-    /// What is wrong, and what was expected instead.
-    pub what: String,
-}
-
-impl fmt::Display for CaseError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.line {
-            0 => write!(f, "{}: {}", self.file, self.what),
-            line => write!(f, "{}:{line}: {}", self.file, self.what),
-        }
-    }
-}
-
-impl std::error::Error for CaseError {}
+const MAX_CLIENTS: u64 = 64;
 
 /// The deserialized file, before validation.
 #[derive(Deserialize)]
@@ -110,7 +89,122 @@ pub(super) enum PlainDefaults {
     Released,
 }
 
+/// The list `fault`, in virtual time.
+#[derive(Default)]
+struct Faults {
+    timed: Vec<TimedFault>,
+    on_clock: Vec<FaultOnClock>,
+}
+
+impl RunSpec {
+    /// Reads and parses a case file.
+    pub(crate) fn load(path: &Path) -> Result<Self, CaseError> {
+        Self::load_with(path, None, &[])
+    }
+
+    /// Like [`RunSpec::load`], with the options `--nodes` and `--parameter`.
+    pub(crate) fn load_with(
+        path: &Path,
+        nodes: Option<u64>,
+        parameters: &[(String, String)],
+    ) -> Result<Self, CaseError> {
+        let file = path.display().to_string();
+        let text = read_file(path)?;
+        parse(&file, &text, nodes, parameters, PlainDefaults::RealCluster)
+    }
+
+    /// Parses a case from `text`. `file` is the name to use in errors.
+    pub(crate) fn parse(file: &str, text: &str) -> Result<Self, CaseError> {
+        parse(file, text, None, &[], PlainDefaults::RealCluster)
+    }
+}
+
+pub(super) fn parse(
+    file: &str,
+    text: &str,
+    given_nodes: Option<u64>,
+    given_parameters: &[(String, String)],
+    plain_defaults: PlainDefaults,
+) -> Result<RunSpec, CaseError> {
+    parameters::parse::<Raw>(text, given_parameters)
+        .and_then(|raw| raw.validate(Path::new(file), given_nodes, plain_defaults))
+        .map_err(|mistake| mistake.in_file(file, text))
+}
+
 impl Raw {
+    /// Only the first mistake is reported, so the order of these steps decides which one a user sees.
+    fn validate(
+        self,
+        file: &Path,
+        given_nodes: Option<u64>,
+        plain_defaults: PlainDefaults,
+    ) -> Result<RunSpec, Mistake> {
+        if self.has_trade() {
+            self.check_keys_beside_trade()?;
+        }
+        let founders = read_founders(self.nodes.as_ref(), given_nodes)?;
+        let clients = self.read_clients()?;
+
+        let mut rules = self.read_rules()?;
+        let mut default_settings = NodeSettings::Drawn;
+        if self.has_trade() || (self.is_plain() && plain_defaults == PlainDefaults::RealCluster) {
+            rules = rules.or(Some(NEWEST));
+            default_settings = NodeSettings::Default;
+        }
+        let mut mix = self.read_mix(rules)?;
+        let timing = self.read_timing()?;
+
+        let day = self.read_day()?;
+        let day = day.as_ref();
+        let duration_ms = self.read_duration_ms(day)?;
+        mix.probes_from_ms = self.read_probes_from(duration_ms)?;
+
+        let mut nodes = self.read_nodes(founders)?;
+        let mute = self.read_mute()?;
+        let programs = self.read_programs(file, &nodes, duration_ms)?;
+        let faults = self.read_faults(day, &mut nodes, duration_ms)?;
+
+        let mut trade = self.read_trade(file, day, founders, duration_ms)?;
+        let expect = self.read_expect(trade.as_ref(), day, &nodes, duration_ms)?;
+        let test_writes = self.read_test_writes(&expect)?;
+        if let Some(trade) = &mut trade {
+            trade.test_writes = test_writes;
+            trade.sources.faults_on_clock = faults.on_clock;
+        }
+
+        Ok(RunSpec {
+            parties: self.has_parties(),
+            title: self.title.unwrap_or_else(|| UNTITLED.to_owned()),
+            about: self.about,
+            seed: self.seed,
+            nodes: founders,
+            clients,
+            duration_ms,
+            rough: self.rough,
+            drawn: self.drawn == Some(true),
+            lying_disks: self.lying_disks,
+            corrupt: nodes.corrupt,
+            mix,
+            mute,
+            steps: syntax::steps(&faults.timed),
+            expect,
+            rules,
+            programs,
+            timing,
+            settings: self.settings.unwrap_or(default_settings),
+            trade,
+            follows: None,
+        })
+    }
+
+    fn has_trade(&self) -> bool {
+        !self.meters.is_empty()
+    }
+
+    fn has_parties(&self) -> bool {
+        self.parties.as_ref().is_some_and(|parties| *parties.get_ref())
+    }
+
     /// Whether the file has none of the keys whose effect depends on the rules and the settings.
     fn is_plain(&self) -> bool {
         let given = [
@@ -150,45 +244,184 @@ impl Raw {
             }
         }
 
-        match &self.rules {
-            Some(rules) if *rules.get_ref() < 3 => Err(Mistake::at(
+        if let Some(rules) = &self.rules
+            && *rules.get_ref() < 3
+        {
+            return Err(Mistake::at(
                 rules,
                 "a trade needs rules 3 or later; remove `rules`",
-            )),
-            _ => Ok(()),
-        }
-    }
-
-    /// This is decided on reading, because shrinking drops expectations, which must not change the run.
-    fn read_test_writes(&self, expect: &[Expect]) -> Result<Option<bool>, Mistake> {
-        let Some(given) = &self.test_writes else {
-            let limits_outage = expect
-                .iter()
-                .any(|expect| matches!(expect.in_virtual_time(), Expect::WritesResume(_)));
-            return Ok(limits_outage.then_some(true));
-        };
-
-        if self.meters.is_empty() {
-            return Err(Mistake::at(
-                given,
-                "`test_writes` needs a trade; add the lists `meter` and `ppa`, or remove it",
             ));
         }
-        Ok(Some(*given.get_ref()))
+        Ok(())
+    }
+
+    fn read_clients(&self) -> Result<u64, Mistake> {
+        if self.has_trade() {
+            return Ok(0);
+        }
+        let Some(given) = &self.clients else {
+            return Ok(RunSpec::default().clients);
+        };
+
+        let has_other_clients = !self.programs.is_empty() || self.probes_from.is_some();
+        if *given.get_ref() == 0 && has_other_clients {
+            return Ok(0);
+        }
+        read_count("clients", given, MAX_CLIENTS)
+    }
+
+    fn read_rules(&self) -> Result<Option<u32>, Mistake> {
+        let Some(given) = &self.rules else {
+            return Ok(None);
+        };
+
+        let rules = read_count("rules", given, NEWEST.into())?;
+        if self.has_parties() && rules < 3 {
+            let what = "a cluster with `parties` has rules 3 or later; remove `rules`";
+            return Err(Mistake::at(given, what));
+        }
+        Ok(u32::try_from(rules).ok())
+    }
+
+    fn read_mix(&self, rules: Option<u32>) -> Result<Mix, Mistake> {
+        let mut mix = match &self.workload {
+            Some(listed) => {
+                Mix::of_scenario(Some(*listed.get_ref()), rules).map_err(|what| Mistake::at(listed, what))?
+            }
+            None if self.has_trade() => Mix::of_trade(),
+            None => Mix::of_scenario(None, rules).map_err(Mistake::at_start)?,
+        };
+        mix.generated_logs = self.generated_logs;
+        mix.thorough = self.thorough == Some(true);
+        Ok(mix)
+    }
+
+    fn read_timing(&self) -> Result<Option<OwnTiming>, Mistake> {
+        let network = self.network.as_ref();
+        let timing = self.timing.as_ref();
+        let Some(given) = timing.or(network) else {
+            return Ok(None);
+        };
+
+        let own = OwnTiming::read(network.map(Spanned::get_ref), timing.map(Spanned::get_ref));
+        own.map(Some).map_err(|what| Mistake::at(given, what))
     }
 
     fn read_day(&self) -> Result<Option<Day>, Mistake> {
         if let Some(day) = &self.day
-            && self.meters.is_empty()
+            && !self.has_trade()
         {
-            return Err(Mistake::at(
-                day,
-                "`day` needs a trade; add the lists `meter` and `ppa`, or remove it",
-            ));
+            let what = "`day` needs a trade; add the lists `meter` and `ppa`, or remove it";
+            return Err(Mistake::at(day, what));
         }
 
         let start_ms = read_start(self.trade_from.as_ref())?;
         Day::read(self.day.as_ref(), self.time_zone.as_ref(), start_ms)
+    }
+
+    fn read_duration_ms(&self, day: Option<&Day>) -> Result<u64, Mistake> {
+        let Some(given) = &self.duration else {
+            return Ok(day.map_or(RunSpec::default().duration_ms, Day::needed_ms));
+        };
+
+        let DurationText(text) = given.get_ref();
+        let Ok(duration_ms @ 1_000..=86_400_000) = read_duration(text) else {
+            let what = format!("`duration` is `{text}`; expected a time from `1s` to `24h`");
+            return Err(Mistake::at(given, what));
+        };
+        Ok(duration_ms)
+    }
+
+    fn read_probes_from(&self, duration_ms: u64) -> Result<Option<u64>, Mistake> {
+        let Some(given) = &self.probes_from else {
+            return Ok(None);
+        };
+
+        let DurationText(text) = given.get_ref();
+        match read_duration(text) {
+            Ok(from_ms) if from_ms < duration_ms => Ok(Some(from_ms)),
+            _ => Err(too_late(
+                given,
+                &format!("`probes_from` is `{text}`"),
+                duration_ms,
+            )),
+        }
+    }
+
+    fn read_nodes(&self, founders: u64) -> Result<Nodes, Mistake> {
+        let corrupt = self.corrupt.as_deref().unwrap_or_default();
+        let nodes = Nodes::read(founders, &self.faults, corrupt, Misbehaviour::Books)?;
+
+        for entry in corrupt {
+            let is_forger = entry.get_ref().what.is_some_and(Misbehaviour::forges_snapshots);
+            if self.has_parties() && !is_forger {
+                let what = "with `parties`, a node in `corrupt` can only forge snapshots; expected a `what` such as `forged-balance`";
+                return Err(Mistake::at(entry, what));
+            }
+        }
+        Ok(nodes)
+    }
+
+    fn read_mute(&self) -> Result<BTreeSet<String>, Mistake> {
+        let mut keys = BTreeSet::new();
+        for entry in self.mute.iter().flatten() {
+            let key = entry.get_ref();
+            if !is_operation_key(key) {
+                let what = format!("invalid operation key `{key}`; expected the form `c1-17`");
+                return Err(Mistake::at(entry, what));
+            }
+            keys.insert(key.clone());
+        }
+        Ok(keys)
+    }
+
+    fn read_programs(
+        &self,
+        file: &Path,
+        nodes: &Nodes,
+        duration_ms: u64,
+    ) -> Result<Vec<ProgramSpec>, Mistake> {
+        let mut programs = Vec::new();
+        for table in &self.programs {
+            if self.has_parties() {
+                let what = "a program needs a development cluster; remove `parties`";
+                return Err(Mistake::at(table, what));
+            }
+
+            let program = table.get_ref().read(file, &programs, |node| nodes.contains(node));
+            let program = program.map_err(|what| Mistake::at(table, what))?;
+            if program.start_ms >= Some(duration_ms) {
+                return Err(too_late(table, "the program's `start` is too late", duration_ms));
+            }
+            programs.push(program);
+        }
+        Ok(programs)
+    }
+
+    fn read_faults(&self, day: Option<&Day>, nodes: &mut Nodes, duration_ms: u64) -> Result<Faults, Mistake> {
+        let mut faults = Faults::default();
+        for entry in &self.faults {
+            let here = |what: String| Mistake::at(entry, what);
+            let step = entry.get_ref();
+            let in_virtual_time = day::to_virtual_step(day, step).map_err(here)?;
+            let timed = nodes.read_step(&in_virtual_time).map_err(here)?;
+
+            let has_wrong = timed.iter().any(|timed| matches!(timed.fault, Fault::Wrong(_)));
+            if self.has_parties() && has_wrong {
+                let what = "`wrong` needs a development cluster; remove `parties`";
+                return Err(Mistake::at(entry, what));
+            }
+            nodes.add_wrong(&timed).map_err(here)?;
+
+            for fault in timed {
+                check_fault_times(&step.name, &fault, duration_ms).map_err(here)?;
+                faults.timed.push(fault);
+            }
+            faults
+                .on_clock
+                .extend(day::fault_on_clock(step, &in_virtual_time));
+        }
+        Ok(faults)
     }
 
     fn read_trade(
@@ -208,36 +441,94 @@ impl Raw {
             nodes,
             duration_ms,
         };
-        match (lists.read()?, &self.duration) {
-            (Some(trade), Some(given)) if duration_ms > trade.start_ms + MAX_DURATION_MS => Err(Mistake::at(
-                given,
-                "`duration` is too long for a trade; expected at most `10m`",
-            )),
-            (trade, _) => Ok(trade),
+        let Some(trade) = lists.read()? else {
+            return Ok(None);
+        };
+
+        if let Some(given) = &self.duration
+            && duration_ms > trade.start_ms + MAX_DURATION_MS
+        {
+            let what = "`duration` is too long for a trade; expected at most `10m`";
+            return Err(Mistake::at(given, what));
         }
+        Ok(Some(trade))
+    }
+
+    fn read_expect(
+        &self,
+        trade: Option<&Trade>,
+        day: Option<&Day>,
+        nodes: &Nodes,
+        duration_ms: u64,
+    ) -> Result<Vec<Expect>, Mistake> {
+        let mut expectations = Vec::new();
+        for entry in &self.expect {
+            let expect = read_expectation(entry.get_ref().trim(), trade, day, nodes, duration_ms);
+            let expect = expect.map_err(|what| Mistake::at(entry, what))?;
+            if expect.begins_ms() >= duration_ms {
+                let begins = duration(expect.begins_ms());
+                let what = format!("`{expect}` refers to {begins}, after the end");
+                return Err(too_late(entry, &what, duration_ms));
+            }
+            expectations.push(expect);
+        }
+        Ok(expectations)
+    }
+
+    /// This is decided on reading, because shrinking drops expectations, which must not change the run.
+    fn read_test_writes(&self, expect: &[Expect]) -> Result<Option<bool>, Mistake> {
+        let Some(given) = &self.test_writes else {
+            let limits_outage = expect
+                .iter()
+                .any(|expect| matches!(expect.in_virtual_time(), Expect::WritesResume(_)));
+            return Ok(limits_outage.then_some(true));
+        };
+
+        if !self.has_trade() {
+            let what = "`test_writes` needs a trade; add the lists `meter` and `ppa`, or remove it";
+            return Err(Mistake::at(given, what));
+        }
+        Ok(Some(*given.get_ref()))
     }
 }
 
-/// Parses a sentence if it is about a delivery or a bill of the scenario's trade.
-fn read_trade_expectation(trade: Option<&Trade>, sentence: &str) -> Option<Result<Expect, String>> {
-    let sentence = sentence.trim().to_owned();
-    let expectation = trade?.read_expectation(&sentence)?;
-    Some(expectation.map(|expectation| {
-        let claim = Claim::Within(expectation.allowed);
-        Expect::Community(Box::new(CommunityExpectation { sentence, claim }))
-    }))
+/// The mistake of an entry whose time is not before the scenario's end.
+fn too_late<T>(entry: &Spanned<T>, what: &str, duration_ms: u64) -> Mistake {
+    let end = duration(duration_ms);
+    Mistake::at(entry, format!("{what}; expected a time before `duration`, {end}"))
 }
 
-/// Parses any other sentence with `read_virtual`, after converting a limit on the day's clock.
+fn check_fault_times(name: &str, fault: &TimedFault, duration_ms: u64) -> Result<(), String> {
+    for (verb, at_ms) in [("begins", Some(fault.at_ms)), ("ends", fault.until_ms)] {
+        if let Some(at_ms) = at_ms
+            && at_ms > duration_ms
+        {
+            return Err(format!(
+                "`{name}` {verb} at {}, after the end; expected a time up to `duration`, {}",
+                duration(at_ms),
+                duration(duration_ms)
+            ));
+        }
+    }
+    Ok(())
+}
+
 fn read_expectation(
     sentence: &str,
+    trade: Option<&Trade>,
     day: Option<&Day>,
+    nodes: &Nodes,
     duration_ms: u64,
-    read_virtual: impl Fn(&str) -> Result<Expect, String>,
 ) -> Result<Expect, String> {
-    let sentence = sentence.trim();
-    let translated = day::to_virtual_limit(day, sentence).map_err(|what| format!("`{sentence}`: {what}"))?;
-    let expect = read_virtual(translated.as_deref().unwrap_or(sentence))?;
+    let explain = |what| format!("`{sentence}`: {what}");
+    if let Some(trade) = trade
+        && let Some(of_trade) = trade.read_expectation(sentence).map_err(explain)?
+    {
+        return Ok(Expect::with_claim(sentence, Claim::Within(of_trade.allowed)));
+    }
+
+    let translated = day::to_virtual_limit(day, sentence).map_err(explain)?;
+    let expect = nodes.read_expectation(translated.as_deref().unwrap_or(sentence))?;
 
     // A day's faults are written in hours, so such a limit was meant for its clock too.
     if day.is_some() && expect.limit_ms() >= Some(duration_ms) {
@@ -255,333 +546,13 @@ fn read_expectation(
     if translated.is_none() {
         return Ok(expect);
     }
-    Ok(Expect::Community(Box::new(CommunityExpectation {
-        sentence: sentence.to_owned(),
-        claim: Claim::Translated(expect),
-    })))
-}
-
-/// An entry of `corrupt`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Corrupt {
-    node: u64,
-    from_entry: u64,
-    pub(crate) what: Option<Misbehaviour>,
-}
-
-/// Validates `corrupt` for a cluster of `nodes` founders. An error comes with its byte offset.
-pub(crate) fn read_corrupt(
-    entries: &[Spanned<Corrupt>],
-    nodes: u64,
-    default: Misbehaviour,
-) -> Result<BTreeMap<u64, ByzantineConfig>, (usize, String)> {
-    let mut corrupt = BTreeMap::new();
-    for entry in entries {
-        let &Corrupt {
-            node,
-            from_entry: from,
-            what,
-        } = entry.get_ref();
-        let what = what.unwrap_or(default);
-        if !(1..=nodes).contains(&node) || corrupt.insert(node, ByzantineConfig { from, what }).is_some() {
-            let what = format!("`node` is {node}; expected one from 1 to {nodes}, each once");
-            return Err((entry.span().start, what));
-        }
-    }
-    Ok(corrupt)
-}
-
-/// Adds the nodes that have the fault `wrong` to the dishonest ones.
-pub(crate) fn add_wrong_nodes(
-    corrupt: &mut BTreeMap<u64, ByzantineConfig>,
-    faults: &[TimedFault],
-    nodes: u64,
-) -> Result<(), String> {
-    // As with `gridseal break wrong`, the restarted node also miscalculates the log that it replays.
-    let how = ByzantineConfig {
-        from: 0,
-        what: Misbehaviour::Seals,
-    };
-    for timed in faults {
-        if let Fault::Wrong(node) = timed.fault
-            && (node > nodes || corrupt.insert(node, how).is_some())
-        {
-            return Err(format!(
-                "`wrong` names node {node}; expected one from 1 to {nodes} that isn't `wrong` or in `corrupt` already"
-            ));
-        }
-    }
-    Ok(())
-}
-
-impl RunSpec {
-    /// Reads and parses a case file.
-    pub(crate) fn load(path: &Path) -> Result<Self, CaseError> {
-        Self::load_with(path, None, &[])
-    }
-
-    /// Like [`RunSpec::load`], with the options `--nodes` and `--parameter`.
-    pub(crate) fn load_with(
-        path: &Path,
-        nodes: Option<u64>,
-        parameters: &[(String, String)],
-    ) -> Result<Self, CaseError> {
-        let file = path.display().to_string();
-        parse(
-            &file,
-            &read_file(path)?,
-            nodes,
-            parameters,
-            PlainDefaults::RealCluster,
-        )
-    }
-
-    /// Parses a case from `text`. `file` is the name to use in errors.
-    pub(crate) fn parse(file: &str, text: &str) -> Result<Self, CaseError> {
-        parse(file, text, None, &[], PlainDefaults::RealCluster)
-    }
-}
-
-pub(super) fn read_file(path: &Path) -> Result<String, CaseError> {
-    study::toml_file::read(path).map_err(|error| CaseError {
-        file: path.display().to_string(),
-        line: 0,
-        what: format!("can't read the file: {error}"),
-    })
-}
-
-pub(super) fn parse(
-    file: &str,
-    text: &str,
-    given_nodes: Option<u64>,
-    given_parameters: &[(String, String)],
-    plain_defaults: PlainDefaults,
-) -> Result<RunSpec, CaseError> {
-    let error_at = |at: usize, what: String| CaseError {
-        file: file.to_owned(),
-        line: line_number(text, at),
-        what,
-    };
-    let raw: Raw =
-        parameters::parse(text, given_parameters).map_err(|e| error_at(e.byte(), e.to_string()))?;
-
-    let in_range = |value: Option<&Spanned<u64>>, field: &str, default: u64, max: u64| match value {
-        None => Ok(default),
-        Some(value) if (1..=max).contains(value.get_ref()) => Ok(*value.get_ref()),
-        Some(value) => Err(error_at(
-            value.span().start,
-            format!("`{field}` is {}; expected 1 to {max}", value.get_ref()),
-        )),
-    };
-    let parties = raw.parties.as_ref().is_some_and(|parties| *parties.get_ref());
-    let has_trade = !raw.meters.is_empty();
-    let of_mistake = |mistake: Mistake| error_at(mistake.offset, mistake.what);
-    if has_trade {
-        raw.check_keys_beside_trade().map_err(of_mistake)?;
-    }
-    let defaults = RunSpec::default();
-    let nodes = in_range(raw.nodes.as_ref(), "nodes", defaults.nodes, 9)?;
-    let nodes = given_nodes.unwrap_or(nodes);
-    let clients = match &raw.clients {
-        _ if has_trade => 0,
-        Some(clients)
-            if *clients.get_ref() == 0 && (!raw.programs.is_empty() || raw.probes_from.is_some()) =>
-        {
-            0
-        }
-        clients => in_range(clients.as_ref(), "clients", defaults.clients, 64)?,
-    };
-    let rules = in_range(raw.rules.as_ref(), "rules", 0, NEWEST.into())?;
-    if let Some(given) = raw.rules.as_ref().filter(|_| parties && rules < 3) {
-        let what = "a cluster with `parties` has rules 3 or later; remove `rules`";
-        return Err(error_at(given.span().start, what.to_owned()));
-    }
-    let mut rules = raw.rules.as_ref().and(u32::try_from(rules).ok());
-    let mut settings = defaults.settings;
-    if raw.is_plain() && plain_defaults == PlainDefaults::RealCluster {
-        rules = Some(NEWEST);
-        settings = NodeSettings::Default;
-    }
-
-    let (listed, at) = raw
-        .workload
-        .as_ref()
-        .map(|mix| (*mix.get_ref(), mix.span().start))
-        .unzip();
-    let mut mix = Mix::of_scenario(listed, rules).map_err(|what| error_at(at.unwrap_or(0), what))?;
-    if has_trade {
-        mix = Mix::of_trade();
-        rules = rules.or(Some(NEWEST));
-        settings = NodeSettings::Default;
-    }
-    mix.generated_logs = raw.generated_logs;
-    mix.thorough = raw.thorough == Some(true);
-    let timing = raw.timing.as_ref().or(raw.network.as_ref()).map(|given| {
-        let [network, timing] = [&raw.network, &raw.timing].map(|key| key.as_ref().map(Spanned::get_ref));
-        OwnTiming::read(network, timing).map_err(|what| error_at(given.span().start, what))
-    });
-    let timing = timing.transpose()?;
-    let day = raw.read_day().map_err(of_mistake)?;
-    let duration_ms = match &raw.duration {
-        None => day.as_ref().map_or(defaults.duration_ms, Day::needed_ms),
-        Some(duration) => read_duration(&duration.get_ref().0)
-            .ok()
-            .filter(|ms| (1_000..=86_400_000).contains(ms))
-            .ok_or_else(|| {
-                let what = format!(
-                    "`duration` is `{}`; expected a time from `1s` to `24h`",
-                    duration.get_ref().0
-                );
-                error_at(duration.span().start, what)
-            })?,
-    };
-    if let Some(from) = &raw.probes_from {
-        let text = &from.get_ref().0;
-        let from_ms = read_duration(text).ok().filter(|ms| *ms < duration_ms);
-        let what = || {
-            format!(
-                "`probes_from` is `{text}`; expected a time before `duration`, {}",
-                duration(duration_ms)
-            )
-        };
-        mix.probes_from_ms = Some(from_ms.ok_or_else(|| error_at(from.span().start, what()))?);
-    }
-    let listed_corrupt = raw.corrupt.as_deref().unwrap_or_default();
-    let mut corrupt =
-        read_corrupt(listed_corrupt, nodes, Misbehaviour::Books).map_err(|(at, what)| error_at(at, what))?;
-    let is_no_forger =
-        |entry: &&Spanned<Corrupt>| !entry.get_ref().what.is_some_and(Misbehaviour::forges_snapshots);
-    if let Some(entry) = listed_corrupt.iter().find(is_no_forger).filter(|_| parties) {
-        let what = "with `parties`, a node in `corrupt` can only forge snapshots; expected a `what` such as `forged-balance`";
-        return Err(error_at(entry.span().start, what.to_owned()));
-    }
-    let joiners: BTreeSet<u64> = raw
-        .faults
-        .iter()
-        .flat_map(|step| step.get_ref().joiners())
-        .collect();
-    if let Some(key) = raw
-        .mute
-        .iter()
-        .flatten()
-        .find(|key| !is_operation_key(key.get_ref()))
-    {
-        let what = format!(
-            "invalid operation key `{}`; expected the form `c1-17`",
-            key.get_ref()
-        );
-        return Err(error_at(key.span().start, what));
-    }
-    let known = |node: u64| (1..=nodes).contains(&node) || joiners.contains(&node);
-    let mut programs = Vec::new();
-    for table in &raw.programs {
-        let program = if parties {
-            Err("a program needs a development cluster; remove `parties`".to_owned())
-        } else {
-            table.get_ref().read(Path::new(file), &programs, known)
-        };
-        let program = program.map_err(|what| error_at(table.span().start, what))?;
-        if program.start_ms >= Some(duration_ms) {
-            let what = format!(
-                "the program's `start` is too late; expected a time before `duration`, {}",
-                duration(duration_ms)
-            );
-            return Err(error_at(table.span().start, what));
-        }
-        programs.push(program);
-    }
-    let mut timed = Vec::new();
-    let mut faults_on_clock = Vec::new();
-    for step in &raw.faults {
-        let error_here = |what| error_at(step.span().start, what);
-        let in_virtual_time = day::to_virtual_step(day.as_ref(), step.get_ref()).map_err(error_here)?;
-        let faults = in_virtual_time.read(nodes, &joiners).map_err(error_here)?;
-        faults_on_clock.extend(day::fault_on_clock(step.get_ref(), &in_virtual_time));
-        if parties && faults.iter().any(|timed| matches!(timed.fault, Fault::Wrong(_))) {
-            return Err(error_here(
-                "`wrong` needs a development cluster; remove `parties`".to_owned(),
-            ));
-        }
-        add_wrong_nodes(&mut corrupt, &faults, nodes).map_err(error_here)?;
-
-        for fault in faults {
-            for (ends, at_ms) in [("begins", Some(fault.at_ms)), ("ends", fault.until_ms)] {
-                if let Some(at_ms) = at_ms.filter(|at_ms| *at_ms > duration_ms) {
-                    let what = format!(
-                        "`{}` {ends} at {}, after the end; expected a time up to `duration`, {}",
-                        step.get_ref().name,
-                        duration(at_ms),
-                        duration(duration_ms)
-                    );
-                    return Err(error_here(what));
-                }
-            }
-            timed.push(fault);
-        }
-    }
-    let steps = syntax::steps(&timed);
-    let mut trade = raw
-        .read_trade(Path::new(file), day.as_ref(), nodes, duration_ms)
-        .map_err(of_mistake)?;
-    let mut expect = Vec::new();
-    for sentence in &raw.expect {
-        let error_here = |what| error_at(sentence.span().start, what);
-        let read_virtual = |text: &str| Expect::read(text, nodes, &known);
-        let expectation = read_trade_expectation(trade.as_ref(), sentence.get_ref())
-            .unwrap_or_else(|| read_expectation(sentence.get_ref(), day.as_ref(), duration_ms, read_virtual))
-            .map_err(error_here)?;
-        if expectation.begins_ms() >= duration_ms {
-            let what = format!(
-                "`{expectation}` refers to {}, after the end; expected a time before `duration`, {}",
-                duration(expectation.begins_ms()),
-                duration(duration_ms)
-            );
-            return Err(error_here(what));
-        }
-        expect.push(expectation);
-    }
-
-    let test_writes = raw.read_test_writes(&expect).map_err(of_mistake)?;
-    if let Some(trade) = &mut trade {
-        trade.test_writes = test_writes;
-        trade.sources.faults_on_clock = faults_on_clock;
-    }
-
-    Ok(RunSpec {
-        title: raw.title.unwrap_or_else(|| UNTITLED.to_owned()),
-        about: raw.about,
-        seed: raw.seed,
-        nodes,
-        clients,
-        duration_ms,
-        rough: raw.rough,
-        drawn: raw.drawn == Some(true),
-        lying_disks: raw.lying_disks,
-        parties,
-        corrupt,
-        mix,
-        mute: raw.mute.into_iter().flatten().map(Spanned::into_inner).collect(),
-        steps,
-        expect,
-        rules,
-        programs,
-        timing,
-        settings: raw.settings.unwrap_or(settings),
-        trade,
-        follows: None,
-    })
+    Ok(Expect::with_claim(sentence, Claim::Translated(expect)))
 }
 
 /// Whether `key` has the form `cCLIENT-N`, where `N` numbers that client's operations.
 fn is_operation_key(key: &str) -> bool {
     let parts = key.strip_prefix('c').and_then(|rest| rest.split_once('-'));
     parts.is_some_and(|(client, n)| client.parse::<u64>().is_ok() && n.parse::<u64>().is_ok())
-}
-
-/// Returns the number, starting at 1, of the line that contains the byte offset `at`.
-fn line_number(text: &str, at: usize) -> usize {
-    1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count()
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use server::byzantine::ByzantineConfig;
 
+use super::mistake::read_file;
 use super::read::{self, PlainDefaults};
 use super::settings::NodeSettings;
 use super::{CaseError, Expect, RunSpec};
@@ -165,7 +166,7 @@ impl Default for Case {
 
 /// Reads and parses a case file; see [`parse`].
 pub fn load(path: &Path) -> Result<Case, CaseError> {
-    parse(&path.display().to_string(), &read::read_file(path)?)
+    parse(&path.display().to_string(), &read_file(path)?)
 }
 
 /// Parses a case from `text`. `file` is the name to use in errors. Unlike the commands, it gives every file

@@ -100,7 +100,7 @@ impl TradeResult {
 
         let nodes = counted(by_node.len() as u64, "node(s)");
         for sentence in case.expect.iter().map(ToString::to_string) {
-            if let Some(Ok(expectation)) = trade.read_expectation(&sentence) {
+            if let Ok(Some(expectation)) = trade.read_expectation(&sentence) {
                 let (value, shown) = expectation.measure(bills);
                 let evidence = format!("{nodes} billed {shown}");
                 report.add_event(EventKind::Measured {

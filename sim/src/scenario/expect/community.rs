@@ -24,6 +24,11 @@ pub(crate) enum Claim {
 }
 
 impl Expect {
+    pub(crate) fn with_claim(sentence: &str, claim: Claim) -> Self {
+        let sentence = sentence.to_owned();
+        Expect::Community(Box::new(CommunityExpectation { sentence, claim }))
+    }
+
     /// This expectation, without its wording on the clock of a community or a day.
     pub(crate) fn in_virtual_time(&self) -> &Expect {
         if let Expect::Community(expectation) = self

@@ -17,28 +17,57 @@ pub(crate) fn read_signed(text: &str, unit: &str, digits: usize) -> Option<i64> 
 }
 
 /// Reads an energy as watt-hours.
-pub(crate) fn read_energy(text: &str) -> Result<i64, String> {
+pub(super) fn read_energy(text: &str) -> Result<i64, String> {
     quantity::energy(text).map_err(|_| {
         format!("invalid energy `{text}`; expected whole watt-hours, such as `600 Wh` or `4.8 kWh`")
     })
 }
 
-/// Reads money. Returns its millionths, and the decimals to which a bill is rounded before it is compared.
-pub(crate) fn read_money(text: &str) -> Option<(i64, u32)> {
-    let millionths = read_signed(text, "", 6)?;
-    let decimals = text
-        .split_once('.')
-        .map_or(0, |(_, decimals)| decimals.trim_end().len());
-    Some((millionths, u32::try_from(decimals.max(2)).ok()?))
+/// What an expectation allows a bill to be.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct AllowedBill {
+    pub(crate) millionths: RangeInclusive<i64>,
+    /// The decimals to which the bill is rounded before it is compared.
+    pub(crate) places: u32,
+}
+
+/// Reads the `AMOUNT` of an expectation. It may end with the scenario's currency, if that has one.
+pub(crate) fn read_allowed_bill(text: &str, currency: Option<&str>) -> Result<AllowedBill, String> {
+    let (amount, allowed) = read_relation(text);
+    let number = match currency {
+        Some(currency) => amount.strip_suffix(currency).unwrap_or(amount).trim_end(),
+        None => amount,
+    };
+    let Some(millionths) = read_signed(number, "", 6) else {
+        let example = match currency {
+            Some(currency) => format!("such as `0.96` or `-1.50 {currency}`"),
+            None => "without a currency, such as `0.96` or `-1.50`".to_owned(),
+        };
+        return Err(format!("invalid amount `{amount}`; expected one {example}"));
+    };
+
+    let (_, decimals) = number.split_once('.').unwrap_or_default();
+    Ok(AllowedBill {
+        millionths: allowed(millionths),
+        places: decimals.trim_end().len().max(2) as u32,
+    })
+}
+
+/// Reads the `ENERGY` of an expectation as the allowed watt-hours.
+pub(crate) fn read_allowed_energy(text: &str) -> Result<RangeInclusive<i64>, String> {
+    let (energy, allowed) = read_relation(text);
+    read_energy(energy).map(allowed)
 }
 
 /// Splits `at least` or `at most` off an amount. Returns the rest, and a function from its value to the
 /// allowed values.
-pub(crate) fn read_relation(text: &str) -> (&str, fn(i64) -> RangeInclusive<i64>) {
-    match (text.strip_prefix("at least "), text.strip_prefix("at most ")) {
-        (Some(amount), _) => (amount, |min| min..=i64::MAX),
-        (_, Some(amount)) => (amount, |max| i64::MIN..=max),
-        _ => (text, |value| value..=value),
+fn read_relation(text: &str) -> (&str, fn(i64) -> RangeInclusive<i64>) {
+    if let Some(amount) = text.strip_prefix("at least ") {
+        (amount, |min| min..=i64::MAX)
+    } else if let Some(amount) = text.strip_prefix("at most ") {
+        (amount, |max| i64::MIN..=max)
+    } else {
+        (text, |value| value..=value)
     }
 }
 
@@ -65,7 +94,11 @@ mod tests {
             (10_000_125, "10.000125", 6),
         ] {
             assert_eq!(money(millionths), text);
-            assert_eq!(read_money(text), Some((millionths, places)));
+            let millionths = millionths..=millionths;
+            assert_eq!(
+                read_allowed_bill(text, None),
+                Ok(AllowedBill { millionths, places })
+            );
         }
         assert_eq!(
             [4_999, 5_000, -5_000].map(|amount| rounded(amount, 2)),

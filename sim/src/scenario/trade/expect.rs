@@ -1,9 +1,37 @@
-//! Parses the expectations about a trade's deliveries and bills.
+//! Parses the expectations about a trade's deliveries and bills. Those of a community have the same form.
 
 use std::ops::RangeInclusive;
 
-use super::amounts::{read_energy, read_money, read_relation};
+use super::amounts::{AllowedBill, read_allowed_bill, read_allowed_energy};
 use super::{Ppa, Trade, names};
+
+/// The parts of a sentence about a bill or a delivery, before its names are looked up.
+pub(crate) enum TradeSentence<'a> {
+    /// `bill of PAYER is AMOUNT`
+    Bill { payer: &'a str, amount: &'a str },
+    /// `delivery from PARTIES is ENERGY`
+    Delivery { parties: &'a str, energy: &'a str },
+}
+
+impl<'a> TradeSentence<'a> {
+    /// Returns `None` if the sentence is about something else. `payer_kind` is what an error calls the payer.
+    pub(crate) fn split(sentence: &'a str, payer_kind: &str) -> Result<Option<Self>, String> {
+        // A name may contain " is ", but an amount can't.
+        if let Some(rest) = sentence.strip_prefix("bill of ") {
+            let (payer, amount) = rest
+                .rsplit_once(" is ")
+                .ok_or_else(|| format!("expected `bill of {payer_kind} is AMOUNT`"))?;
+            return Ok(Some(TradeSentence::Bill { payer, amount }));
+        }
+        if let Some(rest) = sentence.strip_prefix("delivery from ") {
+            let (parties, energy) = rest
+                .rsplit_once(" is ")
+                .ok_or("expected `delivery from SELLER to BUYER is ENERGY`")?;
+            return Ok(Some(TradeSentence::Delivery { parties, energy }));
+        }
+        Ok(None)
+    }
+}
 
 /// What an expectation is about.
 pub(crate) enum Quantity<'a> {
@@ -20,46 +48,34 @@ pub(crate) struct TradeExpectation<'a> {
 
 impl Trade {
     /// Returns `None` if the sentence is about something else than a delivery or a bill.
-    pub(crate) fn read_expectation(&self, sentence: &str) -> Option<Result<TradeExpectation<'_>, String>> {
-        let expectation = match sentence.strip_prefix("bill of ") {
-            Some(rest) => self.read_bill(rest),
-            None => self.read_delivery(sentence.strip_prefix("delivery from ")?),
-        };
-        Some(expectation.map_err(|what| format!("`{sentence}`: {what}")))
+    pub(crate) fn read_expectation(&self, sentence: &str) -> Result<Option<TradeExpectation<'_>>, String> {
+        match TradeSentence::split(sentence, "METER")? {
+            Some(TradeSentence::Bill { payer, amount }) => self.read_bill(payer, amount).map(Some),
+            Some(TradeSentence::Delivery { parties, energy }) => {
+                self.read_delivery(parties, energy).map(Some)
+            }
+            None => Ok(None),
+        }
     }
 
-    fn read_bill(&self, text: &str) -> Result<TradeExpectation<'_>, String> {
-        let (name, amount) = text
-            .rsplit_once(" is ")
-            .ok_or("expected `bill of METER is AMOUNT`")?;
-        let meter = &self.meters[self.find_meter(name)?].name;
-
-        let (amount, allowed) = read_relation(amount);
-        let (millionths, places) = read_money(amount).ok_or_else(|| {
-            format!("invalid amount `{amount}`; expected one without a currency, such as `0.96` or `-1.50`")
-        })?;
+    fn read_bill(&self, payer: &str, amount: &str) -> Result<TradeExpectation<'_>, String> {
+        let meter = &self.meters[self.find_meter(payer)?].name;
+        let AllowedBill { millionths, places } = read_allowed_bill(amount, None)?;
         Ok(TradeExpectation {
             quantity: Quantity::Bill { meter, places },
-            allowed: allowed(millionths),
+            allowed: millionths,
         })
     }
 
-    fn read_delivery(&self, text: &str) -> Result<TradeExpectation<'_>, String> {
-        let (parties, energy) = text
-            .rsplit_once(" is ")
-            .ok_or("expected `delivery from SELLER to BUYER is ENERGY`")?;
+    fn read_delivery(&self, parties: &str, energy: &str) -> Result<TradeExpectation<'_>, String> {
         let parties_of = |ppa: &Ppa| format!("{} to {}", ppa.seller, ppa.buyer);
-        names::find(
-            "delivery",
-            parties,
-            Vec::from_iter(self.ppas.iter().map(parties_of)).iter(),
-        )?;
-        let ppas = self.ppas.iter().filter(|ppa| parties_of(ppa) == parties);
+        let known = Vec::from_iter(self.ppas.iter().map(parties_of));
+        names::find("delivery", parties, known.iter())?;
 
-        let (energy, allowed) = read_relation(energy);
+        let ppas = self.ppas.iter().filter(|ppa| parties_of(ppa) == parties);
         Ok(TradeExpectation {
             quantity: Quantity::Delivery(ppas.collect()),
-            allowed: allowed(read_energy(energy)?),
+            allowed: read_allowed_energy(energy)?,
         })
     }
 }
