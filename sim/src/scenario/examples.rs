@@ -31,30 +31,21 @@ const FOR_NEWCOMERS: [&str; 12] = [
     "retry",
 ];
 
-/// The example with a user's program: its name, and its files with the scenario first.
-const PROGRAM: (&str, [(&str, &str); 2]) = (
-    "retry",
-    [
-        (
-            "scenario.toml",
-            include_str!("../../programs/retry/scenario.toml"),
-        ),
-        ("client.sh", include_str!("../../programs/retry/client.sh")),
-    ],
-);
+/// The example with a user's program.
+const RETRY: &str = "retry";
+const RETRY_SCENARIO: &str = include_str!("../../programs/retry/scenario.toml");
+const RETRY_CLIENT: &str = include_str!("../../programs/retry/client.sh");
 
-/// The example with trading agents: its name among the communities, and its programs.
-const AGENTS: (&str, [(&str, &str); 3]) = (
-    "agents",
-    [
-        ("truthful.py", include_str!("../../programs/agents/truthful.py")),
-        (
-            "zero_intelligence.py",
-            include_str!("../../programs/agents/zero_intelligence.py"),
-        ),
-        ("learning.py", include_str!("../../programs/agents/learning.py")),
-    ],
-);
+/// The community with trading agents.
+const AGENTS: &str = "agents";
+const AGENT_PROGRAMS: [(&str, &str); 3] = [
+    ("truthful.py", include_str!("../../programs/agents/truthful.py")),
+    (
+        "zero_intelligence.py",
+        include_str!("../../programs/agents/zero_intelligence.py"),
+    ),
+    ("learning.py", include_str!("../../programs/agents/learning.py")),
+];
 
 /// Appended to the example community for the agents.
 const MARKET: &str = r#"
@@ -74,26 +65,40 @@ fn find(examples: &[(&str, &'static str)], name: &str) -> Option<&'static str> {
         .map(|(_, text)| *text)
 }
 
-/// Returns an example's paths and contents, the scenario first.
-fn files(name: &str) -> Option<Vec<(String, String)>> {
+struct ExampleFile {
+    path: String,
+    text: String,
+}
+
+/// Returns an example's files, the scenario first.
+fn files(name: &str) -> Option<Vec<ExampleFile>> {
     if let Some(text) = find(SCENARIOS, name) {
-        return Some(vec![(format!("{name}.toml"), text.to_owned())]);
+        let path = format!("{name}.toml");
+        return Some(vec![ExampleFile {
+            path,
+            text: text.to_owned(),
+        }]);
     }
-    if name == PROGRAM.0 {
-        let file = |(file, text): (&str, &str)| (format!("{name}/{file}"), text.to_owned());
-        return Some(PROGRAM.1.map(file).into());
-    }
-    let mut files = vec![(
-        format!("{name}/scenario.toml"),
-        find(COMMUNITIES, name)?.to_owned(),
-    )];
-    let (variant, programs) = match name == AGENTS.0 {
-        true => (MARKET, &AGENTS.1[..]),
-        false => (AUCTION, &[][..]),
+
+    let in_folder = |file: &str, text: &str| ExampleFile {
+        path: format!("{name}/{file}"),
+        text: text.to_owned(),
     };
-    for &(file, text) in study::EXAMPLE.iter().chain(programs) {
-        let variant = if file == "community.toml" { variant } else { "" };
-        files.push((format!("{name}/{file}"), format!("{text}{variant}")));
+    if name == RETRY {
+        return Some(vec![
+            in_folder("scenario.toml", RETRY_SCENARIO),
+            in_folder("client.sh", RETRY_CLIENT),
+        ]);
+    }
+
+    let mut files = vec![in_folder("scenario.toml", find(COMMUNITIES, name)?)];
+    let variant = if name == AGENTS { MARKET } else { AUCTION };
+    for &(file, text) in study::EXAMPLE.iter() {
+        let appended = if file == "community.toml" { variant } else { "" };
+        files.push(in_folder(file, &format!("{text}{appended}")));
+    }
+    if name == AGENTS {
+        files.extend(AGENT_PROGRAMS.map(|(file, text)| in_folder(file, text)));
     }
     Some(files)
 }
@@ -111,7 +116,7 @@ fn has_trade(scenario: &str) -> bool {
 
 /// Lists every example once, with its title.
 fn list() -> String {
-    let program = [(PROGRAM.0, PROGRAM.1[0].1)];
+    let program = [(RETRY, RETRY_SCENARIO)];
     let all = || SCENARIOS.iter().chain(COMMUNITIES).chain(&program);
     let first = FOR_NEWCOMERS
         .iter()
@@ -134,13 +139,13 @@ fn list() -> String {
     )
 }
 
-fn write_files(folder: &Path, files: &[(String, String)]) -> io::Result<()> {
-    for (path, text) in files {
+fn write_files(folder: &Path, files: &[ExampleFile]) -> io::Result<()> {
+    for ExampleFile { path, text } in files {
         let path = folder.join(path);
-        let folder = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-        folder
-            .and_then(|()| std::fs::write(&path, text))
-            .map_err(|e| write_error(&path, &e))?;
+        if let Some(parent) = path.parent() {
+            std::fs::create_dir_all(parent).map_err(|e| write_error(&path, &e))?;
+        }
+        std::fs::write(&path, text).map_err(|e| write_error(&path, &e))?;
     }
     Ok(())
 }
@@ -154,18 +159,23 @@ pub(crate) struct Source {
 
 impl Source {
     pub(crate) fn find(name: &Path) -> io::Result<Source> {
-        let (mut file, mut folder) = (name.to_owned(), None);
         if let Some(files) = example_named(name) {
-            let temporary = tempfile::Builder::new().prefix("gridseal-example-").tempdir()?;
-            write_files(temporary.path(), &files)?;
-            file = temporary.path().join(&files[0].0);
-            folder = Some(temporary);
-        } else if !name.exists() && name.extension().is_none() {
-            let (name, program) = (name.display(), program::name());
+            let folder = tempfile::Builder::new().prefix("gridseal-example-").tempdir()?;
+            write_files(folder.path(), &files)?;
+            return Ok(Source {
+                file: folder.path().join(&files[0].path),
+                folder: Some(folder),
+            });
+        }
+
+        let file = name.to_owned();
+        if !file.exists() && file.extension().is_none() {
+            let name = name.display();
+            let program = program::name();
             let what = format!("{name}: no such file or example; `{program} --example` lists the examples");
             return Err(io::Error::new(io::ErrorKind::NotFound, what));
         }
-        Ok(Source { file, folder })
+        Ok(Source { file, folder: None })
     }
 
     /// Like [`Source::find`], for a scenario that is about to run.
@@ -183,7 +193,7 @@ impl Source {
 }
 
 /// Returns the files of the example that `name` stands for, unless there is a file of that name.
-fn example_named(name: &Path) -> Option<Vec<(String, String)>> {
+fn example_named(name: &Path) -> Option<Vec<ExampleFile>> {
     if name.exists() && !name.is_dir() {
         return None;
     }
@@ -194,7 +204,7 @@ fn example_named(name: &Path) -> Option<Vec<(String, String)>> {
 /// have edited that.
 pub(crate) fn warning_of_copy(name: &Path) -> Option<String> {
     let files = example_named(name)?;
-    let (copy, _) = files.first()?;
+    let copy = &files.first()?.path;
     Path::new(copy)
         .exists()
         .then(|| format!("this runs the built-in example; to run your copy, name the file {copy}"))
@@ -207,17 +217,19 @@ pub fn write(name: &str) -> io::Result<bool> {
         outln!("{}", list());
         return Ok(true);
     }
+
     let Some(files) = files(name) else {
         return Err(io::Error::other(format!("unknown example {name:?}.\n{}", list())));
     };
-    for (path, text) in &files {
+    for ExampleFile { path, text } in &files {
         if Path::new(path).exists() && std::fs::read(path).ok().as_deref() != Some(text.as_bytes()) {
             let what = format!("{path} exists and differs from the example; move it, or use another folder");
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, what));
         }
     }
+
     write_files(Path::new(""), &files)?;
-    let paths: Vec<&str> = files.iter().map(|(path, _)| path.as_str()).collect();
+    let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
     outln!(
         "Wrote {}.\nRun it with: {} scenario {}",
         paths.join(", "),
@@ -261,10 +273,10 @@ mod tests {
         for (name, _) in COMMUNITIES {
             std::fs::create_dir(folder.path().join(name)).unwrap();
             let files = files(name).unwrap();
-            for (path, text) in &files {
+            for ExampleFile { path, text } in &files {
                 std::fs::write(folder.path().join(path), text).unwrap();
             }
-            load(&folder.path().join(&files[0].0), Overrides::default()).unwrap();
+            load(&folder.path().join(&files[0].path), Overrides::default()).unwrap();
         }
     }
 }

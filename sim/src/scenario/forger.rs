@@ -18,21 +18,24 @@ impl RunSpec {
         if !is_eligible || rng.chance(PerMillion::percent(50)) {
             return self;
         }
+
         let forger = rng.within(1..=self.nodes);
         let what = *rng.pick(Misbehaviour::FORGERIES);
         self.corrupt.insert(forger, ByzantineConfig { from: 0, what });
         let victim = (forger + rng.below(self.nodes - 1)) % self.nodes + 1;
+
         // The first attempt precedes the generated faults, which often spoil the second.
-        for at in [500, rng.within(5_000..=self.duration_ms)] {
-            if at + 1_100 < self.duration_ms {
+        for at_ms in [500, rng.within(5_000..=self.duration_ms)] {
+            if at_ms + 1_100 < self.duration_ms {
                 self.steps.extend([
-                    (at, Fault::Transfer(forger)),
-                    (at + 400, Fault::crash(victim, None)),
-                    (at + 600, Fault::Snapshot(forger)),
-                    (at + 1_100, Fault::Start(victim)),
+                    (at_ms, Fault::Transfer(forger)),
+                    (at_ms + 400, Fault::crash(victim, None)),
+                    (at_ms + 600, Fault::Snapshot(forger)),
+                    (at_ms + 1_100, Fault::Start(victim)),
                 ]);
             }
         }
+
         self.steps = self.plan().steps;
         self
     }

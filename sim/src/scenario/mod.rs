@@ -29,14 +29,15 @@ mod write;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use ledger::state::rules_version::NEWEST;
+use server::byzantine::{ByzantineConfig, Misbehaviour};
+
 pub use self::expect::Expect;
 pub use self::mistake::CaseError;
 pub use self::mix::Mix;
 pub use self::program_spec::ProgramSpec;
 pub(crate) use self::read::UNTITLED;
 pub use self::released::{Case, load, parse};
-use server::byzantine::{ByzantineConfig, Misbehaviour};
-
 use crate::faults::moments::Moments;
 use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, Plan};
@@ -165,21 +166,39 @@ impl RunSpec {
 
     /// Generates the case for a seed, with every fault listed explicitly so that shrinking can remove it.
     pub(crate) fn of_seed(seed: u64, nodes: u64, duration_ms: u64) -> Self {
-        let rng = &mut Rng::fork(seed, "a wrong ledger");
         let plan = Plan::draw_with_operations(seed, nodes, duration_ms);
-        let is_removal = |(_, command): &&(u64, Fault)| match command {
-            Fault::Remove(node) => *node <= nodes,
-            command => *command == Fault::RemoveLeader,
-        };
-        let remaining = nodes.saturating_sub(plan.orders().iter().filter(is_removal).count() as u64);
-        let has_byzantine = rng.chance(PerMillion::percent(40)) && plan.at_risk().is_empty();
-        let byzantine_count = if has_byzantine {
-            Self::tolerated_faulty(remaining)
-        } else {
-            0
-        };
+        let (mix, rules) = Mix::of_seed(seed).split_rules();
+        RunSpec {
+            title: format!("seed {seed}"),
+            seed,
+            nodes,
+            duration_ms,
+            rough: true,
+            corrupt: Self::draw_corrupt(seed, nodes, &plan),
+            mix,
+            rules,
+            steps: plan.steps,
+            ..RunSpec::default()
+        }
+        .with_forger()
+        .with_star()
+    }
+
+    /// Gives some seeds as many Byzantine nodes as their cluster tolerates after the plan's removals.
+    fn draw_corrupt(seed: u64, nodes: u64, plan: &Plan) -> BTreeMap<u64, ByzantineConfig> {
+        let rng = &mut Rng::fork(seed, "a wrong ledger");
         let mut corrupt = BTreeMap::new();
-        while corrupt.len() < byzantine_count {
+        // The quorum may not survive a second node that is lost or can't sign.
+        if !rng.chance(PerMillion::percent(40)) || !plan.at_risk().is_empty() {
+            return corrupt;
+        }
+
+        let removes_founder = |(_, order): &&(u64, Fault)| match order {
+            Fault::Remove(node) => *node <= nodes,
+            order => *order == Fault::RemoveLeader,
+        };
+        let removed = plan.orders().iter().filter(removes_founder).count() as u64;
+        while corrupt.len() < Self::tolerated_faulty(nodes.saturating_sub(removed)) {
             let node = rng.within(1..=nodes);
             let from = rng.within(20..=200);
             let what = *rng.pick(&[
@@ -190,21 +209,7 @@ impl RunSpec {
             ]);
             corrupt.entry(node).or_insert(ByzantineConfig { from, what });
         }
-        let (mix, rules) = Mix::of_seed(seed).split_rules();
-        RunSpec {
-            title: format!("seed {seed}"),
-            seed,
-            nodes,
-            duration_ms,
-            rough: true,
-            corrupt,
-            mix,
-            rules,
-            steps: plan.steps,
-            ..RunSpec::default()
-        }
-        .with_forger()
-        .with_star()
+        corrupt
     }
 
     /// Like [`RunSpec::of_seed`], for a jointly founded cluster. If `nodes` is `None`, the seed chooses three
@@ -215,6 +220,7 @@ impl RunSpec {
         // Under TLS, a node whose key its peers don't know is cut off, which the liveness checkers don't
         // model.
         steps.retain(|(_, fault)| !matches!(fault, Fault::RotateKey(_)));
+
         RunSpec {
             title: format!("seed {seed} with several parties"),
             seed,
@@ -224,7 +230,7 @@ impl RunSpec {
             rough: true,
             parties: true,
             mix: Mix::of_parties(),
-            rules: Some(ledger::state::rules_version::NEWEST),
+            rules: Some(NEWEST),
             steps,
             ..RunSpec::default()
         }
@@ -259,16 +265,19 @@ impl RunSpec {
             }
             plan.steps.extend(drawn.steps);
         }
+
         plan.finish(self.nodes);
         plan
     }
 
     /// A sentence for a scenario that leaves its cluster with the oldest rules by default.
     pub(crate) fn rules_note(&self) -> Option<String> {
-        let newest = ledger::state::rules_version::NEWEST;
-        (self.rules.is_none() && !self.parties).then(|| {
-            format!("The scenario has no `rules`, so the cluster starts with the oldest settlement rules. To test the current ones, write `rules = {newest}` at its top.")
-        })
+        if self.rules.is_some() || self.parties {
+            return None;
+        }
+        Some(format!(
+            "The scenario has no `rules`, so the cluster starts with the oldest settlement rules. To test the current ones, write `rules = {NEWEST}` at its top."
+        ))
     }
 
     /// The time that the final checks get in addition for the trade.

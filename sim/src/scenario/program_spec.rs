@@ -1,6 +1,5 @@
 //! A scenario's `[[program]]` tables: parsing, validation and writing them back.
 
-use std::fmt::Write as _;
 use std::path::{Component, Path, PathBuf};
 
 use serde::Deserialize;
@@ -83,10 +82,10 @@ impl ProgramTable {
         earlier: &[ProgramSpec],
         is_node: impl Fn(u64) -> bool,
     ) -> Result<ProgramSpec, String> {
-        match self.member {
-            Some(_) => Err("`member` needs a [community] with `market = \"cluster\"`".to_owned()),
-            None => self.read_with(file, earlier, is_node, DEFAULT_TIMEOUT_MS, None),
+        if self.member.is_some() {
+            return Err("`member` needs a [community] with `market = \"cluster\"`".to_owned());
         }
+        self.read_with(file, earlier, is_node, DEFAULT_TIMEOUT_MS, None)
     }
 
     /// Like [`Self::read`], for a scenario that may have a community.
@@ -107,9 +106,12 @@ impl ProgramTable {
         if earlier.len() == MAX_PROGRAMS {
             return Err(format!("too many programs; expected at most {MAX_PROGRAMS}"));
         }
-        if let Some(site) = self.site.filter(|site| !is_node(*site)) {
+        if let Some(site) = self.site
+            && !is_node(site)
+        {
             return Err(format!("`site` is {site}; expected one of the scenario's nodes"));
         }
+
         let name = self.name.clone().or_else(|| Some(self.members()?.join(", ")));
         let name = name.unwrap_or_else(|| shell_words(&self.command));
         if earlier.iter().any(|other| other.name == name) {
@@ -117,34 +119,35 @@ impl ProgramTable {
                 "two programs are called `{name}`; give each its own `name`"
             ));
         }
+
         let file = std::path::absolute(file).map_err(|error| format!("{}: {error}", file.display()))?;
         let mut directory = file.parent().unwrap_or(&file).to_owned();
         directory.extend(&self.directory);
-        let start = self
-            .start
-            .as_ref()
-            .map(|start| read_limit("start", Some(start), 0));
+
         Ok(ProgramSpec {
             name,
             command: self.command.clone(),
             directory,
             site: self.site,
-            start_ms: start.transpose()?,
-            timeout_ms: read_limit("timeout", self.timeout.as_ref(), default_timeout_ms)?,
-            stall_timeout_ms: read_limit("patience", self.patience.as_ref(), DEFAULT_STALL_TIMEOUT_MS)?,
+            start_ms: read_time("start", self.start.as_ref())?,
+            timeout_ms: read_time("timeout", self.timeout.as_ref())?.unwrap_or(default_timeout_ms),
+            stall_timeout_ms: read_time("patience", self.patience.as_ref())?
+                .unwrap_or(DEFAULT_STALL_TIMEOUT_MS),
             community,
         })
     }
 }
 
-fn read_limit(field: &str, text: Option<&DurationText>, default_ms: u64) -> Result<u64, String> {
+fn read_time(key: &str, text: Option<&DurationText>) -> Result<Option<u64>, String> {
     let Some(DurationText(text)) = text else {
-        return Ok(default_ms);
+        return Ok(None);
     };
-    let ms = read_duration(text)
-        .ok()
-        .filter(|ms| (1..=86_400_000).contains(ms));
-    ms.ok_or_else(|| format!("`{field}` is `{text}`; expected a time from `1ms` to `24h`"))
+    match read_duration(text) {
+        Ok(ms @ 1..=86_400_000) => Ok(Some(ms)),
+        _ => Err(format!(
+            "`{key}` is `{text}`; expected a time from `1ms` to `24h`"
+        )),
+    }
 }
 
 /// The way from one existing folder to another. There is none if they share only the root, since they
@@ -153,17 +156,16 @@ fn relative_path(from: &Path, to: &Path) -> Option<PathBuf> {
     // Symbolic links are resolved, because `..` leaves the folder that a link points to.
     let from = from.canonicalize().ok()?;
     let to = to.canonicalize().ok()?;
+
     let mut ancestors = from.ancestors().enumerate();
     let (steps_up, shared) = ancestors.find(|(_, ancestor)| to.starts_with(ancestor))?;
     if steps_up > 0 && shared.parent().is_none() {
         return None;
     }
+
     let down = to.strip_prefix(shared).ok()?.components();
-    Some(
-        std::iter::repeat_n(Component::ParentDir, steps_up)
-            .chain(down)
-            .collect(),
-    )
+    let up = std::iter::repeat_n(Component::ParentDir, steps_up);
+    Some(up.chain(down).collect())
 }
 
 fn shell_words(words: &[String]) -> String {
@@ -198,19 +200,16 @@ impl ProgramSpec {
             duration(self.timeout_ms),
             duration(self.stall_timeout_ms)
         );
-        // Writing to a string can't fail.
+
         if !directory.as_os_str().is_empty() {
-            let _ = write!(
-                text,
-                "\ndirectory = {}",
-                toml::Value::from(directory.display().to_string())
-            );
+            let directory = toml::Value::from(directory.display().to_string());
+            text += &format!("\ndirectory = {directory}");
         }
         if let Some(site) = self.site {
-            let _ = write!(text, "\nsite = {site}");
+            text += &format!("\nsite = {site}");
         }
         if let Some(start_ms) = self.start_ms {
-            let _ = write!(text, "\nstart = \"{}\"", duration(start_ms));
+            text += &format!("\nstart = \"{}\"", duration(start_ms));
         }
         text
     }
@@ -224,9 +223,9 @@ mod tests {
     fn a_relative_path_leads_from_any_folder_to_any_other() {
         let root = tempfile::tempdir().unwrap();
         let folders = ["", "a", "a/b", "ab", "link"].map(|name| root.path().join(name));
-        folders[..4]
-            .iter()
-            .for_each(|folder| std::fs::create_dir_all(folder).unwrap());
+        for folder in &folders[..4] {
+            std::fs::create_dir_all(folder).unwrap();
+        }
         std::os::unix::fs::symlink(&folders[2], &folders[4]).unwrap();
         for from in &folders {
             for to in &folders {

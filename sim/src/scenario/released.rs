@@ -54,6 +54,7 @@ impl From<&Case> for RunSpec {
         let programs = case.programs().cloned().collect();
         let mut case = case.clone();
         case.expect.retain(|expect| !matches!(expect, Expect::Program(_)));
+
         let (mix, rules) = case.mix.split_rules();
         RunSpec {
             title: case.title,
@@ -183,10 +184,8 @@ mod tests {
     #[test]
     fn the_public_form_keeps_the_rules_and_the_programs() {
         let text = "title = 't'\nrules = 4\nexpect = ['alarm on node 1']\n[[program]]\ncommand = ['true']";
-        let (spec, case) = (
-            RunSpec::parse("s.toml", text).unwrap(),
-            parse("s.toml", text).unwrap(),
-        );
+        let spec = RunSpec::parse("s.toml", text).unwrap();
+        let case = parse("s.toml", text).unwrap();
         assert_eq!(
             (spec.rules, spec.expect.len(), spec.programs.len()),
             (Some(4), 1, 1)

@@ -56,13 +56,15 @@ impl RunSpec {
             timing: self.timing.map_or_else(Timing::default, |own| own.0),
             ..cluster.clone()
         };
-        let pairs = drawable(cluster, retention)
-            .into_iter()
-            .zip(drawable(&defaults, self.default_retention()));
-        let settings = pairs.map(|((key, value), (_, default))| DrawnSetting { key, value, default });
-        settings
-            .filter(|setting| setting.value != setting.default)
-            .collect()
+        let defaults = drawable(&defaults, self.default_retention());
+
+        let mut drawn = Vec::new();
+        for ((key, value), (_, default)) in drawable(cluster, retention).into_iter().zip(defaults) {
+            if value != default {
+                drawn.push(DrawnSetting { key, value, default });
+            }
+        }
+        drawn
     }
 
     /// What the cluster file of a real node has if nobody edits it.

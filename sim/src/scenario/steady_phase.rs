@@ -36,36 +36,24 @@ impl RunSpec {
         if from_ms < MIN_DURATION_MS {
             return self;
         }
+
+        // `None` keeps the faults of all nodes.
         let rng = &mut Rng::fork(self.seed, "frozen cuts");
-        let keeps_all = rng.chance(KEEPS_ALL);
-        let lasting = self.lastingly_faulty_node();
-        let faulty = (!keeps_all).then(|| lasting.unwrap_or_else(|| rng.within(1..=self.nodes)));
-        let mut first_steps = faulty.map_or(Vec::new(), |node| self.end_faults_except_of(node));
-        for (at_ms, fault) in &mut self.steps {
-            let is_kept = faulty.is_none_or(|node| fault.nodes() == [node]);
-            if *at_ms >= from_ms {
-                *at_ms += STEADY_MS;
-            } else if let Fault::Pause(_, ms) | Fault::UndiallableLeader(ms) = fault
-                // The generator ends a pause a millisecond early.
-                && *at_ms + *ms + 1 >= from_ms
-                && is_kept
-            {
-                *ms = from_ms + STEADY_MS - *at_ms;
-            }
+        let mut faulty = None;
+        let mut first_steps = Vec::new();
+        if !rng.chance(KEEPS_ALL) {
+            let node = self
+                .lastingly_faulty_node()
+                .unwrap_or_else(|| rng.within(1..=self.nodes));
+            first_steps = self.end_faults_except_of(node);
+            faulty = Some(node);
         }
-        if self.nodes >= 3 && rng.chance(CUTS_LINKS) {
-            let mut links =
-                Vec::from_iter((1..=self.nodes).flat_map(|b| (1..b).map(move |a| Fault::Cut(a, b))));
-            rng.shuffle(&mut links);
-            links.truncate(rng.within(1..=self.nodes - 1) as usize);
-            first_steps.extend(links);
-        } else if let Some(faulty) = faulty
-            && self.nodes >= tunnel::MIN_NODES
-            && rng.chance(HAS_TUNNEL)
-        {
-            first_steps.extend(tunnel::draw(rng, self.nodes, faulty));
+        self.prolong_faults(faulty);
+
+        first_steps.extend(self.draw_link_faults(rng, faulty));
+        if faulty.is_some() && rng.chance(SMOOTHS) {
+            first_steps.push(Fault::Smooth);
         }
-        first_steps.extend((!keeps_all && rng.chance(SMOOTHS)).then_some(Fault::Smooth));
 
         // A heal would end the star, and a cut would void its promise.
         if star::draw(self.seed, self.nodes, from_ms).is_some() {
@@ -80,12 +68,53 @@ impl RunSpec {
         self
     }
 
+    /// Moves the final steps behind the phase. A fault that ends by itself has no such step, so it gets
+    /// longer, if it is of the `faulty` node or that is `None`.
+    fn prolong_faults(&mut self, faulty: Option<u64>) {
+        let from_ms = self.duration_ms;
+        for (at_ms, fault) in &mut self.steps {
+            if *at_ms >= from_ms {
+                *at_ms += STEADY_MS;
+                continue;
+            }
+
+            let is_kept = faulty.is_none_or(|node| fault.nodes() == [node]);
+            let (Fault::Pause(_, length_ms) | Fault::UndiallableLeader(length_ms)) = fault else {
+                continue;
+            };
+            // The generator ends a pause a millisecond early.
+            if is_kept && *at_ms + *length_ms + 1 >= from_ms {
+                *length_ms = from_ms + STEADY_MS - *at_ms;
+            }
+        }
+    }
+
+    /// Cuts some links, or puts a minority behind a tunnel, or does neither.
+    fn draw_link_faults(&self, rng: &mut Rng, faulty: Option<u64>) -> Vec<Fault> {
+        if self.nodes >= 3 && rng.chance(CUTS_LINKS) {
+            let all = (1..=self.nodes).flat_map(|b| (1..b).map(move |a| Fault::Cut(a, b)));
+            let mut cuts = Vec::from_iter(all);
+            rng.shuffle(&mut cuts);
+            cuts.truncate(rng.within(1..=self.nodes - 1) as usize);
+            return cuts;
+        }
+
+        if let Some(faulty) = faulty
+            && self.nodes >= tunnel::MIN_NODES
+            && rng.chance(HAS_TUNNEL)
+        {
+            return Vec::from_iter(tunnel::draw(rng, self.nodes, faulty));
+        }
+        Vec::new()
+    }
+
     /// Whether probes write beside a slow disk. They test the promise of writes, which needs the default
     /// request timeout.
     pub(crate) fn probes_slow_disks(&self) -> bool {
         let Some(from_ms) = self.mix.probes_from_ms else {
             return false;
         };
+
         let mut slow = BTreeSet::new();
         for (at_ms, fault) in &self.steps {
             match fault.effect() {
@@ -110,9 +139,9 @@ impl RunSpec {
     /// The steps that leave only the faults of one node, and the disks that are not too slow for the promise
     /// of writes.
     fn end_faults_except_of(&self, faulty: u64) -> Vec<Fault> {
-        let (during, at_end) = self
-            .steps
-            .split_at(self.steps.partition_point(|(at_ms, _)| *at_ms < self.duration_ms));
+        let end = self.steps.partition_point(|(at_ms, _)| *at_ms < self.duration_ms);
+        let (during, at_end) = self.steps.split_at(end);
+
         let may_stay_slow = |node: u64| {
             let since_quick = during.iter().rev().map(|(_, fault)| fault);
             let mut since_quick = since_quick.take_while(|fault| **fault != Fault::SlowDisk(node, false));
@@ -122,6 +151,7 @@ impl RunSpec {
                 _ => false,
             })
         };
+
         let ends_now = |step: &&Fault| match step {
             Fault::SlowDisk(node, false) => *node != faulty && !may_stay_slow(*node),
             // A node with a full disk would stop and start again and again, and each start is a change.
@@ -131,9 +161,12 @@ impl RunSpec {
             _ => step.is_ending() && step.nodes() != [faulty],
         };
         let mut steps = Vec::from_iter(at_end.iter().map(|(_, step)| step).filter(ends_now).cloned());
-        // So would one with a damaged disk.
+
+        // A node with a damaged disk would keep restarting too, so it stays down.
         let is_damaged = during.iter().any(|(_, fault)| fault.damages() == Some(faulty));
-        steps.extend(is_damaged.then(|| Fault::crash(faulty, None)));
+        if is_damaged {
+            steps.push(Fault::crash(faulty, None));
+        }
         steps
     }
 }
@@ -152,7 +185,9 @@ mod tests {
 
     #[test]
     fn no_fault_begins_or_is_ended_in_the_steady_phase_and_the_case_round_trips() {
-        let (mut with_cuts, mut healed, mut smooth) = (0, 0, 0);
+        let mut with_cuts = 0;
+        let mut healed = 0;
+        let mut smooth = 0;
         let mut tunnels = 0;
         for seed in 0..50 {
             let before = RunSpec::of_seed(seed, RunSpec::founders(seed), 30_000);

@@ -11,8 +11,9 @@ use server::base::config::{Cluster, Timing};
 use super::RunSpec;
 use crate::faults::{Fault, LineProperty};
 
-/// The heartbeat interval and the longest election timeout of `network = "wan"`, in milliseconds.
-const WIDE_AREA_MS: (u64, u64) = (800, 2_500);
+/// The heartbeat interval and the longest election timeout of `network = "wan"`.
+const WIDE_AREA_HEARTBEAT_MS: u64 = 800;
+const WIDE_AREA_ELECTION_MS: u64 = 2_500;
 /// How much longer an election may take with those than with the default timing.
 pub(crate) const WIDE_AREA_GRACE_MS: u64 = 10_000;
 /// The longest timeouts with which the simulator's clients still finish their work before their envelopes
@@ -30,10 +31,15 @@ pub(crate) struct OwnTiming(pub(crate) Timing);
 impl OwnTiming {
     /// Validates the keys of a scenario as a node would.
     pub(super) fn read(network: Option<&toml::Value>, timing: Option<&toml::Value>) -> Result<Self, String> {
-        let keys = [("network", network), ("timing", timing)].into_iter();
-        let mut text =
-            String::from_iter(keys.filter_map(|(key, value)| Some(format!("{key} = {}\n", value?))));
+        let mut text = String::new();
+        for (key, value) in [("network", network), ("timing", timing)] {
+            if let Some(value) = value {
+                text += &format!("{key} = {value}\n");
+            }
+        }
+        // A cluster file is invalid without a node.
         text += "[[node]]\nid = 1\napi = 'node:1'\npeer = 'node:2'";
+
         let cluster =
             Cluster::parse("", &text).map_err(|error| format!("`{}`: {}", error.field, error.message))?;
         Self::new(cluster.timing)
@@ -60,7 +66,7 @@ impl OwnTiming {
             LineProperty::RoundTrip => value < self.0.heartbeat_ms,
             // It counts as a fault of its node.
             LineProperty::Mtu => true,
-            _ => value == 0 || self.0.heartbeat_ms >= WIDE_AREA_MS.0,
+            _ => value == 0 || self.0.heartbeat_ms >= WIDE_AREA_HEARTBEAT_MS,
         }
     }
 
@@ -70,10 +76,12 @@ impl OwnTiming {
         let grace = |ms: u64, local_ms: u64, wide_area_ms: u64| {
             (ms.saturating_sub(local_ms) * WIDE_AREA_GRACE_MS).div_ceil(wide_area_ms - local_ms)
         };
+
         let own = self.0;
         let local = Timing::default();
-        let of_heartbeat = grace(own.heartbeat_ms, local.heartbeat_ms, WIDE_AREA_MS.0);
-        of_heartbeat.max(grace(own.election_max_ms, local.election_max_ms, WIDE_AREA_MS.1))
+        let of_heartbeat = grace(own.heartbeat_ms, local.heartbeat_ms, WIDE_AREA_HEARTBEAT_MS);
+        let of_election = grace(own.election_max_ms, local.election_max_ms, WIDE_AREA_ELECTION_MS);
+        of_heartbeat.max(of_election)
     }
 }
 
@@ -112,7 +120,7 @@ impl RunSpec {
     pub(crate) fn heartbeat_ms(&self) -> u64 {
         match &self.timing {
             Some(timing) => timing.0.heartbeat_ms,
-            None if self.is_wide_area() => WIDE_AREA_MS.0,
+            None if self.is_wide_area() => WIDE_AREA_HEARTBEAT_MS,
             None => Timing::default().heartbeat_ms,
         }
     }
@@ -178,35 +186,34 @@ impl ClusterFile {
         let text = study::toml_file::read(path)
             .map_err(|error| invalid(format!("{name}: can't read the file: {error}")))?;
         let cluster = Cluster::parse(&name, &text).map_err(|error| invalid(error.to_string()))?;
+
         let table: toml::Table = text.parse().unwrap_or_default();
-        let ignored = table
-            .iter()
-            .filter(|(key, _)| !matches!(key.as_str(), "network" | "timing" | "node"));
-        let ignored = ignored.map(|(key, value)| {
-            if value.is_table() {
-                format!("[{key}]")
-            } else {
-                key.clone()
+        let mut ignored = Vec::new();
+        for (key, value) in table {
+            match key.as_str() {
+                "network" | "timing" | "node" => {}
+                _ if value.is_table() => ignored.push(format!("[{key}]")),
+                _ => ignored.push(key),
             }
-        });
+        }
+
         Ok(ClusterFile {
             timing: OwnTiming::new(cluster.timing).map_err(|what| invalid(format!("{name}: {what}")))?,
             nodes: cluster.nodes.len() as u64,
-            ignored: ignored.collect(),
+            ignored,
             name,
         })
     }
 
     /// A sentence that says which settings a run uses, and which it ignores.
     pub(crate) fn note(&self, uses_nodes: bool) -> String {
-        let (used, of_nodes) = if uses_nodes {
-            (
-                "network, [timing] and the number of nodes",
-                "the nodes' addresses and keys",
-            )
-        } else {
-            ("network and [timing]", "[[node]]")
-        };
+        let mut used = "network and [timing]";
+        let mut of_nodes = "[[node]]";
+        if uses_nodes {
+            used = "network, [timing] and the number of nodes";
+            of_nodes = "the nodes' addresses and keys";
+        }
+
         let ignored = list(self.ignored.iter().map(String::as_str).chain([of_nodes]));
         format!(
             "Of {}, the simulator uses {used}. It ignores {ignored}.",

@@ -1,8 +1,8 @@
 //! Serializes a case to TOML that [`super::parse`] reads back unchanged.
 
-use std::fmt::Write as _;
 use std::path::Path;
 
+use serde_json::json;
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use super::RunSpec;
@@ -21,33 +21,52 @@ impl RunSpec {
         self.to_toml_in(file.as_deref().and_then(Path::parent))
     }
 
+    /// In TOML, the plain keys must come before the first table.
     fn to_toml_in(&self, folder: Option<&Path>) -> String {
-        let mut out = String::new();
-        let mut line = |args: std::fmt::Arguments<'_>| {
-            // Writing to a string can't fail.
-            let _ = writeln!(out, "{args}");
-        };
-        line(format_args!("title = {}", quoted(&self.title)));
+        let mut lines = self.single_values();
+        lines.extend(self.lists());
+
+        // A file with `rules` has another default workload.
+        if self.trade.is_none() && (self.mix != Mix::default() || self.rules.is_some()) {
+            lines.push("\n[workload]".to_owned());
+            for (name, weight) in self.mix.weights() {
+                lines.push(format!("{name} = {weight}"));
+            }
+        }
+        for program in &self.programs {
+            lines.push(format!("\n{}", program.to_toml(folder)));
+        }
+        for (at_ms, fault) in &self.steps {
+            lines.push(format!("\n[[fault]]\n{}", fault.to_step(*at_ms).trim_end()));
+        }
+        lines.join("\n") + "\n"
+    }
+
+    fn single_values(&self) -> Vec<String> {
+        let mut lines = vec![format!("title = {}", quoted(&self.title))];
         if !self.about.is_empty() {
-            line(format_args!("about = {}", quoted(&self.about)));
+            lines.push(format!("about = {}", quoted(&self.about)));
         }
-        line(format_args!(
-            "seed = {}\nnodes = {}\nclients = {}",
-            self.seed, self.nodes, self.clients
-        ));
+        lines.push(format!("seed = {}", self.seed));
+        lines.push(format!("nodes = {}", self.nodes));
+        lines.push(format!("clients = {}", self.clients));
         if let Some(rules) = self.rules {
-            line(format_args!("rules = {rules}"));
+            lines.push(format!("rules = {rules}"));
         }
-        line(format_args!("duration = \"{}\"", duration(self.duration_ms)));
-        line(format_args!("settings = {}", serde_json::json!(self.settings)));
+        lines.push(format!("duration = \"{}\"", duration(self.duration_ms)));
+        lines.push(format!("settings = {}", json!(self.settings)));
         if let Some(timing) = self.timing {
-            line(format_args!("timing = {timing}"));
+            lines.push(format!("timing = {timing}"));
         }
+
         // Shrinking may have ended the case before its probes begin.
-        if let Some(from_ms) = self.mix.probes_from_ms.filter(|ms| *ms < self.duration_ms) {
-            line(format_args!("probes_from = \"{}\"", duration(from_ms)));
+        if let Some(from_ms) = self.mix.probes_from_ms
+            && from_ms < self.duration_ms
+        {
+            lines.push(format!("probes_from = \"{}\"", duration(from_ms)));
         }
-        for (name, set) in [
+
+        for (name, is_set) in [
             ("rough", self.rough),
             ("drawn", self.drawn),
             ("lying_disks", self.lying_disks),
@@ -55,59 +74,48 @@ impl RunSpec {
             ("generated_logs", self.mix.generated_logs),
             ("thorough", self.mix.thorough),
         ] {
-            if set {
-                line(format_args!("{name} = true"));
+            if is_set {
+                lines.push(format!("{name} = true"));
             }
         }
+        lines
+    }
+
+    fn lists(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+
         // The fault `wrong` implies its node's entry.
-        let corrupt = self
-            .corrupt_from_start()
-            .into_iter()
-            .map(|(node, ByzantineConfig { from, what })| {
-                let what = match what {
-                    Misbehaviour::Books => String::new(),
-                    other => format!(", what = {}", serde_json::json!(other)),
-                };
-                format!("{{ node = {node}, from_entry = {from}{what} }}")
-            });
-        let corrupt: Vec<String> = corrupt.collect();
+        let corrupt = Vec::from_iter(self.corrupt_from_start().into_iter().map(corrupt_entry));
         if !corrupt.is_empty() {
-            line(format_args!("corrupt = [{}]", corrupt.join(", ")));
+            lines.push(format!("corrupt = [{}]", corrupt.join(", ")));
         }
         if !self.mute.is_empty() {
             let keys: Vec<String> = self.mute.iter().map(|key| quoted(key)).collect();
-            line(format_args!("mute = [{}]", keys.join(", ")));
+            lines.push(format!("mute = [{}]", keys.join(", ")));
         }
         if let Some(trade) = &self.trade {
-            line(format_args!("{}", trade.to_toml()));
+            lines.push(trade.to_toml());
         }
+
         if !self.expect.is_empty() {
-            line(format_args!("expect = ["));
-            for expect in &self.expect {
+            lines.push("expect = [".to_owned());
+            for mut expect in &self.expect {
                 // A saved trade has no day, and so no clock.
-                let written = if self.trade.is_some() {
-                    expect.in_virtual_time()
-                } else {
-                    expect
-                };
-                line(format_args!("    {},", quoted(&written.to_string())));
+                if self.trade.is_some() {
+                    expect = expect.in_virtual_time();
+                }
+                lines.push(format!("    {},", quoted(&expect.to_string())));
             }
-            line(format_args!("]"));
+            lines.push("]".to_owned());
         }
-        // A file with `rules` has another default workload.
-        if self.trade.is_none() && (self.mix != Mix::default() || self.rules.is_some()) {
-            line(format_args!("\n[workload]"));
-            for (name, weight) in self.mix.weights() {
-                line(format_args!("{name} = {weight}"));
-            }
-        }
-        for program in &self.programs {
-            line(format_args!("\n{}", program.to_toml(folder)));
-        }
-        for (at, fault) in &self.steps {
-            line(format_args!("\n[[fault]]\n{}", fault.to_step(*at).trim_end()));
-        }
-        out
+        lines
+    }
+}
+
+fn corrupt_entry((node, ByzantineConfig { from, what }): (u64, ByzantineConfig)) -> String {
+    match what {
+        Misbehaviour::Books => format!("{{ node = {node}, from_entry = {from} }}"),
+        _ => format!("{{ node = {node}, from_entry = {from}, what = {} }}", json!(what)),
     }
 }
 

@@ -147,12 +147,11 @@ impl Expect {
             )),
         };
         let time = |text: &str| read_duration(text).map_err(|e| format!("`{sentence}`: {e}"));
-        let span = |from: &str, to: &str| match (time(from)?, time(to)?) {
-            (from_ms, to_ms) if from_ms < to_ms => Ok((from_ms, to_ms)),
-            _ => Err(format!(
-                "`{sentence}`: expected the start `{from}` before the end `{to}`"
-            )),
+        let number = |text: &str| {
+            text.parse::<u64>()
+                .map_err(|_| format!("`{sentence}`: expected a number, not `{text}`"))
         };
+
         let words: Vec<&str> = sentence.split_whitespace().collect();
         Ok(match words[..] {
             ["every", "promise", "holds"] => Expect::Promises,
@@ -176,7 +175,13 @@ impl Expect {
                 "and",
                 to,
             ] if matches!(no, [] | ["no"]) => {
-                let (from_ms, to_ms) = span(from, to)?;
+                let from_ms = time(from)?;
+                let to_ms = time(to)?;
+                if from_ms >= to_ms {
+                    return Err(format!(
+                        "`{sentence}`: expected the start `{from}` before the end `{to}`"
+                    ));
+                }
                 Expect::Acknowledges {
                     node: node(n)?,
                     yes: no.is_empty(),
@@ -192,15 +197,8 @@ impl Expect {
             ["node", n, "stops"] => Expect::Stops(node(n)?),
             ["node", n, "catches", "up", "within", within] => Expect::CatchesUp(node(n)?, time(within)?),
             ["node", n, "leads", "at", at] => Expect::Leads(node(n)?, time(at)?),
-            ["at", bound @ ("least" | "most"), n, "of", _, ..] => {
-                let n = n
-                    .parse()
-                    .map_err(|_| format!("`{sentence}`: expected a number, not `{n}`"))?;
-                match bound {
-                    "least" => Expect::AtLeast(n, words[4..].join(" ")),
-                    _ => Expect::AtMost(n, words[4..].join(" ")),
-                }
-            }
+            ["at", "least", n, "of", _, ..] => Expect::AtLeast(number(n)?, words[4..].join(" ")),
+            ["at", "most", n, "of", _, ..] => Expect::AtMost(number(n)?, words[4..].join(" ")),
             ["writes", "resume", "within", within] => Expect::WritesResume(time(within)?),
             ["certificates", "within", within] => Expect::CertificatesWithin(time(within)?),
             ["bill", "of", ..] | ["delivery", "from", ..] => {

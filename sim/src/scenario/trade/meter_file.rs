@@ -26,8 +26,8 @@ pub(super) enum Error {
     Open { path: PathBuf, source: std::io::Error },
     #[error("`layout`: {0}")]
     Layout(String),
-    #[error("{question}: set in the meter's `layout` {advice}")]
-    Question { question: String, advice: String },
+    #[error("{question}: set in the meter's `layout` {flag}")]
+    Question { question: String, flag: String },
     #[error("{0}")]
     Unreadable(meters::Error),
     #[error("{first}; correct the file's invalid rows ({count} in all), or the meter's `layout`")]
@@ -90,9 +90,11 @@ impl MeterFile<'_> {
             Some(label) if label != meter => vec![selection.gaps(day)],
             _ => report.covered.gaps(meter, &day.quarters),
         };
+
         let warnings = warnings(&report);
         let mut notes = describe(&report);
         notes.extend(warnings.iter().map(|warning| format!("warning: {warning}")));
+
         for mut gaps in gaps.into_iter().filter(|gaps| !gaps.is_empty()) {
             let nights = selection.take_nights(&mut gaps, day);
             if !gaps.is_empty() {
@@ -109,11 +111,8 @@ impl MeterFile<'_> {
 
         self.record(&notes, &mut sources.notes);
         self.record(&warnings, &mut sources.warnings);
-        Ok(day
-            .quarters
-            .clone()
-            .map(|quarter| selection.drawn(quarter))
-            .collect())
+        let quarters = day.quarters.clone();
+        Ok(quarters.map(|quarter| selection.drawn(quarter)).collect())
     }
 
     /// Adds lines about the file, except those that another meter with the same file has added.
@@ -160,12 +159,7 @@ fn read_file(path: &Path, layout: &Layout, sink: &mut dyn FnMut(&meters::Value))
 
     let report = match layout.read_or_draft(&name, file, || Draft::reopen(path), sink) {
         Ok(report) => report,
-        Err(meters::Error::Ask { question, flag }) => {
-            return Err(Error::Question {
-                question,
-                advice: flag,
-            });
-        }
+        Err(meters::Error::Ask { question, flag }) => return Err(Error::Question { question, flag }),
         Err(error) => return Err(Error::Unreadable(error)),
     };
     match report.problems.first() {
@@ -232,13 +226,8 @@ impl Selection {
     }
 
     fn only_meter(&self, series: Option<&str>, report: &Report) -> Result<&str, Error> {
-        let mut names = Vec::from_iter(
-            report
-                .covered
-                .meters()
-                .take(MAX_LISTED)
-                .map(|id| format!("{id:?}")),
-        );
+        let listed = report.covered.meters().take(MAX_LISTED);
+        let mut names = Vec::from_iter(listed.map(|id| format!("{id:?}")));
         if report.covered.meters().nth(MAX_LISTED).is_some() {
             names.push("…".to_owned());
         }
@@ -277,11 +266,8 @@ impl Selection {
     /// Removes the gaps that are a plant's omitted night, and returns them.
     fn take_nights(&self, gaps: &mut Vec<Range<u64>>, day: &Day) -> Vec<Range<u64>> {
         // A plant that has ever reported at night omits nothing, so its gaps are outages.
-        let plants = Vec::from_iter(
-            self.columns
-                .values()
-                .filter(|column| column.feeds_in && !column.draws),
-        );
+        let is_plant = |column: &&Column| column.feeds_in && !column.draws;
+        let plants = Vec::from_iter(self.columns.values().filter(is_plant));
         if plants.is_empty() || plants.iter().any(|plant| plant.reports_at_night) {
             return Vec::new();
         }
@@ -296,11 +282,8 @@ impl Selection {
             is_dark && !includes(gap, NOON_HOUR) && gap.clone().all(has_draw)
         };
 
-        let quarters: u64 = gaps
-            .iter()
-            .filter(|gap| is_night(gap))
-            .map(|gap| gap.end - gap.start)
-            .sum();
+        let nights = gaps.iter().filter(|gap| is_night(gap));
+        let quarters: u64 = nights.map(|gap| gap.end - gap.start).sum();
         if quarters > MAX_NIGHT_QUARTERS {
             return Vec::new();
         }

@@ -152,10 +152,18 @@ impl Lists<'_> {
     /// as fit into the scenario.
     fn count_epochs(&self, start_ms: u64) -> Result<u64, Mistake> {
         let fitting = self.duration_ms.saturating_sub(start_ms + 1) / EPOCH_INTERVAL_MS;
-        let mut meters = self.meters.iter();
-        let listed = meters.find_map(|entry| Some((entry, entry.get_ref().listed_epochs()?)));
-        let of_day = self.day.map(|day| (&self.meters[0], day.epochs()));
-        let (entry, epochs) = of_day.or(listed).unwrap_or((&self.meters[0], fitting.max(1)));
+
+        // A mistake is reported at the entry that decides the number, or else at the first.
+        let mut entry = &self.meters[0];
+        let epochs = if let Some(day) = self.day {
+            day.epochs()
+        } else {
+            let mut meters = self.meters.iter();
+            entry = meters
+                .find(|meter| meter.get_ref().listed_epochs().is_some())
+                .unwrap_or(entry);
+            entry.get_ref().listed_epochs().unwrap_or(fitting.max(1))
+        };
 
         if epochs == 0 {
             return Err(Mistake::at(
@@ -300,10 +308,10 @@ fn read_share(entry: &PpaEntry, trade: &Trade) -> Result<Option<u32>, String> {
     };
     let share = entry.share.as_ref().map(read).transpose()?;
     if entry.delivery != Delivery::Shared {
-        return match share {
-            Some(_) => Err("`share` needs `delivery = \"shared\"`".to_owned()),
-            None => Ok(None),
-        };
+        if share.is_some() {
+            return Err("`share` needs `delivery = \"shared\"`".to_owned());
+        }
+        return Ok(None);
     }
 
     let mut total = share.unwrap_or(0);

@@ -64,10 +64,8 @@ impl Version {
 impl Trade {
     /// The batches that create the assets and then the PPAs.
     pub(crate) fn creation(&self) -> Vec<Request> {
-        self.asset_creation()
-            .into_iter()
-            .chain(self.ppa_creation())
-            .collect()
+        let batches = [self.asset_creation(), self.ppa_creation()];
+        batches.into_iter().flatten().collect()
     }
 
     /// The other meters come into being with their first value.
@@ -140,12 +138,8 @@ impl Trade {
     /// The changes with their requests. Those in one queue must wait for each other, and the queues are
     /// independent.
     pub(crate) fn change_queues(&self) -> Vec<Vec<(&Change, Request)>> {
-        let mut versions = Vec::from_iter(
-            self.ppas
-                .iter()
-                .cloned()
-                .map(|terms| Version { number: 1, terms }),
-        );
+        let first_version = |terms: Ppa| Version { number: 1, terms };
+        let mut versions = Vec::from_iter(self.ppas.iter().cloned().map(first_version));
         let mut order = Vec::from_iter(0..self.ppas.len());
         let mut queues: BTreeMap<Subject, Vec<_>> = BTreeMap::new();
 
