@@ -37,11 +37,18 @@ impl Ppa {
     }
 }
 
+/// A node's total from one moment on.
+#[derive(Clone, Copy, Debug)]
+struct Total {
+    from_ms: u64,
+    wh: i64,
+}
+
 /// The energy that all PPAs together had delivered, by node and time.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Deliveries {
-    /// By node: each change, as the virtual time in milliseconds and the new total in watt-hours.
-    totals: BTreeMap<u64, Vec<(u64, i64)>>,
+    /// By node: each change of its total.
+    totals: BTreeMap<u64, Vec<Total>>,
     /// The log index of the newest change on a healthy node.
     newest: Option<u64>,
     /// The PPAs at that index in merit order, unless there are too many to list.
@@ -53,7 +60,9 @@ impl Deliveries {
     pub(crate) fn look(&mut self, at_ms: u64, node: u64, ledger: &Ledger, is_healthy: bool) {
         let contracts = || ledger.contracts(None, None, None);
         let total = saturated(contracts().map(|contract| contract.balanced).sum());
-        if self.note(at_ms, node, total) && is_healthy && ledger.applied() > self.newest {
+        let has_changed = self.note(at_ms, node, total);
+
+        if has_changed && is_healthy && ledger.applied() > self.newest {
             self.newest = ledger.applied();
             self.ppas.clear();
             if contracts().nth(MAX_LISTED).is_none() {
@@ -64,25 +73,30 @@ impl Deliveries {
     }
 
     /// Records a node's total, and returns whether it has changed.
-    pub(crate) fn note(&mut self, at_ms: u64, node: u64, total_wh: i64) -> bool {
+    pub(crate) fn note(&mut self, from_ms: u64, node: u64, wh: i64) -> bool {
         let totals = self.totals.entry(node).or_default();
-        let has_changed = totals.last().map_or(0, |(_, before)| *before) != total_wh;
-        totals.extend(has_changed.then_some((at_ms, total_wh)));
+        let has_changed = totals.last().map_or(0, |before| before.wh) != wh;
+        if has_changed {
+            totals.push(Total { from_ms, wh });
+        }
         has_changed
     }
 
     /// When any node's total last changed, or `None` if no PPA delivered anything.
     pub(crate) fn last_change_ms(&self) -> Option<u64> {
         let last = self.totals.values().filter_map(|totals| totals.last());
-        last.map(|(at_ms, _)| *at_ms).max()
+        last.map(|total| total.from_ms).max()
     }
 
     /// A node's total just before a time, or `None` if no PPA delivered anything in the whole run.
     pub(crate) fn before(&self, node: u64, at_ms: u64) -> Option<i64> {
-        self.totals.values().find(|totals| !totals.is_empty())?;
+        if self.totals.values().all(Vec::is_empty) {
+            return None;
+        }
+
         let totals = self.totals.get(&node).map_or(&[][..], Vec::as_slice);
-        let earlier = &totals[..totals.partition_point(|(changed_ms, _)| *changed_ms < at_ms)];
-        Some(earlier.last().map_or(0, |(_, total)| *total))
+        let earlier = &totals[..totals.partition_point(|total| total.from_ms < at_ms)];
+        Some(earlier.last().map_or(0, |total| total.wh))
     }
 
     /// The energy that was delivered during a period, by the ledgers of all nodes but those `left_out`.
@@ -94,8 +108,8 @@ impl Deliveries {
     fn highest_before(&self, at_ms: u64, left_out: &[u64]) -> i64 {
         let compared = self.totals.iter().filter(|(node, _)| !left_out.contains(node));
         let changes = compared.flat_map(|(_, totals)| totals);
-        let earlier = changes.filter(|(changed_ms, _)| *changed_ms < at_ms);
-        earlier.map(|(_, total)| *total).max().unwrap_or(0)
+        let earlier = changes.filter(|total| total.from_ms < at_ms);
+        earlier.map(|total| total.wh).max().unwrap_or(0)
     }
 }
 

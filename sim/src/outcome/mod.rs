@@ -24,18 +24,24 @@ use crate::faults::timeline::{Event, EventKind, Timeline};
 use crate::outcome::deliveries::Deliveries;
 use crate::support::trace::{self, Origin};
 
-/// For writes and for certificates: the counters of the lasting situations in which they were promised, and
-/// of those among them in which they were seen to go on.
-pub(crate) const PROMISE_COUNTERS: [(&str, &str); 2] = [
-    (
-        "writes were promised under lasting conditions",
-        "promised writes went on",
-    ),
-    (
-        "certificates were promised under lasting conditions",
-        "promised certificates went on",
-    ),
-];
+/// The counters of a promise of progress.
+#[derive(Clone, Copy)]
+pub(crate) struct PromiseCounters {
+    /// The lasting situations in which it was given.
+    pub(crate) promised: &'static str,
+    /// Those among them in which progress was seen.
+    pub(crate) went_on: &'static str,
+}
+
+pub(crate) const WRITE_COUNTERS: PromiseCounters = PromiseCounters {
+    promised: "writes were promised under lasting conditions",
+    went_on: "promised writes went on",
+};
+const CERTIFICATE_COUNTERS: PromiseCounters = PromiseCounters {
+    promised: "certificates were promised under lasting conditions",
+    went_on: "promised certificates went on",
+};
+pub(crate) const PROMISE_COUNTERS: [PromiseCounters; 2] = [WRITE_COUNTERS, CERTIFICATE_COUNTERS];
 
 /// The counter of the situations that lasted long enough for those promises.
 pub(crate) const LASTED: &str = "conditions lasted";
@@ -91,17 +97,15 @@ pub struct Report {
 impl Report {
     /// Creates a report from the current state of `world`. The caller adds the checkers' violations.
     pub fn new(seed: u64, world: &World) -> Self {
-        let (segments, bytes) = world.net().work();
         let mut report = Report::empty(seed, world.now_ms());
         report.story = world.story().to_vec();
+
+        let (segments, bytes) = world.net().work();
         report.count("segments", segments);
         report.count("network_bytes", bytes);
-        report.count(
-            "syncs",
-            world.nodes().iter().map(|host| host.disk().work().0).sum(),
-        );
         report.count("stops", world.stops().len() as u64);
         report.count("a process ended when asked", world.ended());
+
         for (state, dir) in [
             ("a crash amid a change to the archive", "archive"),
             ("a crash amid a change to the log's segments", "log"),
@@ -112,7 +116,13 @@ impl Report {
             let interrupted = world.cut_short().iter().filter(|path| path.starts_with(dir));
             report.count(state, interrupted.count() as u64);
         }
-        for fault_stats in world.nodes().iter().map(|host| host.disk().fault_stats()) {
+
+        let mut syncs = 0;
+        for host in world.nodes().iter() {
+            let (disk_syncs, _) = host.disk().work();
+            syncs += disk_syncs;
+
+            let fault_stats = host.disk().fault_stats();
             let outside_log = fault_stats
                 .unsynced
                 .iter()
@@ -121,6 +131,7 @@ impl Report {
             report.count("a full disk had no room", fault_stats.full);
             report.count("a write went astray", fault_stats.astray);
         }
+        report.count("syncs", syncs);
         report
     }
 
@@ -172,13 +183,14 @@ impl Report {
         let has_delivered = |period: &&Period| deliveries.during(period, &[]) > 0;
         self.count(LASTED, periods.len() as u64);
         self.count(DELIVERED, periods.iter().filter(has_delivered).count() as u64);
+
         for period in periods {
-            for (progress, (promised, went_on)) in [period.writes, period.certificates]
-                .into_iter()
-                .zip(PROMISE_COUNTERS)
-            {
-                self.count(promised, progress.promised.into());
-                self.count(went_on, (progress.promised && progress.went_on).into());
+            for (progress, counters) in [
+                (period.writes, WRITE_COUNTERS),
+                (period.certificates, CERTIFICATE_COUNTERS),
+            ] {
+                self.count(counters.promised, progress.promised.into());
+                self.count(counters.went_on, (progress.promised && progress.went_on).into());
             }
             self.add_event(EventKind::Lasting(Box::new(period)));
         }
@@ -259,6 +271,7 @@ fn serialize_timeline<S: Serializer>(timeline: &Timeline, serializer: S) -> Resu
         EventKind::Lasting(period) => Some(period),
         _ => None,
     }));
+
     let mut map = serializer.serialize_map(None)?;
     if !programs.is_empty() {
         map.serialize_entry("programs", &programs)?;

@@ -68,10 +68,8 @@ const COUNTERS: &[&str] = &[
 ];
 
 pub(crate) fn is_counter(name: &str) -> bool {
-    COUNTERS.contains(&name)
-        || PROMISE_COUNTERS
-            .iter()
-            .any(|(promised, went_on)| [*promised, *went_on].contains(&name))
+    let mut promises = PROMISE_COUNTERS.iter();
+    COUNTERS.contains(&name) || promises.any(|promise| name == promise.promised || name == promise.went_on)
 }
 
 #[cfg(test)]

@@ -40,17 +40,18 @@ pub(crate) struct RunReport {
 impl RunReport {
     /// Adds the programs' reports, and what they are evidence of.
     pub(crate) fn add_programs(&mut self, programs: Vec<ProgramReport>) {
-        if !programs.is_empty() {
-            let succeeded = programs.iter().filter(|program| program.exit_code == Some(0));
-            let requests = programs.iter().map(|program| program.requests).sum();
-            let report = &mut self.report;
-            report.checked(
-                checker::PROGRAM,
-                succeeded.count() as u64,
-                "program(s) exited with code 0",
-            );
-            report.checked(checker::LOCKSTEP, requests, "request(s) of programs relayed");
+        if programs.is_empty() {
+            return;
         }
+
+        let succeeded = programs
+            .iter()
+            .filter(|program| program.exit_code == Some(0))
+            .count() as u64;
+        let requests = programs.iter().map(|program| program.requests).sum();
+        let report = &mut self.report;
+        report.checked(checker::PROGRAM, succeeded, "program(s) exited with code 0");
+        report.checked(checker::LOCKSTEP, requests, "request(s) of programs relayed");
         self.programs.extend(programs);
     }
 }

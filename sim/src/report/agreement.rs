@@ -92,9 +92,11 @@ impl Agreement {
             )
         };
         let events: Vec<&Event> = timeline.events.iter().filter(is_relevant).collect();
-        events
-            .iter()
-            .find(|event| matches!(event.what, EventKind::NewestBlock { .. }))?;
+        let is_block = |event: &&Event| matches!(event.what, EventKind::NewestBlock { .. });
+        if !events.iter().any(is_block) {
+            return None;
+        }
+
         let left_out = evidence.left_out_of(checker::AGREEMENT);
         let around = |span| AroundFault::new(span, timeline, &events, &left_out, deliveries);
         let lasting = timeline.events.iter().filter_map(|event| match &event.what {
@@ -127,20 +129,26 @@ impl AroundFault {
         let position = |ms: u64| events.partition_point(|event| event.at_ms < ms);
         let start = position(span.lasts.start);
         let end = position(span.lasts.end);
+        let before = blocks_after(&events[..start]);
         let during = blocks_after(&events[..end]);
+
+        // The nodes must get at least as far as any had, or those that restart without blocks would agree.
+        let compared = during.iter().filter(|(node, _)| !left_out.contains(node));
+        let reached = compared.filter_map(|(_, newest)| newest.block).max();
         let mut after = during.clone();
         let mut after_ms = span.lasts.end;
         let mut seen_until_ms = after_ms;
-        let mut later = events[end..].chunk_by(|a, b| a.at_ms == b.at_ms);
-        let compared = during.iter().filter(|(node, _)| !left_out.contains(node));
-        let reached = compared.filter_map(|(_, newest)| newest.block).max();
-        while !have_converged(&after, left_out, reached)
-            && let Some(simultaneous) = later.next()
-        {
-            simultaneous.iter().for_each(|event| update(&mut after, event));
+        for simultaneous in events[end..].chunk_by(|a, b| a.at_ms == b.at_ms) {
+            if have_converged(&after, left_out, reached) {
+                break;
+            }
+            for event in simultaneous {
+                update(&mut after, event);
+            }
             after_ms = simultaneous[0].at_ms;
             seen_until_ms = after_ms + 1;
         }
+
         AroundFault {
             faults: span.faults.iter().map(ToString::to_string).collect(),
             description: span.describe(),
@@ -148,12 +156,7 @@ impl AroundFault {
             until_ms: span.lasts.end,
             seals_made: seals_made(&events[start..end]),
             uncertified: Uncertified::during(&timeline.events, &span.lasts),
-            before: shown(
-                blocks_after(&events[..start]),
-                events,
-                deliveries,
-                span.lasts.start,
-            ),
+            before: shown(before, events, deliveries, span.lasts.start),
             during: shown(during, events, deliveries, span.lasts.end),
             after: shown(after, events, deliveries, seen_until_ms),
             after_ms,
@@ -176,7 +179,9 @@ pub(super) fn have_same_block(nodes: &[&Newest]) -> bool {
 
 fn blocks_after(events: &[&Event]) -> Blocks {
     let mut blocks = Blocks::new();
-    events.iter().for_each(|event| update(&mut blocks, event));
+    for event in events {
+        update(&mut blocks, event);
+    }
     blocks
 }
 
@@ -239,7 +244,9 @@ mod tests {
             digest: format!("digest {index}"),
             new_seals,
         };
-        let (n1, n2, partition) = (Origin::Node(1), Origin::Node(2), Fault::Partition([2].into()));
+        let n1 = Origin::Node(1);
+        let n2 = Origin::Node(2);
+        let partition = Fault::Partition([2].into());
         let events = [
             (0, n1, EventKind::Up),
             (0, n2, EventKind::Up),

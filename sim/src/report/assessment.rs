@@ -78,15 +78,49 @@ fn is_leaders_own_link(report: &Report, nodes: u64, due_ms: u64, skipped: &Fault
         )
     };
 
-    let events = report
-        .timeline
-        .events
-        .iter()
-        .filter(|event| event.at_ms == due_ms);
+    let events = report.timeline.events.iter();
+    let events = events.filter(|event| event.at_ms == due_ms);
     let injected =
         events.filter(|event| matches!(&event.what, EventKind::Resolved(fault, _) if is_alike(fault)));
     let links = injected.count() as u64;
     links > 0 && links + 1 >= nodes
+}
+
+/// The faults and dishonest nodes that had no effect, in chronological order.
+fn missed(case: &RunSpec, report: &Report) -> Vec<Missed> {
+    let of_fault = |at_ms: u64, fault: &Fault, why: &'static str| Missed {
+        at_ms,
+        fault: fault.name(),
+        nodes: fault.nodes(),
+        why,
+    };
+    let mut missed = Vec::new();
+    for (due_ms, fault, why) in report.timeline.missed() {
+        if !is_leaders_own_link(report, case.nodes, due_ms, fault) {
+            missed.push(of_fault(due_ms, fault, why));
+        }
+    }
+    for (at_ms, fault) in &case.steps {
+        if *at_ms > report.end_ms() && !fault.is_ending() {
+            missed.push(of_fault(*at_ms, fault, "the run ended before it"));
+        }
+    }
+
+    let wrong = case.wrong_from_ms();
+    for &node in case.corrupt.keys() {
+        if !report.timeline.has_misbehaved(node) {
+            let wrong_ms = wrong.get(&node).copied();
+            missed.push(Missed {
+                at_ms: wrong_ms.unwrap_or(0),
+                fault: if wrong_ms.is_some() { "wrong" } else { "corrupt" },
+                nodes: vec![node],
+                why: "the dishonest node never had anything to falsify or withhold",
+            });
+        }
+    }
+
+    missed.sort_by_key(|missed| missed.at_ms);
+    missed
 }
 
 impl<'a> Assessment<'a> {
@@ -95,39 +129,12 @@ impl<'a> Assessment<'a> {
         let report = &run.report;
         let guarantees = Guarantees::of(report);
         let expectations = case.verdicts(report);
-        let unreached = case.steps.iter();
-        let unreached = unreached.filter(|(at_ms, fault)| *at_ms > report.end_ms() && !fault.is_ending());
-        let unreached = unreached.map(|(at_ms, fault)| (*at_ms, fault, "the run ended before it"));
-        let missed = report.timeline.missed();
-        let missed =
-            missed.filter(|(due_ms, fault, _)| !is_leaders_own_link(report, case.nodes, *due_ms, fault));
-        let missed = missed.chain(unreached);
-        let mut missed = Vec::from_iter(missed.map(|(at_ms, fault, why)| Missed {
-            at_ms,
-            fault: fault.name(),
-            nodes: fault.nodes(),
-            why,
-        }));
-        let idle = case
-            .corrupt
-            .keys()
-            .filter(|node| !report.timeline.has_misbehaved(**node));
-        let wrong = case.wrong_from_ms();
-        missed.extend(idle.map(|node| Missed {
-            at_ms: wrong.get(node).copied().unwrap_or(0),
-            fault: if wrong.contains_key(node) {
-                "wrong"
-            } else {
-                "corrupt"
-            },
-            nodes: vec![*node],
-            why: "the dishonest node never had anything to falsify or withhold",
-        }));
-        missed.sort_by_key(|missed| missed.at_ms);
 
         let mut ok = !case.fails_without_bills(report);
-        let mut only_simulated =
-            Vec::from_iter((report.is_real() && case.mix.thorough).then(|| "thorough".to_owned()));
+        let mut only_simulated = Vec::new();
+        if report.is_real() && case.mix.thorough {
+            only_simulated.push("thorough".to_owned());
+        }
         for (what, verdict) in &expectations {
             match verdict {
                 Verdict::OnlySimulated => only_simulated.push(what.clone()),
@@ -161,7 +168,7 @@ impl<'a> Assessment<'a> {
             only_simulated,
             guarantees,
             expectations,
-            missed,
+            missed: missed(case, report),
         }
     }
 
@@ -202,14 +209,12 @@ impl<'a> Assessment<'a> {
         let guarantees = self.guarantee_verdicts();
         let violated = guarantees.iter().filter(|(_, verdict)| verdict.is_violated());
         let violated: Vec<&str> = violated.map(|(name, _)| *name).collect();
-        let mut parts = Vec::new();
         let all_hold = violated.is_empty();
+
+        let mut parts = Vec::new();
         if !all_hold {
-            let as_expected = if self.expectations[0].1.is_met() {
-                ", as expected"
-            } else {
-                ""
-            };
+            let (_, implicit) = &self.expectations[0];
+            let as_expected = if implicit.is_met() { ", as expected" } else { "" };
             parts.push(format!("{} violated{as_expected}", list(violated)));
         }
         if self.lacks_bills {
@@ -232,53 +237,22 @@ impl<'a> Assessment<'a> {
             parts.push(format!("only simulated: {}", list(quoted)));
         }
 
-        format!(
-            "{}: {}",
-            if self.ok { "PASSED" } else { "FAILED" },
-            parts.join("; ")
-        )
+        let result = if self.ok { "PASSED" } else { "FAILED" };
+        format!("{result}: {}", parts.join("; "))
     }
 
     /// Returns a JSON object with the assessment added to it.
     pub(crate) fn added_to(&self, mut object: Value) -> Value {
-        let evidence = &self.guarantees.evidence;
-        let guarantee = |(name, verdict): (&str, Verdict)| {
-            let counts = evidence
-                .counts(name)
-                .map(|(count, what)| json!({"count": count, "what": what}));
-            let violations = self
-                .report
-                .violations
-                .iter()
-                .filter(|violation| violation.checker == name);
-            let violations = violations.map(|violation| {
-                let events = related::events(&self.report.timeline, violation);
-                json!({"at_ms": violation.at_ms, "what": violation.what, "events": events})
-            });
-            let mut entry = verdict_json(name, &verdict);
-            entry["counts"] = counts.filter(|_| verdict.is_met()).collect();
-            entry["left_out"] = json!(evidence.left_out_of(name));
-            entry["violations"] = violations.collect();
-            entry
-        };
-        let expectations = self.expectations.iter();
-        let left_out = evidence.left_out();
+        let guarantees = self.guarantee_verdicts().into_iter();
+        let guarantees = guarantees.map(|(name, verdict)| self.guarantee_json(name, &verdict));
+        let left_out = self.guarantees.evidence.left_out();
+        let left_out = left_out.map(|(node, why)| json!({"node": node, "why": why}));
+
         object["ok"] = json!(self.ok);
         object["verdict"] = json!(self.summary());
-        object["expectations"] = expectations
-            .map(|(what, verdict)| verdict_json(what, verdict))
-            .collect();
-        for (position, deadline) in self.deadlines.iter().enumerate() {
-            if let Some(Deadline { limit_ms, wait }) = deadline {
-                let entry = &mut object["expectations"][1 + position];
-                entry["limit_ms"] = json!(limit_ms);
-                entry["wait"] = json!(wait);
-            }
-        }
-        object["guarantees"] = self.guarantee_verdicts().into_iter().map(guarantee).collect();
-        object["left_out"] = left_out
-            .map(|(node, why)| json!({"node": node, "why": why}))
-            .collect();
+        object["expectations"] = self.expectations_json();
+        object["guarantees"] = guarantees.collect();
+        object["left_out"] = left_out.collect();
         object["never_struck"] = json!(self.missed);
         object["only_simulated"] = json!(self.only_simulated);
         object["availability"] = json!(self.availability);
@@ -288,6 +262,41 @@ impl<'a> Assessment<'a> {
         object["trade"] = json!(self.trade);
         object["drawn_settings"] = json!(self.drawn_settings);
         object
+    }
+
+    fn expectations_json(&self) -> Value {
+        let expectations = self.expectations.iter();
+        let mut entries = Vec::from_iter(expectations.map(|(what, verdict)| verdict_json(what, verdict)));
+        for (entry, deadline) in entries.iter_mut().skip(1).zip(&self.deadlines) {
+            if let Some(Deadline { limit_ms, wait }) = deadline {
+                entry["limit_ms"] = json!(limit_ms);
+                entry["wait"] = json!(wait);
+            }
+        }
+        entries.into()
+    }
+
+    fn guarantee_json(&self, name: &str, verdict: &Verdict) -> Value {
+        let evidence = &self.guarantees.evidence;
+        let mut counts = Vec::new();
+        if verdict.is_met() {
+            for (count, what) in evidence.counts(name) {
+                counts.push(json!({"count": count, "what": what}));
+            }
+        }
+
+        let violations = self.report.violations.iter();
+        let violations = violations.filter(|violation| violation.checker == name);
+        let violations = violations.map(|violation| {
+            let events = related::events(&self.report.timeline, violation);
+            json!({"at_ms": violation.at_ms, "what": violation.what, "events": events})
+        });
+
+        let mut entry = verdict_json(name, verdict);
+        entry["counts"] = counts.into();
+        entry["left_out"] = json!(evidence.left_out_of(name));
+        entry["violations"] = violations.collect();
+        entry
     }
 }
 
@@ -302,12 +311,15 @@ fn tally<'v>(verdicts: impl Iterator<Item = &'v Verdict>) -> Option<String> {
         met += u64::from(verdict.is_met());
         unchecked += u64::from(matches!(verdict, Verdict::NotChecked(_)));
     }
-    let text = format!("{met} of {} met", counted(all, "expectation(s)"));
-    match (all, unchecked) {
-        (..=1, _) => None,
-        (_, 0) => Some(text),
-        _ => Some(format!("{text}, {unchecked} not checked")),
+    if all <= 1 {
+        return None;
     }
+
+    let mut text = format!("{met} of {} met", counted(all, "expectation(s)"));
+    if unchecked > 0 {
+        text += &format!(", {unchecked} not checked");
+    }
+    Some(text)
 }
 
 fn verdict_json(what: &str, verdict: &Verdict) -> Value {

@@ -36,6 +36,10 @@ impl Wait {
         Wait { ms, from_ms, ongoing }
     }
 
+    pub(super) fn until_ms(self) -> u64 {
+        self.from_ms + self.ms
+    }
+
     fn describe(self, moments: &Moments) -> String {
         format!(
             "{}{}, {}",

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use checkers::checker;
 use checkers::evidence::Evidence;
-use checkers::wording::{self, counted};
+use checkers::wording::counted;
 
 use super::verdict::Verdict;
 use crate::faults::shortage::Shortage;
@@ -40,44 +40,41 @@ impl<'a> Guarantees<'a> {
         if let Some(first) = violations.find(|violation| violation.checker == checker) {
             return Verdict::wrong(first.what.clone());
         }
+        if let Some(why) = self.why_suspended(checker) {
+            return Verdict::NotChecked(why);
+        }
+        let counts = match self.evidence.describe(checker) {
+            Ok(counts) => counts,
+            Err(why) => return Verdict::NotChecked(why.to_string()),
+        };
+
+        // Equal journals without a seal say nothing about the nodes' results.
+        if checker == checker::AGREEMENT && self.report.has_ledger() && self.evidence.seals_compared == 0 {
+            return Verdict::NotChecked("no seal was compared between nodes".into());
+        }
+        Verdict::met_without(counts, &self.evidence.left_out_of(checker))
+    }
+
+    /// Why this run can't show that a guarantee holds, whatever its checker has examined.
+    fn why_suspended(&self, checker: &str) -> Option<String> {
         if self.report.is_real() && only_simulated::CHECKERS.contains(&checker) {
-            return Verdict::NotChecked("only the simulator can observe it".into());
+            return Some("only the simulator can observe it".into());
         }
         if let Some(shortage) = self.shortage
             && shortage.suspends(checker)
         {
-            return Verdict::NotChecked(shortage.describe());
+            return Some(shortage.describe());
         }
-        // The checker's evidence would be from the time before or after the fault that the scenario is about.
-        if matches!(
-            checker,
-            checker::MAJORITY_PROGRESS | checker::CERTIFICATE_PROGRESS
-        ) {
-            if self.had_unsupported_line() {
-                return Verdict::NotChecked("the network was worse than GridSeal supports".into());
-            }
-            if self.report.counts.contains_key(BEYOND_TIMING) {
-                return Verdict::NotChecked(
-                    "the network was worse than the cluster's timing supports".into(),
-                );
-            }
-        }
-        match (
-            self.evidence.describe(checker),
-            &self.evidence.left_out_of(checker)[..],
-        ) {
-            // Equal journals without a seal say nothing about the nodes' results.
-            (Ok(_), _) if checker == checker::AGREEMENT && self.has_compared_no_seal() => {
-                Verdict::NotChecked("no seal was compared between nodes".into())
-            }
-            (Ok(counts), []) => Verdict::Met(counts),
-            (Ok(counts), nodes) => Verdict::Met(format!("{counts}; {} left out", wording::nodes(nodes))),
-            (Err(why), _) => Verdict::NotChecked(why.to_string()),
-        }
-    }
 
-    fn has_compared_no_seal(&self) -> bool {
-        self.report.has_ledger() && self.evidence.seals_compared == 0
+        // The checker's evidence would be from the time before or after the fault that the scenario is about.
+        let is_of_progress = [checker::MAJORITY_PROGRESS, checker::CERTIFICATE_PROGRESS].contains(&checker);
+        if is_of_progress && self.had_unsupported_line() {
+            return Some("the network was worse than GridSeal supports".into());
+        }
+        if is_of_progress && self.report.counts.contains_key(BEYOND_TIMING) {
+            return Some("the network was worse than the cluster's timing supports".into());
+        }
+        None
     }
 
     fn had_unsupported_line(&self) -> bool {
@@ -96,6 +93,7 @@ impl<'a> Guarantees<'a> {
         if let Some(first) = violations.find(|violation| !expected.contains(&violation.checker)) {
             return Verdict::wrong(format!("{}: {}", first.checker, first.what));
         }
+
         let mut names = self.names();
         names.retain(|name| !expected.contains(name));
         let met = names.iter().filter(|name| self.verdict(name).is_met()).count();

@@ -4,9 +4,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use super::client_write::Write;
 use super::waits;
-use super::waits::outage::{self, Step, endings, outages};
-use super::waits::sidelined::{self, Sidelined, Write, overlap};
+use super::waits::outage::{self, outages};
+use super::waits::sidelined::{Sidelined, overlap};
 use crate::faults::timeline::{Event, EventKind};
 use crate::outcome::run_report::RunReport;
 use crate::report::availability::{Availability, Wait, WaitAtNode, Warning};
@@ -18,42 +19,43 @@ impl RunReport {
         let report = &self.report;
         let events = &self.report.timeline.events;
         let end_ms = report.faults_end_ms();
-        let terms = events.iter().filter_map(|event| match event.what {
-            EventKind::Role { term: term @ 1.., .. } if event.at_ms < end_ms => Some(term),
-            _ => None,
-        });
-        let warnings = self.warnings.iter().map(|(message, times_ms)| Warning {
-            message: message.clone(),
-            count: times_ms.iter().filter(|at_ms| **at_ms < end_ms).count() as u64,
-        });
 
-        let all_writes = sidelined::writes(events);
         let sidelined = Sidelined::of(events);
-        let writes = sidelined.leave_out(&all_writes);
         let longest_outage = waits::writes(events, end_ms).ok();
         let longest_outage = longest_outage.map(|outage| outage.wait.figure());
+        let mut outage_nodes = BTreeSet::new();
+        if let Some(outage) = longest_outage {
+            for write in sidelined.leave_out(Write::all(events)) {
+                if write.has_failed() && write.asked_ms < outage.until_ms() && write.ended_ms > outage.from_ms
+                {
+                    outage_nodes.insert(write.node);
+                }
+            }
+        }
 
-        let failed = endings(&writes).filter(|(attempt, ended_ms, ending)| {
-            let overlaps = |wait: Wait| attempt.asked_ms < wait.from_ms + wait.ms && *ended_ms > wait.from_ms;
-            *ending == Step::Failed && longest_outage.is_some_and(overlaps)
-        });
         let certificates = waits::certificates(events, trade, end_ms).ok();
-        let longest_certificate_wait =
-            certificates.map(|longest| longest.polled_if(report.is_real()).wait.figure());
+        let certificates = certificates.map(|longest| longest.polled_if(report.is_real()));
 
         Availability {
             longest_outage,
             test_writes: outage::has_test_writes(events),
             is_of_trade: trade.is_some(),
-            longest_cut_off_wait: longest_sidelined(&sidelined, &all_writes, end_ms),
+            longest_cut_off_wait: longest_sidelined(&sidelined, events, end_ms),
             is_real: report.is_real(),
-            outage_nodes: failed.map(|(attempt, ..)| attempt.node).collect(),
-            longest_certificate_wait,
-            elections: BTreeSet::from_iter(terms).len() as u64,
-            commonest_warning: warnings
-                .filter(|warning| warning.count > 0)
-                .min_by_key(|warning| Reverse(warning.count)),
+            outage_nodes,
+            longest_certificate_wait: certificates.map(|longest| longest.wait.figure()),
+            elections: elections(events, end_ms),
+            commonest_warning: self.commonest_warning(end_ms),
         }
+    }
+
+    fn commonest_warning(&self, end_ms: u64) -> Option<Warning> {
+        let warnings = self.warnings.iter().map(|(message, times_ms)| Warning {
+            message: message.clone(),
+            count: times_ms.iter().filter(|at_ms| **at_ms < end_ms).count() as u64,
+        });
+        let logged = warnings.filter(|warning| warning.count > 0);
+        logged.min_by_key(|warning| Reverse(warning.count))
     }
 
     /// The latencies of a trade's meter values and blocks that began before `until_ms`, however late they
@@ -78,6 +80,15 @@ impl RunReport {
     }
 }
 
+/// Every term begins with an election.
+fn elections(events: &[Event], end_ms: u64) -> u64 {
+    let terms = events.iter().filter_map(|event| match event.what {
+        EventKind::Role { term: term @ 1.., .. } if event.at_ms < end_ms => Some(term),
+        _ => None,
+    });
+    BTreeSet::from_iter(terms).len() as u64
+}
+
 /// For each confirmed meter value of a trade: the time from when it was due, which includes its wait behind
 /// earlier requests.
 fn value_waits(events: &[Event]) -> Vec<Wait> {
@@ -98,15 +109,13 @@ fn value_waits(events: &[Event]) -> Vec<Wait> {
 }
 
 /// The longest time in which a sidelined node acknowledged none of its own clients' writes.
-fn longest_sidelined(sidelined: &Sidelined, writes: &[Write], end_ms: u64) -> Option<WaitAtNode> {
+fn longest_sidelined(sidelined: &Sidelined, events: &[Event], end_ms: u64) -> Option<WaitAtNode> {
     let mut waits = Vec::new();
     for (&node, periods) in &sidelined.periods {
-        let own = Vec::from_iter(writes.iter().filter(|(_, attempt)| attempt.node == node).cloned());
+        let own = Vec::from_iter(Write::sent_to(node, events));
         for wait in outages(&own, end_ms) {
-            if periods
-                .iter()
-                .any(|period| overlap(period, &(wait.from_ms..wait.from_ms + wait.ms)))
-            {
+            let waited = wait.from_ms..wait.until_ms();
+            if periods.iter().any(|period| overlap(period, &waited)) {
                 waits.push(WaitAtNode { node, wait });
             }
         }

@@ -11,6 +11,7 @@
 pub(crate) mod agreement;
 pub(crate) mod assessment;
 pub(crate) mod availability;
+mod client_write;
 mod expectations;
 pub(crate) mod guarantees;
 pub mod html;

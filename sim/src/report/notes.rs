@@ -18,6 +18,7 @@ impl RunSpec {
         let mut notes = Vec::from_iter(of_meters.chain(self.timing_notes()));
         let of_faults = self.brief_fault_warnings();
         notes.extend(of_faults.iter().map(|warning| format!("Warning: {warning}")));
+
         notes.extend(shortage_note(report));
         if has_disturbed_founding(report) {
             notes.push(FOUNDING.to_owned());
@@ -36,8 +37,11 @@ impl RunSpec {
 
     /// How to make the nodes of a scenario file more like real ones. A random run has no file to edit.
     pub(crate) fn advice(&self) -> Vec<String> {
-        let of_settings = (self.settings == NodeSettings::Drawn).then(|| settings::ADVICE.to_owned());
-        self.rules_note().into_iter().chain(of_settings).collect()
+        let mut advice = Vec::from_iter(self.rules_note());
+        if self.settings == NodeSettings::Drawn {
+            advice.push(settings::ADVICE.to_owned());
+        }
+        advice
     }
 
     /// A user who writes `for = "6s"` with a time of day may well mean virtual seconds.

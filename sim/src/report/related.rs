@@ -1,7 +1,7 @@
 //! Describes events, and selects those that concern a violation: the events of the nodes, requests, seals and
 //! blocks that it names.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::Violation;
 use checkers::wording::short;
@@ -69,6 +69,7 @@ impl Line {
             } => format!("sees {}", checkers::wording::seal(asset, *epoch, *version)),
             _ => return None,
         };
+
         let who = match event.who {
             Origin::World => String::new(),
             who => who.to_string(),
@@ -82,7 +83,7 @@ impl Line {
 }
 
 /// Why an event concerns a violation.
-#[derive(Clone, Copy)]
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Concern {
     /// It is a fault of a node that the violation names, or of the whole cluster.
     Fault,
@@ -125,33 +126,38 @@ impl<'a> Named<'a> {
 
     fn concern(&self, event: &Event) -> Option<Concern> {
         let is_own = matches!(event.who, Origin::Node(node) if self.includes(node));
-        let (concern, applies) = match &event.what {
+        match &event.what {
             EventKind::Fault(fault) => {
                 let nodes = fault.nodes();
                 // A partition also affects the nodes on its other side.
                 let affects_all = nodes.is_empty() || fault.cuts();
-                (
-                    Concern::Fault,
-                    affects_all || nodes.iter().any(|node| self.includes(*node)),
-                )
+                let affects_named = affects_all || nodes.iter().any(|node| self.includes(*node));
+                affects_named.then_some(Concern::Fault)
             }
-            EventKind::Quiet => (Concern::Fault, true),
-            EventKind::Up => (Concern::Node, is_own && event.at_ms > 0),
+            EventKind::Quiet => Some(Concern::Fault),
+            EventKind::Up if is_own && event.at_ms > 0 => Some(Concern::Node),
             EventKind::Stopped(_)
             | EventKind::CutOff(_)
             | EventKind::Role { .. }
-            | EventKind::Sync { failed: true, .. } => (Concern::Node, is_own),
+            | EventKind::Sync { failed: true, .. }
+                if is_own =>
+            {
+                Some(Concern::Node)
+            }
             // Whichever node raises an alarm, it may explain the state of the others.
-            EventKind::Alarm(_) => (Concern::Subject, true),
-            EventKind::Attempt(attempt) => (Concern::Subject, self.words.contains(&attempt.key.as_str())),
+            EventKind::Alarm(_) => Some(Concern::Subject),
+            EventKind::Attempt(attempt) if self.words.contains(&attempt.key.as_str()) => {
+                Some(Concern::Subject)
+            }
             EventKind::Sealed { asset, epoch, .. } => {
                 let is_named = self.has("epoch", *epoch) && self.words.contains(&asset.as_str());
-                (Concern::Subject, is_named)
+                is_named.then_some(Concern::Subject)
             }
-            EventKind::NewestBlock { index, .. } => (Concern::Subject, is_own && self.has("block", *index)),
-            _ => return None,
-        };
-        applies.then_some(concern)
+            EventKind::NewestBlock { index, .. } if is_own && self.has("block", *index) => {
+                Some(Concern::Subject)
+            }
+            _ => None,
+        }
     }
 }
 
@@ -159,22 +165,26 @@ impl<'a> Named<'a> {
 pub(crate) fn events(timeline: &Timeline, violation: &Violation) -> Vec<Line> {
     let named = Named::in_message(&violation.what);
     let quiet_ms = timeline.quiet_ms();
-    let mut selected = [0; 3];
-    let is_selected = |event: &&Event| {
+
+    let mut lines = Vec::new();
+    let mut counts: BTreeMap<Concern, usize> = BTreeMap::new();
+    for event in timeline.events.iter().rev() {
         // The steps that heal all faults are represented by the start of the final checks.
         let heals_all = matches!(event.what, EventKind::Fault(_)) && Some(event.at_ms) == quiet_ms;
-        let concern = named.concern(event).filter(|_| !heals_all);
-        concern.is_some_and(|concern| {
-            selected[concern as usize] += 1;
-            selected[concern as usize] <= EVENTS_PER_CONCERN
-        })
-    };
-    let earlier = timeline
-        .events
-        .iter()
-        .rev()
-        .filter(|event| event.at_ms <= violation.at_ms);
-    let mut lines: Vec<Line> = earlier.filter(is_selected).filter_map(Line::of).collect();
+        if event.at_ms > violation.at_ms || heals_all {
+            continue;
+        }
+
+        let Some(concern) = named.concern(event) else {
+            continue;
+        };
+        let count = counts.entry(concern).or_default();
+        if *count < EVENTS_PER_CONCERN {
+            *count += 1;
+            lines.extend(Line::of(event));
+        }
+    }
+
     lines.reverse();
     lines
 }

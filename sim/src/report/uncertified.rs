@@ -5,7 +5,7 @@ use std::ops::Range;
 use checkers::oracle::book::quorum;
 use serde::Serialize;
 
-use super::waits::certified_index;
+use super::waits::{certified_index, first_certified_ms};
 use crate::faults::timeline::{Event, EventKind, Topology};
 
 /// A seal that has waited for less than this, among enough voters, was only about to be certified.
@@ -21,6 +21,13 @@ pub(crate) struct Uncertified {
     pub(crate) why: Option<String>,
 }
 
+/// A block with seals.
+struct Block {
+    made_ms: u64,
+    index: u64,
+    seals: u64,
+}
+
 impl Uncertified {
     /// Returns `None` if certificates kept up during `lasts`.
     pub(crate) fn during(events: &[Event], lasts: &Range<u64>) -> Option<Self> {
@@ -34,19 +41,27 @@ impl Uncertified {
                 EventKind::NewestBlock { index, new_seals, .. }
                     if *new_seals > 0 && event.at_ms >= lasts.start =>
                 {
-                    blocks.push((event.at_ms, *index, *new_seals));
+                    blocks.push(Block {
+                        made_ms: event.at_ms,
+                        index: *index,
+                        seals: *new_seals,
+                    });
                 }
                 _ => {}
             }
         }
-        blocks.retain(|(_, index, _)| *index > certified);
-        let &(first_ms, ..) = blocks.first()?;
-        let &(_, newest, _) = blocks.last()?;
+
+        blocks.retain(|block| block.index > certified);
+        let oldest = blocks.first()?;
+        let newest = blocks.last()?;
         let why = topology.and_then(lack_of_signers);
-        let covers_all = |event: &&Event| certified_index(event) >= Some(newest);
-        (why.is_some() || first_ms + USUAL_WAIT_MS <= lasts.end).then(|| Uncertified {
-            seals: blocks.iter().map(|(.., seals)| seals).sum(),
-            certified_ms: events.iter().find(covers_all).map(|event| event.at_ms),
+        if why.is_none() && oldest.made_ms + USUAL_WAIT_MS > lasts.end {
+            return None;
+        }
+
+        Some(Uncertified {
+            seals: blocks.iter().map(|block| block.seals).sum(),
+            certified_ms: first_certified_ms(events, newest.index),
             why,
         })
     }
@@ -54,15 +69,24 @@ impl Uncertified {
 
 /// Says why no leader could have collected enough signatures, if that is so.
 fn lack_of_signers(topology: &Topology) -> Option<String> {
-    topology.voters.iter().find_map(|voters| {
-        let reached = |leader: &u64| voters.iter().filter(|node| topology.reaches(*leader, **node)).count();
+    for voters in &topology.voters {
+        let reached = |leader: &u64| {
+            voters
+                .iter()
+                .filter(|node| topology.reaches(*leader, **node))
+                .count()
+        };
         let all = voters.len();
-let max = voters.iter().map(reached).max()?;
         let needed = quorum(all);
-        (max < needed).then(|| {
-            format!("a certificate needs the signatures of {needed} of the {all} voters, but only {max} could work together")
-        })
-    })
+        if let Some(max) = voters.iter().map(reached).max()
+            && max < needed
+        {
+            return Some(format!(
+                "a certificate needs the signatures of {needed} of the {all} voters, but only {max} could work together"
+            ));
+        }
+    }
+    None
 }
 
 #[cfg(test)]

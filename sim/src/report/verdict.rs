@@ -1,5 +1,6 @@
 //! The verdict on one guarantee or expectation.
 
+use checkers::wording::{counted, nodes};
 use serde::Serialize;
 
 /// The way in which something is violated. Shrinking must not turn one into the other.
@@ -26,6 +27,23 @@ pub(crate) enum Verdict {
 }
 
 impl Verdict {
+    /// [`Verdict::Met`], with evidence that names the nodes that were not examined.
+    pub(super) fn met_without(evidence: String, left_out: &[u64]) -> Self {
+        if left_out.is_empty() {
+            return Verdict::Met(evidence);
+        }
+        Verdict::Met(format!("{evidence}; {} left out", nodes(left_out)))
+    }
+
+    /// For a measured value, which is the evidence either way.
+    pub(super) fn met_if(is_allowed: bool, evidence: String) -> Self {
+        if is_allowed {
+            Verdict::Met(evidence)
+        } else {
+            Verdict::wrong(evidence)
+        }
+    }
+
     pub(crate) fn wrong(why: String) -> Self {
         Verdict::Violated(Cause::Wrong, why)
     }
@@ -46,7 +64,7 @@ impl Verdict {
     pub(crate) fn from_count(count: usize, what: &str, why_none: &str) -> Self {
         match count {
             0 => Verdict::NotChecked(why_none.to_owned()),
-            count => Verdict::Met(checkers::wording::counted(count as u64, what)),
+            count => Verdict::Met(counted(count as u64, what)),
         }
     }
 

@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::faults::moments::Moments;
 use crate::faults::syntax;
-use crate::outcome::PROMISE_COUNTERS;
+use crate::outcome::{PROMISE_COUNTERS, PromiseCounters};
 use crate::report::availability::Worst;
 use crate::search::child::{self, Outcome};
 use crate::support::program;
@@ -171,12 +171,15 @@ impl fmt::Display for Exploration {
         writeln!(f, "  per state reached: {}", list(&self.states))?;
         let traded = self.states.get(checkers::coverage::TRADED).unwrap_or(&0);
         writeln!(f, "  in which a market cleared with fills: {traded}")?;
-        for (promised, went_on) in PROMISE_COUNTERS.into_iter().filter(|_| !self.disasters) {
-            let [with_promise, checked] = [promised, went_on].map(|name| self.states.get(name).unwrap_or(&0));
-            writeln!(
-                f,
-                "  in which {promised}: {with_promise}, and seen to go on: {checked}"
-            )?;
+        if !self.disasters {
+            for PromiseCounters { promised, went_on } in PROMISE_COUNTERS {
+                let with_promise = self.states.get(promised).unwrap_or(&0);
+                let checked = self.states.get(went_on).unwrap_or(&0);
+                writeln!(
+                    f,
+                    "  in which {promised}: {with_promise}, and seen to go on: {checked}"
+                )?;
+            }
         }
         if !self.unreached.is_empty() {
             let heading = if self.seeds < FULL_COVERAGE_SEEDS {

@@ -63,6 +63,7 @@ impl Trade {
         let postings = self.postings(epoch, journals);
         let blocks = postings.iter().flatten().map(|posting| posting.block);
         let first_block = blocks.chain(seen_block).min()?;
+
         let first = Vec::from_iter(postings.iter().map(|of_ppa| total(of_ppa, first_block)));
         let corrected = Vec::from_iter(postings.iter().map(|of_ppa| total(of_ppa, u64::MAX)));
         (first != corrected).then_some(Correction {
@@ -86,10 +87,9 @@ impl Trade {
             // A buyer without values has no journal unless something was delivered to it.
             let journal = journals.get(&(ppa.buyer.clone(), epoch));
             let statements = journal.and_then(|journal| journal["statements"].as_array());
+            let statements = statements.into_iter().flatten();
             postings.push(
                 statements
-                    .into_iter()
-                    .flatten()
                     .filter_map(|statement| Posting::read(statement, ppa))
                     .collect(),
             );

@@ -15,9 +15,9 @@ use checkers::wording::counted;
 use serde::Serialize;
 
 use super::Report;
-use crate::faults::timeline::{self, EventKind};
+use crate::faults::timeline::{self, Event, EventKind};
 use crate::outcome::trade::bills::{Bills, Delivered};
-use crate::outcome::trade::corrections::Correction;
+use crate::outcome::trade::corrections::{Correction, Journals};
 use crate::outcome::trade::journal::Journal;
 use crate::scenario::RunSpec;
 use crate::scenario::trade::Trade;
@@ -41,10 +41,8 @@ impl RunSpec {
     /// it never acts.
     pub(crate) fn fails_without_bills(&self, report: &Report) -> bool {
         let expects_violation = self.expect.iter().any(|expect| expect.broken().is_some());
-        let has_acted = self
-            .corrupt
-            .keys()
-            .any(|node| report.timeline.has_misbehaved(*node));
+        let mut corrupt = self.corrupt.keys();
+        let has_acted = corrupt.any(|node| report.timeline.has_misbehaved(*node));
         let is_excused = expects_violation || (self.has_log_forger() && !has_acted);
 
         self.lacks_bills(report) && !is_excused
@@ -121,40 +119,39 @@ impl TradeResult {
                 why_nothing: (delivered.wh == 0).then(|| trade.why_nothing(position)),
             }
         });
-        let shown = history.shown.values().next();
+        let dues = bills.iter().map(|(meter, bill)| (meter.clone(), bill.due));
+        let journals = history.shown.values().next().map(|shown| &shown.journals);
         Some(TradeResult {
             ppas: ppas.collect(),
-            bills: bills
-                .iter()
-                .map(|(meter, bill)| (meter.clone(), bill.due))
-                .collect(),
-            corrections: corrections(trade, history),
-            journal: shown.and_then(|shown| trade.sample_journal(&shown.journals)),
+            bills: dues.collect(),
+            corrections: journals.map(|journals| corrections(trade, journals)),
+            journal: journals.and_then(|journals| trade.sample_journal(journals)),
         })
     }
 }
 
-fn corrections(trade: &Trade, history: &History) -> Option<Vec<Correction>> {
-    let journals = &history.shown.values().next()?.journals;
-
+fn corrections(trade: &Trade, journals: &Journals) -> Vec<Correction> {
     let first_blocks = first_blocks();
     let correction = |epoch| trade.correction(epoch, first_blocks.get(&epoch).copied(), journals);
-    Some((1..=trade.epochs).filter_map(correction).collect())
+    (1..=trade.epochs).filter_map(correction).collect()
 }
 
 /// By epoch: the earliest block in which a client saw it sealed. The run's timeline must still be active.
 pub(crate) fn first_blocks() -> BTreeMap<u64, u64> {
     let mut first_blocks = BTreeMap::new();
-    timeline::read_new(&mut 0, |event| {
-        if let EventKind::Sealed {
-            epoch,
-            block: Some(block),
-            ..
-        } = event.what
-        {
-            let first = first_blocks.entry(epoch).or_insert(block);
-            *first = block.min(*first);
-        }
-    });
+    timeline::read_new(&mut 0, |event| note_first_block(&mut first_blocks, event));
     first_blocks
+}
+
+/// Updates the [`first_blocks`] with one event.
+pub(crate) fn note_first_block(first_blocks: &mut BTreeMap<u64, u64>, event: &Event) {
+    if let EventKind::Sealed {
+        epoch,
+        block: Some(block),
+        ..
+    } = event.what
+    {
+        let first = first_blocks.entry(epoch).or_insert(block);
+        *first = block.min(*first);
+    }
 }

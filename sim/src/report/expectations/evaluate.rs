@@ -8,8 +8,9 @@ use server::byzantine::ByzantineConfig;
 
 use crate::faults::Fault;
 use crate::faults::moments::Moments;
-use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind, Role, Topology};
-use crate::report::roles::Roles;
+use crate::faults::timeline::{Event, EventKind, Role, Topology};
+use crate::report::client_write::Write;
+use crate::report::roles::{Leader, RoleInTerm, Roles};
 use crate::report::verdict::Verdict;
 use crate::scenario::RunSpec;
 use crate::support::trace::Origin;
@@ -21,42 +22,28 @@ const GRACE_MS: u64 = 1_000;
 /// Why an expectation about writes was not checked.
 const NO_WRITE: &str = "no write was sent there at that time";
 
-/// Returns the writes that were sent to `node`, each with the time at which its client stopped waiting.
-fn writes(events: &[Event], node: u64) -> impl Iterator<Item = (u64, &Attempt)> {
-    events.iter().filter_map(move |event| match &event.what {
-        EventKind::Attempt(attempt) if attempt.node == node && attempt.is_write() => {
-            Some((event.at_ms, attempt))
-        }
-        _ => None,
-    })
-}
-
 /// Returns the writes that were both sent to `node` and acknowledged within a time window.
-fn acknowledged(events: &[Event], node: u64, window: Range<u64>) -> impl Iterator<Item = &Attempt> {
-    writes(events, node)
-        .filter(move |(at_ms, write)| write.asked_ms >= window.start && *at_ms <= window.end)
-        .map(|(_, write)| write)
-        .filter(|write| write.heard == AttemptResult::Done)
+fn acknowledged(events: &[Event], node: u64, window: Range<u64>) -> impl Iterator<Item = Write<'_>> {
+    Write::sent_to(node, events)
+        .filter(move |write| write.asked_ms >= window.start && write.ended_ms <= window.end)
+        .filter(Write::is_acknowledged)
 }
 
 /// Counts the writes that waited at `node` during a time window and were not acknowledged in it.
 fn unacknowledged(events: &[Event], node: u64, window: &Range<u64>) -> usize {
-    let waiting =
-        writes(events, node).filter(|(at_ms, write)| write.asked_ms < window.end && *at_ms >= window.start);
-    waiting
-        .filter(|(at_ms, write)| write.heard != AttemptResult::Done || *at_ms > window.end)
+    Write::sent_to(node, events)
+        .filter(|write| write.asked_ms < window.end && write.ended_ms >= window.start)
+        .filter(|write| !write.is_acknowledged() || write.ended_ms > window.end)
         .count()
 }
 
 /// Checks that `node` acknowledged a write that was sent to it within a time window.
 pub(super) fn check_acknowledges(events: &[Event], node: u64, window: Range<u64>) -> Verdict {
-    match (
-        unacknowledged(events, node, &window),
-        acknowledged(events, node, window).count(),
-    ) {
-        (1.., 0) => Verdict::missing("no write was acknowledged".into()),
-        (_, done) => Verdict::from_count(done, "write(s) acknowledged", NO_WRITE),
+    let done = acknowledged(events, node, window.clone()).count();
+    if done == 0 && unacknowledged(events, node, &window) > 0 {
+        return Verdict::missing("no write was acknowledged".into());
     }
+    Verdict::from_count(done, "write(s) acknowledged", NO_WRITE)
 }
 
 /// Checks that no node acknowledged a write in its time window, although clients sent some.
@@ -68,10 +55,14 @@ pub(super) fn check_acknowledges_none(events: &[Event], windows: &[(u64, Range<u
             let sent = Moments::of(events).as_written(write.asked_ms);
             return Verdict::wrong(format!("n{node} acknowledged {}, sent at {sent}", write.key));
         }
+
         let count = unacknowledged(events, *node, window);
         total += count;
-        asked.extend((count > 0).then_some(*node));
+        if count > 0 {
+            asked.insert(*node);
+        }
     }
+
     let what = format!("write(s) sent to {}, none acknowledged", wording::nodes(&asked));
     Verdict::from_count(total, &what, NO_WRITE)
 }
@@ -87,16 +78,13 @@ pub(super) fn first_event(
     let mut found = events
         .iter()
         .filter(|event| event.who == Origin::Node(node) && is_wanted(&event.what));
-    match found.next() {
-        Some(first) => {
-            let count = counted(1 + found.count() as u64, what);
-            Verdict::Met(format!(
-                "{count}, from {} on",
-                Moments::of(events).as_written(first.at_ms)
-            ))
-        }
-        None => Verdict::missing(why_none.to_owned()),
-    }
+    let Some(first) = found.next() else {
+        return Verdict::missing(why_none.to_owned());
+    };
+
+    let count = counted(1 + found.count() as u64, what);
+    let from = Moments::of(events).as_written(first.at_ms);
+    Verdict::Met(format!("{count}, from {from} on"))
 }
 
 fn topology_at(events: &[Event], at_ms: u64) -> Topology {
@@ -107,8 +95,8 @@ fn topology_at(events: &[Event], at_ms: u64) -> Topology {
     latest.unwrap_or_default()
 }
 
-/// Returns the leader at `at_ms` and the number of followers that it reaches.
-fn leader_at(events: &[Event], at_ms: u64) -> Result<(u64, u64), String> {
+/// Returns the leader at `at_ms`, or why there was none.
+fn leader_at(events: &[Event], at_ms: u64) -> Result<Leader, String> {
     let mut roles = Roles::default();
     for event in events.iter().take_while(|event| event.at_ms <= at_ms) {
         roles.note(event);
@@ -117,7 +105,7 @@ fn leader_at(events: &[Event], at_ms: u64) -> Result<(u64, u64), String> {
         return Ok(found);
     }
 
-    let describe = |(node, (term, role)): (&u64, &(u64, Role))| match role {
+    let describe = |(node, RoleInTerm { role, term }): (&u64, &RoleInTerm)| match role {
         Role::Leads => format!("n{node} claimed to lead in term {term}"),
         Role::Follows => format!("n{node} followed in term {term}"),
         Role::Seeks => format!("n{node} knew no leader in term {term}"),
@@ -132,10 +120,10 @@ fn leader_at(events: &[Event], at_ms: u64) -> Result<(u64, u64), String> {
 /// Checks that `node` is the leader at `at_ms`.
 pub(super) fn check_leads(events: &[Event], node: u64, at_ms: u64) -> Verdict {
     match leader_at(events, at_ms) {
-        Ok((leader, followers)) if leader == node => {
-            Verdict::Met(format!("with {}", counted(followers, "follower(s)")))
+        Ok(leader) if leader.node == node => {
+            Verdict::Met(format!("with {}", counted(leader.followers, "follower(s)")))
         }
-        Ok((leader, _)) => Verdict::wrong(format!("n{leader} is the leader")),
+        Ok(leader) => Verdict::wrong(format!("n{} is the leader", leader.node)),
         Err(why) => Verdict::missing(why),
     }
 }
@@ -146,6 +134,7 @@ pub(super) fn check_all_certified(case: &RunSpec, events: &[Event]) -> Verdict {
     if case.has_log_forger() {
         return Verdict::NotChecked("a run with a forged log has no final checks".into());
     }
+
     let damaged = BTreeSet::from_iter(events.iter().filter_map(|event| match &event.what {
         EventKind::Fault(fault) => fault.damages(),
         _ => None,
@@ -154,48 +143,48 @@ pub(super) fn check_all_certified(case: &RunSpec, events: &[Event]) -> Verdict {
     let (exempt, checked): (Vec<u64>, Vec<u64>) = final_members(case, events)
         .into_iter()
         .partition(|node| damaged.contains(node) || has_corrupt_ledger(node));
+
     let is_block = |event: &Event| matches!(event.what, EventKind::NewestBlock { .. });
     if checked.is_empty() || !events.iter().any(is_block) {
         return Verdict::NotChecked("no healthy node had a block".into());
     }
+
     // A node that has fallen behind considers all of its own blocks certified.
-    let end_ms = events.last().map_or(0, |event| event.at_ms);
-    let settled = events.iter().take_while(|event| event.at_ms + GRACE_MS <= end_ms);
-    let heads = settled.filter_map(|event| match (&event.what, event.who) {
-        (EventKind::NewestBlock { index, .. }, Origin::Node(node)) if checked.contains(&node) => Some(*index),
-        _ => None,
-    });
-    let required = heads.max().unwrap_or(0);
+    let required = settled_block(events, &checked);
     let mut newest = 0;
     for node in &checked {
         let last = events.iter().rev().find_map(|event| match event.what {
             EventKind::Certified(index, head) if event.who == Origin::Node(*node) => Some((index, head)),
             _ => None,
         });
-        match last {
-            Some((_, head)) if head < required => {
-                return Verdict::wrong(format!(
-                    "n{node} ends at block {head}, but there is a block {required}"
-                ));
-            }
-            Some((index, head)) if index == head => newest = newest.max(head),
-            Some((index, head)) => {
-                return Verdict::wrong(format!(
-                    "n{node} has certified block {index}, but its newest block is {head}"
-                ));
-            }
-            None => return Verdict::missing(format!("n{node} reports no certified block")),
+        let Some((index, head)) = last else {
+            return Verdict::missing(format!("n{node} reports no certified block"));
+        };
+
+        if head < required {
+            let why = format!("n{node} ends at block {head}, but there is a block {required}");
+            return Verdict::wrong(why);
         }
+        if index != head {
+            let why = format!("n{node} has certified block {index}, but its newest block is {head}");
+            return Verdict::wrong(why);
+        }
+        newest = newest.max(head);
     }
-    let evidence = format!(
-        "up to block {newest} on {}",
-        counted(checked.len() as u64, "node(s)")
-    );
-    Verdict::Met(if exempt.is_empty() {
-        evidence
-    } else {
-        format!("{evidence}; {} left out", wording::nodes(&exempt))
-    })
+
+    let nodes = counted(checked.len() as u64, "node(s)");
+    Verdict::met_without(format!("up to block {newest} on {nodes}"), &exempt)
+}
+
+/// The newest block that any of these nodes had early enough for the others to get it.
+fn settled_block(events: &[Event], nodes: &[u64]) -> u64 {
+    let end_ms = events.last().map_or(0, |event| event.at_ms);
+    let settled = events.iter().take_while(|event| event.at_ms + GRACE_MS <= end_ms);
+    let blocks = settled.filter_map(|event| match (&event.what, event.who) {
+        (EventKind::NewestBlock { index, .. }, Origin::Node(node)) if nodes.contains(&node) => Some(*index),
+        _ => None,
+    });
+    blocks.max().unwrap_or(0)
 }
 
 /// Returns the members that the admins asked for, and any node that still votes at the end because its
@@ -228,7 +217,9 @@ pub(super) fn check_minority_refuses(events: &[Event]) -> Verdict {
                 open.insert(node, event.at_ms + GRACE_MS);
             }
             (EventKind::CutOff(false), Origin::Node(node)) => {
-                windows.extend(open.remove(&node).map(|from_ms| (node, from_ms..event.at_ms)));
+                if let Some(from_ms) = open.remove(&node) {
+                    windows.push((node, from_ms..event.at_ms));
+                }
             }
             (EventKind::Quiet, _) => {
                 end_ms = event.at_ms;
@@ -237,6 +228,7 @@ pub(super) fn check_minority_refuses(events: &[Event]) -> Verdict {
             _ => {}
         }
     }
+
     windows.extend(open.into_iter().map(|(node, from_ms)| (node, from_ms..end_ms)));
     if windows.is_empty() {
         Verdict::NotChecked("no partition created a minority".into())
@@ -248,6 +240,7 @@ pub(super) fn check_minority_refuses(events: &[Event]) -> Verdict {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::timeline::{Attempt, AttemptResult};
 
     fn event(at_ms: u64, who: Origin, what: EventKind) -> Event {
         Event { at_ms, who, what }
@@ -316,7 +309,13 @@ mod tests {
             role(2, 2, Role::Follows, 2),
             role(2, 3, Role::Seeks, 3),
         ];
-        assert_eq!(leader_at(&good, 2), Ok((1, 2)));
+        assert_eq!(
+            leader_at(&good, 2),
+            Ok(Leader {
+                node: 1,
+                followers: 2
+            })
+        );
         assert!(leader_at(&good, 1).is_err(), "a learner has no vote");
         for change in [
             role(3, 2, Role::Seeks, 3),

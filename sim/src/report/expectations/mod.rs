@@ -4,10 +4,12 @@ mod counters;
 mod deadline;
 mod evaluate;
 
+use std::ops::RangeInclusive;
+
 use checkers::checker;
 use checkers::evidence::Unchecked;
 
-use self::counters::{check_at_most, unknown_counter};
+use self::counters::{check_at_least, check_at_most};
 use self::evaluate::{
     check_acknowledges, check_acknowledges_none, check_all_certified, check_leads, check_minority_refuses,
     first_event,
@@ -25,9 +27,13 @@ impl RunSpec {
     /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees
     /// hold is left out.
     pub(crate) fn unmet(&self, report: &Report) -> Vec<String> {
-        let verdicts = self.judge(report).into_iter().skip(1);
-        let mut unmet =
-            Vec::from_iter(verdicts.filter_map(|(what, met)| Some(format!("{what}: {}", met.err()?))));
+        let mut unmet = Vec::new();
+        for expect in &self.expect {
+            let verdict = expect.verdict(self, report);
+            if !verdict.is_met() {
+                unmet.push(format!("{expect}: {}", verdict.detail()));
+            }
+        }
 
         if self.fails_without_bills(report) {
             unmet.push(NO_BILLS.to_owned());
@@ -39,31 +45,29 @@ impl RunSpec {
     /// not among it, because a bug can cause that.
     pub(crate) fn inconclusive(&self, report: &Report) -> Vec<String> {
         let ended_early = Guarantees::of(report).evidence.ended_early();
-        self.expect
-            .iter()
-            .filter(|expect| ended_early || !matches!(expect, Expect::AtLeast(..) | Expect::AtMost(..)))
-            .map(|expect| (expect, expect.verdict(self, report)))
-            .filter(|(_, verdict)| matches!(verdict, Verdict::NotChecked(_)))
-            .map(|(expect, verdict)| format!("{expect}: {}", verdict.detail()))
-            .collect()
+
+        let mut inconclusive = Vec::new();
+        for expect in &self.expect {
+            let is_of_counter = matches!(expect, Expect::AtLeast(..) | Expect::AtMost(..));
+            if is_of_counter && !ended_early {
+                continue;
+            }
+            if let verdict @ Verdict::NotChecked(_) = expect.verdict(self, report) {
+                inconclusive.push(format!("{expect}: {}", verdict.detail()));
+            }
+        }
+        inconclusive
     }
 
-    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first
-    /// is the implicit one, that no unexpected violation occurred.
-    pub(crate) fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
-        let verdicts = self.verdicts(report).into_iter();
-        verdicts
-            .map(|(what, verdict)| (what, verdict.to_result()))
-            .collect()
-    }
-
-    /// Like [`RunSpec::judge`], with the evidence.
+    /// Returns the text and the verdict of each expectation. The first is the implicit one, that no
+    /// unexpected violation occurred.
     pub(crate) fn verdicts(&self, report: &Report) -> Vec<(String, Verdict)> {
         let implicit = if self.expect.iter().any(|expect| expect.broken().is_some()) {
             "every other promise holds"
         } else {
             "every promise holds"
         };
+
         let mut verdicts = vec![(implicit.to_owned(), Expect::Promises.verdict(self, report))];
         let explicit = self.expect.iter();
         verdicts.extend(explicit.map(|expect| (expect.to_string(), expect.verdict(self, report))));
@@ -81,7 +85,10 @@ impl Case {
     /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first
     /// is the implicit one, that no unexpected violation occurred.
     pub fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
-        RunSpec::from(self).judge(report)
+        let verdicts = RunSpec::from(self).verdicts(report).into_iter();
+        verdicts
+            .map(|(what, verdict)| (what, verdict.to_result()))
+            .collect()
     }
 }
 
@@ -130,15 +137,15 @@ impl Expect {
             Expect::MinorityRefuses
             | Expect::Answers(..)
             | Expect::WritesResume(_)
-            | Expect::CertificatesWithin(_) => verdict.is_violated() || reached(u64::MAX),
+            | Expect::CertificatesWithin(_) => verdict.is_violated() || reached(case.duration_ms),
             Expect::Leads(_, at_ms) => reached(*at_ms),
             // A later fault would have moved the start of the wait.
-            Expect::Leader(_) | Expect::CatchesUp(..) => reached(u64::MAX),
+            Expect::Leader(_) | Expect::CatchesUp(..) => reached(case.duration_ms),
             Expect::AtMost(..) => verdict.is_violated(),
             // It has already taken an early end into account.
             Expect::Community(_) => true,
-            // The others are about the final state.
-            _ => false,
+            // These are about the final state.
+            Expect::Certified | Expect::Program(_) => false,
         }
     }
 
@@ -149,17 +156,7 @@ impl Expect {
             Expect::Promises => {
                 guarantees.all_except(&Vec::from_iter(case.expect.iter().filter_map(Expect::broken)))
             }
-            Expect::Breaks(checker) => match guarantees.verdict(checker) {
-                Verdict::Violated(_, what) => Verdict::Met(what),
-                _ if !checker::SUGGESTED.contains(&checker.as_str()) => Verdict::wrong(format!(
-                    "that checker reported no violation; checker names include: {}",
-                    checker::SUGGESTED.join(", ")
-                )),
-                Verdict::Met(evidence) => {
-                    Verdict::wrong(format!("that checker reported no violation: {evidence}"))
-                }
-                unchecked => unchecked,
-            },
+            Expect::Breaks(checker) => check_breaks(guarantees, checker),
             Expect::NothingLost => guarantees.verdict(checker::DURABILITY),
             Expect::Program(_) => guarantees.verdict(checker::PROGRAM),
             Expect::Agreement | Expect::NodesAgree => guarantees.verdict(checker::AGREEMENT),
@@ -195,50 +192,36 @@ impl Expect {
             Expect::Refuses(node, forger) => {
                 let names_it =
                     |what: &EventKind| matches!(what, EventKind::Refuses { sender, .. } if sender == forger);
-                first_event(
-                    events,
-                    *node,
-                    names_it,
-                    "notice(s)",
-                    "no notice names that sender",
-                )
+                let why_none = "no notice names that sender";
+                first_event(events, *node, names_it, "notice(s)", why_none)
             }
             Expect::Stops(node) => {
                 let is_exit = |what: &EventKind| matches!(what, EventKind::Stopped(_));
                 first_event(events, *node, is_exit, "exit(s)", "the node never stopped")
             }
+            Expect::AtLeast(n, counter) => check_at_least(report, *n, counter),
             Expect::AtMost(n, counter) => check_at_most(case, report, *n, counter),
             Expect::Community(expectation) => expectation.verdict(case, report),
-            Expect::AtLeast(n, counter) => {
-                let mut counts = report.counts.iter().chain(&report.reached);
-                match counts.find(|(what, _)| **what == counter.as_str()) {
-                    Some((_, found)) if found >= n => Verdict::Met(format!("the count is {found}")),
-                    Some((_, found)) => Verdict::wrong(format!("the count is {found}")),
-                    None => unknown_counter(report, counter),
-                }
-            }
         }
+    }
+}
+
+fn check_breaks(guarantees: &Guarantees, checker: &str) -> Verdict {
+    match guarantees.verdict(checker) {
+        Verdict::Violated(_, what) => Verdict::Met(what),
+        _ if !checker::SUGGESTED.contains(&checker) => Verdict::wrong(format!(
+            "that checker reported no violation; checker names include: {}",
+            checker::SUGGESTED.join(", ")
+        )),
+        Verdict::Met(evidence) => Verdict::wrong(format!("that checker reported no violation: {evidence}")),
+        unchecked => unchecked,
     }
 }
 
 impl CommunityExpectation {
     fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
         match &self.claim {
-            Claim::Within(range) => {
-                let measured = report.timeline.events.iter().find_map(|event| match &event.what {
-                    EventKind::Measured {
-                        sentence,
-                        value,
-                        evidence,
-                    } if *sentence == self.sentence => Some((value, evidence.clone())),
-                    _ => None,
-                });
-                match measured {
-                    Some((value, evidence)) if range.contains(value) => Verdict::Met(evidence),
-                    Some((_, evidence)) => Verdict::wrong(evidence),
-                    None => Verdict::NotChecked("the run produced no bills".into()),
-                }
-            }
+            Claim::Within(allowed) => self.check_measured(report, allowed),
             // A day's verdicts give both clocks anyway.
             Claim::Translated(expect) if case.moments().has_day() => expect.verdict(case, report),
             Claim::Translated(expect) => {
@@ -251,5 +234,20 @@ impl CommunityExpectation {
                 verdict
             }
         }
+    }
+
+    fn check_measured(&self, report: &Report, allowed: &RangeInclusive<i64>) -> Verdict {
+        for event in &report.timeline.events {
+            if let EventKind::Measured {
+                sentence,
+                value,
+                evidence,
+            } = &event.what
+                && *sentence == self.sentence
+            {
+                return Verdict::met_if(allowed.contains(value), evidence.clone());
+            }
+        }
+        Verdict::NotChecked("the run produced no bills".into())
     }
 }

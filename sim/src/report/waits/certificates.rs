@@ -7,6 +7,7 @@ use checkers::wording::counted;
 use super::outage::injected_steps;
 use super::{Bounds, Measured, Measurement, describe_step, last_ms, unfinished};
 use crate::faults::timeline::{Event, EventKind};
+use crate::outcome::trade::note_first_block;
 use crate::report::availability::Wait;
 use crate::scenario::trade::Trade;
 
@@ -32,13 +33,11 @@ pub(in crate::report) fn certificates(
     // A fault that stops all sealing leaves only the seals from before it, which say nothing about it.
     let mut inconclusive = None;
     let steps = injected_steps(events, faults_end_ms);
-    if let Some((fault_ms, ..)) = steps.iter().rfind(|(.., is_fault)| *is_fault)
-        && waits.iter().all(|wait| wait.from_ms + wait.ms < *fault_ms)
+    if let Some(fault) = steps.iter().rfind(|step| step.begins_fault)
+        && waits.iter().all(|wait| wait.until_ms() < fault.at_ms)
     {
-        inconclusive = Some(format!(
-            "nothing was sealed after {}",
-            describe_step(events, *fault_ms)
-        ));
+        let step = describe_step(events, fault.at_ms);
+        inconclusive = Some(format!("nothing was sealed after {step}"));
     }
 
     Ok(Measurement {
@@ -55,6 +54,14 @@ pub(in crate::report) fn certified_index(event: &Event) -> Option<u64> {
         EventKind::Certified(index, _) | EventKind::FirstCertified(index) => Some(index),
         _ => None,
     }
+}
+
+/// When a node first had the certificate of a block.
+pub(in crate::report) fn first_certified_ms(events: &[Event], block: u64) -> Option<u64> {
+    let first = events
+        .iter()
+        .find(|event| certified_index(event) >= Some(block))?;
+    Some(first.at_ms)
 }
 
 /// For each block with seals: the time from when a node first had it until a node had its certificate, or
@@ -86,17 +93,9 @@ pub(in crate::report) fn block_waits(events: &[Event]) -> Vec<Wait> {
 /// For each epoch: the time from when its seal was due until a node had the certificate of the first block
 /// in which a client saw it sealed.
 fn epoch_waits(events: &[Event], trade: &Trade, faults_end_ms: u64) -> Vec<Wait> {
-    let mut first_blocks: BTreeMap<u64, u64> = BTreeMap::new();
+    let mut first_blocks = BTreeMap::new();
     for event in events {
-        if let EventKind::Sealed {
-            epoch,
-            block: Some(block),
-            ..
-        } = event.what
-        {
-            let first = first_blocks.entry(epoch).or_insert(block);
-            *first = block.min(*first);
-        }
+        note_first_block(&mut first_blocks, event);
     }
 
     let mut waits = Vec::new();
@@ -106,9 +105,8 @@ fn epoch_waits(events: &[Event], trade: &Trade, faults_end_ms: u64) -> Vec<Wait>
         // If the leader sealed an epoch by itself, no client learns the block. A later epoch's then stands
         // in for it.
         let block = first_blocks.range(epoch..).next().map(|(_, block)| *block);
-        let certifies = |event: &&Event| block.is_some() && certified_index(event) >= block;
-        waits.push(match events.iter().find(certifies) {
-            Some(event) => Wait::between(due_ms, event.at_ms.max(due_ms), false),
+        waits.push(match block.and_then(|block| first_certified_ms(events, block)) {
+            Some(at_ms) => Wait::between(due_ms, at_ms.max(due_ms), false),
             None => Wait::between(due_ms, last_ms(events).max(due_ms), true),
         });
     }

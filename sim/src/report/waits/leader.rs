@@ -8,7 +8,7 @@ use super::{Measurement, last_ms};
 use crate::faults::Fault;
 use crate::faults::timeline::{Event, EventKind, Topology};
 use crate::report::availability::Wait;
-use crate::report::roles::Roles;
+use crate::report::roles::{Leader, Roles};
 
 /// Measures from the scenario's last heal until a majority follows one leader. Without a heal, the time
 /// counts from the last restart, and without that from `duration_ms`.
@@ -35,8 +35,8 @@ pub(in crate::report) fn leader(events: &[Event], duration_ms: u64) -> Measureme
             }
         }
 
-        if let Some((leader, followers)) = roles.leader(topology) {
-            let detail = format!("n{leader} leads {}", counted(followers, "follower(s)"));
+        if let Some(Leader { node, followers }) = roles.leader(topology) {
+            let detail = format!("n{node} leads {}", counted(followers, "follower(s)"));
             return measurement(now_ms, false, detail);
         }
         let Some(next) = rest.peek() else {
@@ -60,7 +60,11 @@ fn last_restart_ms(events: &[Event], duration_ms: u64) -> Option<u64> {
     let mut started = BTreeSet::new();
     let mut last_ms = None;
     for event in events.iter().take_while(|event| event.at_ms <= duration_ms) {
-        if event.what == EventKind::Up && !started.insert(event.who) {
+        if event.what != EventKind::Up {
+            continue;
+        }
+        let is_first_start = started.insert(event.who);
+        if !is_first_start {
             last_ms = Some(event.at_ms);
         }
     }

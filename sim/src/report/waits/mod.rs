@@ -17,7 +17,7 @@ use std::cmp::Reverse;
 use checkers::wording::list;
 
 pub(super) use self::catch_up::catch_up;
-pub(super) use self::certificates::{block_waits, certificates, certified_index};
+pub(super) use self::certificates::{block_waits, certificates, certified_index, first_certified_ms};
 pub(super) use self::leader::leader;
 use self::outage::injected_steps;
 pub(super) use self::responses::responses;
@@ -133,10 +133,8 @@ fn last_ms(events: &[Event]) -> u64 {
 /// Names the fault steps at one time.
 fn describe_step(events: &[Event], at_ms: u64) -> String {
     let steps = injected_steps(events, at_ms + 1);
-    let causes = steps
-        .iter()
-        .filter(|(step_ms, ..)| *step_ms == at_ms)
-        .map(|(_, cause, _)| cause);
+    let simultaneous = steps.iter().filter(|step| step.at_ms == at_ms);
+    let causes = simultaneous.map(|step| &step.description);
     format!(
         "the step at {} ({})",
         Moments::of(events).as_written(at_ms),

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use super::sidelined::Write;
-use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
+use crate::faults::timeline::{Event, EventKind};
 use crate::report::availability::Wait;
+use crate::report::client_write::Write;
 
 /// After a failed write, clients count as still trying if one of them sends another within this time.
 const RETRY_MS: u64 = 5_000;
@@ -41,93 +41,100 @@ pub(in crate::report) fn tick_waits(events: &[Event], end_ms: u64) -> Vec<Wait> 
         }
     }
 
-    waits.extend(
-        waiting
-            .into_iter()
-            .map(|from_ms| Wait::between(from_ms, end_ms, true)),
-    );
+    for from_ms in waiting {
+        waits.push(Wait::between(from_ms, end_ms, true));
+    }
     waits
 }
 
 /// What happens to a write. Of simultaneous steps, the earlier variant comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::report) enum Step {
+enum Step {
     Sent,
     Failed,
     Acknowledged,
 }
 
-/// The clients' writes, each with the time and the kind of its end.
-pub(in crate::report) fn endings(writes: &[Write]) -> impl Iterator<Item = (&Attempt, u64, Step)> {
-    writes.iter().filter_map(|(ended_ms, attempt)| {
-        let ending = match attempt.heard {
-            AttemptResult::Done => Step::Acknowledged,
-            AttemptResult::Refused(429 | 500.., _) | AttemptResult::Unsure(_) | AttemptResult::NoResponse => {
-                Step::Failed
-            }
-            // The request itself was wrong.
-            AttemptResult::Refused(..) => return None,
-        };
-        Some((attempt, *ended_ms, ending))
-    })
+/// The steps of the writes before `end_ms`, each with its time, in chronological order.
+fn steps(writes: &[Write], end_ms: u64) -> Vec<(u64, Step)> {
+    let mut steps = Vec::new();
+    for write in writes {
+        if write.is_acknowledged() {
+            steps.extend([(write.asked_ms, Step::Sent), (write.ended_ms, Step::Acknowledged)]);
+        } else if write.has_failed() {
+            steps.extend([(write.asked_ms, Step::Sent), (write.ended_ms, Step::Failed)]);
+        }
+    }
+
+    steps.retain(|(at_ms, _)| *at_ms < end_ms);
+    steps.sort_unstable();
+    steps
 }
 
 /// The periods before `end_ms` in which clients tried to write and no write was acknowledged.
 pub(in crate::report) fn outages(writes: &[Write], end_ms: u64) -> Vec<Wait> {
-    let steps = endings(writes)
-        .flat_map(|(attempt, ended_ms, ending)| [(attempt.asked_ms, Step::Sent), (ended_ms, ending)]);
-    let mut steps = Vec::from_iter(steps);
-    steps.retain(|(at_ms, _)| *at_ms < end_ms);
-    steps.sort_unstable();
     let mut outages = Vec::new();
     let mut since_ms = None;
-    let mut open = 0_u64;
+    let mut waiting = 0_u64;
     let mut previous_ms = 0;
-    for (at_ms, step) in steps {
-        if open == 0 && at_ms > previous_ms + RETRY_MS {
-            outages.extend(
-                since_ms
-                    .take()
-                    .map(|since_ms| Wait::between(since_ms, previous_ms, false)),
-            );
+    for (at_ms, step) in steps(writes, end_ms) {
+        // Idle clients are no outage, so it ends with their last failure.
+        let have_given_up = waiting == 0 && at_ms > previous_ms + RETRY_MS;
+        if have_given_up && let Some(began_ms) = since_ms.take() {
+            outages.push(Wait::between(began_ms, previous_ms, false));
         }
+
         let began_ms = *since_ms.get_or_insert(at_ms);
-        open = if step == Step::Sent {
-            open + 1
-        } else {
-            open.saturating_sub(1)
-        };
+        match step {
+            Step::Sent => waiting += 1,
+            Step::Failed | Step::Acknowledged => waiting = waiting.saturating_sub(1),
+        }
         if step == Step::Acknowledged {
             outages.push(Wait::between(began_ms, at_ms, false));
-            since_ms = (open > 0).then_some(at_ms);
+            since_ms = (waiting > 0).then_some(at_ms);
         }
         previous_ms = at_ms;
     }
-    let ongoing = open > 0 || end_ms <= previous_ms + RETRY_MS;
-    let until_ms = if ongoing { end_ms } else { previous_ms };
-    outages.extend(since_ms.map(|since_ms| Wait::between(since_ms, until_ms, ongoing)));
+
+    if let Some(began_ms) = since_ms {
+        let ongoing = waiting > 0 || end_ms <= previous_ms + RETRY_MS;
+        let until_ms = if ongoing { end_ms } else { previous_ms };
+        outages.push(Wait::between(began_ms, until_ms, ongoing));
+    }
     outages
 }
 
 pub(in crate::report) fn has_fault_before(events: &[Event], until_ms: u64) -> bool {
     injected_steps(events, until_ms)
         .iter()
-        .any(|(.., is_fault)| *is_fault)
+        .any(|step| step.begins_fault)
 }
 
-/// The fault steps and process exits before `until_ms` that had an effect: each one's time, description, and
-/// whether it begins a fault.
-pub(in crate::report) fn injected_steps(events: &[Event], until_ms: u64) -> Vec<(u64, String, bool)> {
+/// A fault step that had an effect, or the exit of a process.
+pub(super) struct InjectedStep {
+    pub(super) at_ms: u64,
+    pub(super) description: String,
+    pub(super) begins_fault: bool,
+}
+
+pub(super) fn injected_steps(events: &[Event], until_ms: u64) -> Vec<InjectedStep> {
     let missed = Vec::from_iter(events.iter().filter_map(|event| match &event.what {
         EventKind::Missed { due_ms, fault, .. } => Some((*due_ms, fault)),
         _ => None,
     }));
+
     let early = events.iter().take_while(|event| event.at_ms < until_ms);
     let steps = early.filter_map(|event| match &event.what {
-        EventKind::Fault(fault) if !missed.contains(&(event.at_ms, fault)) => {
-            Some((event.at_ms, fault.to_string(), !fault.is_ending()))
-        }
-        EventKind::Stopped(_) => Some((event.at_ms, format!("{} exits", event.who), true)),
+        EventKind::Fault(fault) if !missed.contains(&(event.at_ms, fault)) => Some(InjectedStep {
+            at_ms: event.at_ms,
+            description: fault.to_string(),
+            begins_fault: !fault.is_ending(),
+        }),
+        EventKind::Stopped(_) => Some(InjectedStep {
+            at_ms: event.at_ms,
+            description: format!("{} exits", event.who),
+            begins_fault: true,
+        }),
         _ => None,
     });
     steps.collect()
@@ -135,25 +142,22 @@ pub(in crate::report) fn injected_steps(events: &[Event], until_ms: u64) -> Vec<
 
 #[cfg(test)]
 mod tests {
-    use super::AttemptResult::{Done, NoResponse, Refused};
     use super::EventKind::{TickConfirmed, TickSent};
     use super::*;
     use crate::faults::Fault;
+    use crate::faults::timeline::AttemptResult::{self, Done, NoResponse, Refused};
     use crate::support::trace::Origin;
 
     /// The longest outage of writes with these starts, ends and results, as far as it was known at 60 s.
     fn outage(writes: &[(u64, u64, AttemptResult)]) -> Option<Wait> {
-        let write = |(asked_ms, at_ms, heard): &(u64, u64, AttemptResult)| {
-            let attempt = Attempt {
-                key: String::new(),
-                node: 1,
-                action: "balancing.addSettlement".into(),
-                asked_ms: *asked_ms,
-                heard: heard.clone(),
-            };
-            (*at_ms, attempt)
-        };
-        let outages = outages(&Vec::from_iter(writes.iter().map(write)), 60_000);
+        let writes = writes.iter().map(|(asked_ms, ended_ms, heard)| Write {
+            key: "",
+            node: 1,
+            asked_ms: *asked_ms,
+            ended_ms: *ended_ms,
+            heard,
+        });
+        let outages = outages(&Vec::from_iter(writes), 60_000);
         outages.into_iter().max_by_key(|wait| wait.ms)
     }
 
@@ -196,22 +200,18 @@ mod tests {
 
     #[test]
     fn a_missed_fault_is_no_step() {
-        let (due_ms, fault, who) = (1_000, Fault::CrashAtChange, Origin::World);
+        let fault = Fault::CrashAtChange;
         let injected = EventKind::Fault(fault.clone());
-        let events = [
-            (due_ms, injected),
-            (
-                9_000,
-                EventKind::Missed {
-                    due_ms,
-                    fault,
-                    why: "",
-                },
-            ),
-        ];
+        let missed = EventKind::Missed {
+            due_ms: 1_000,
+            fault,
+            why: "",
+        };
+        let who = Origin::World;
+        let events = [(1_000, injected), (9_000, missed)];
         let events = events.map(|(at_ms, what)| Event { at_ms, who, what });
         assert_eq!(injected_steps(&events[..1], 9_000).len(), 1);
-        assert_eq!(injected_steps(&events, 9_000), []);
+        assert!(injected_steps(&events, 9_000).is_empty());
     }
 
     fn waits(fault_ms: u64) -> Vec<(u64, u64, bool)> {

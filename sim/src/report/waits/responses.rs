@@ -2,10 +2,10 @@
 
 use checkers::wording::counted;
 
-use super::sidelined;
 use super::{Bounds, End, Measured, Measurement, last_ms, unfinished};
-use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind};
+use crate::faults::timeline::{Event, EventKind};
 use crate::report::availability::Wait;
+use crate::report::client_write::Write;
 use crate::support::trace::Origin;
 
 /// Measures the writes that were sent to `node` before `faults_end_ms`.
@@ -13,15 +13,15 @@ use crate::support::trace::Origin;
 /// Clients give some writes up early. Such a write has waited at least until then, and counts as answered
 /// once the node has responded to another one.
 pub(in crate::report) fn responses(events: &[Event], node: u64, faults_end_ms: u64) -> Measured {
-    let mut writes = sidelined::writes(events);
-    writes.retain(|(_, write)| write.node == node);
-    let answered = writes.iter().filter(|(_, write)| has_response(write));
-    let responses_ms = Vec::from_iter(answered.map(|(at_ms, _)| *at_ms));
-    writes.retain(|(_, write)| write.asked_ms < faults_end_ms);
+    let mut writes = Vec::from_iter(Write::sent_to(node, events));
+    let answered = writes.iter().filter(|write| write.has_response());
+    let responses_ms = Vec::from_iter(answered.map(|write| write.ended_ms));
+    writes.retain(|write| write.asked_ms < faults_end_ms);
 
-    let bounds_of = |ended_ms: u64, write: &Attempt| {
+    let bounds_of = |write: &Write| {
         let from_ms = write.asked_ms;
-        if has_response(write) {
+        let ended_ms = write.ended_ms;
+        if write.has_response() {
             return Wait::between(from_ms, ended_ms.max(from_ms), false).into();
         }
 
@@ -40,12 +40,12 @@ pub(in crate::report) fn responses(events: &[Event], node: u64, faults_end_ms: u
         let end = next_ms.map_or(End::Unseen, |at_ms| End::Within(min_ms.max(at_ms - from_ms)));
         Bounds { from_ms, min_ms, end }
     };
-    let waits = Vec::from_iter(writes.iter().map(|(ended_ms, write)| bounds_of(*ended_ms, write)));
+    let waits = Vec::from_iter(writes.iter().map(bounds_of));
     let Some(wait) = Bounds::longest(&waits) else {
         return Err("no client waited for the node's response to a write".to_owned());
     };
 
-    let unanswered = writes.iter().filter(|(_, write)| !has_response(write)).count();
+    let unanswered = writes.iter().filter(|write| !write.has_response()).count();
     let mut detail = counted(writes.len() as u64, "write(s)");
     if wait.end == End::Never {
         detail = "a write got no response, because the node was down".to_owned();
@@ -58,10 +58,6 @@ pub(in crate::report) fn responses(events: &[Event], node: u64, faults_end_ms: u
         detail,
         inconclusive: unfinished(&waits),
     })
-}
-
-fn has_response(write: &Attempt) -> bool {
-    write.heard != AttemptResult::NoResponse
 }
 
 /// Whether the node's process had ended by `at_ms`, and had not been restarted.

@@ -7,23 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use crate::faults::timeline::{Attempt, AttemptResult, Event, EventKind, Topology};
+use crate::faults::timeline::{AttemptResult, Event, EventKind, Topology};
+use crate::report::client_write::Write;
 use crate::report::roles::Roles;
 
 /// A write that had waited for less than this when its node was sidelined was merely under way.
 const UNDER_WAY_MS: u64 = 1_000;
-
-/// A write, with the time at which its client stopped waiting.
-pub(in crate::report) type Write = (u64, Attempt);
-
-/// All writes of the clients, in the order in which they ended.
-pub(in crate::report) fn writes(events: &[Event]) -> Vec<Write> {
-    let writes = events.iter().filter_map(|event| match &event.what {
-        EventKind::Attempt(attempt) if attempt.is_write() => Some((event.at_ms, attempt.clone())),
-        _ => None,
-    });
-    writes.collect()
-}
 
 /// When each node was sidelined, and when there was no majority at all.
 #[derive(Default)]
@@ -51,33 +40,33 @@ impl Sidelined {
     }
 
     /// The parts of the writes in which they waited for the cluster, in the order in which they ended.
-    pub(in crate::report) fn leave_out(&self, writes: &[Write]) -> Vec<Write> {
-        let mut parts = Vec::from_iter(writes.iter().flat_map(|write| self.parts(write)));
-        parts.sort_by_key(|(ended_ms, _)| *ended_ms);
+    pub(in crate::report) fn leave_out<'a>(&self, writes: impl Iterator<Item = Write<'a>>) -> Vec<Write<'a>> {
+        let mut parts = Vec::from_iter(writes.flat_map(|write| self.parts(write)));
+        parts.sort_by_key(|part| part.ended_ms);
         parts
     }
 
-    fn parts(&self, (ended_ms, attempt): &Write) -> Vec<Write> {
-        let waited = attempt.asked_ms..ended_ms + 1;
-        let periods = self.periods.get(&attempt.node).into_iter().flatten();
+    fn parts<'a>(&self, write: Write<'a>) -> Vec<Write<'a>> {
+        let waited = write.asked_ms..write.ended_ms + 1;
+        let periods = self.periods.get(&write.node).into_iter().flatten();
 
         let mut parts = Vec::new();
-        let mut rest = attempt.clone();
+        let mut rest = write;
         for period in periods.filter(|period| overlap(period, &waited)) {
             if self.is_outage(&(rest.asked_ms..period.start)) {
-                let unanswered = Attempt {
-                    heard: AttemptResult::NoResponse,
-                    ..rest.clone()
-                };
-                parts.push((period.start, unanswered));
+                parts.push(Write {
+                    ended_ms: period.start,
+                    heard: &AttemptResult::NoResponse,
+                    ..rest
+                });
             }
             rest.asked_ms = period.end;
         }
 
-        let is_whole = rest.asked_ms == attempt.asked_ms;
-        let succeeded_later = rest.heard == AttemptResult::Done && rest.asked_ms <= *ended_ms;
-        if is_whole || succeeded_later || self.is_outage(&(rest.asked_ms..*ended_ms)) {
-            parts.push((*ended_ms, rest));
+        let is_whole = rest.asked_ms == write.asked_ms;
+        let succeeded_later = rest.is_acknowledged() && rest.asked_ms <= rest.ended_ms;
+        if is_whole || succeeded_later || self.is_outage(&(rest.asked_ms..rest.ended_ms)) {
+            parts.push(rest);
         }
         parts
     }
@@ -127,7 +116,7 @@ fn possible_leaders(topology: &Topology) -> Vec<u64> {
 /// possible one reaches. Returns `None` if no node could lead.
 fn sidelined_nodes(topology: &Topology, roles: &Roles) -> Option<BTreeSet<u64>> {
     let leaders = match roles.leader(topology) {
-        Some((leader, _)) => vec![leader],
+        Some(leader) => vec![leader.node],
         None => possible_leaders(topology),
     };
     if leaders.is_empty() {
@@ -221,15 +210,15 @@ mod tests {
             (3, 500..3_000, NoResponse, vec![(500, 2_000)]),
             (3, 1_995..8_100, Done, vec![(4_000, 4_500), (8_000, 8_100)]),
         ] {
-            let attempt = Attempt {
-                key: String::new(),
+            let write = Write {
+                key: "",
                 node,
-                action: String::new(),
                 asked_ms: waited.start,
-                heard,
+                ended_ms: waited.end,
+                heard: &heard,
             };
-            let parts = sidelined.leave_out(&[(waited.end, attempt)]);
-            let times = Vec::from_iter(parts.iter().map(|(ended_ms, part)| (part.asked_ms, *ended_ms)));
+            let parts = sidelined.leave_out([write].into_iter());
+            let times = Vec::from_iter(parts.iter().map(|part| (part.asked_ms, part.ended_ms)));
             assert_eq!(times, expected, "n{node}, {waited:?}");
         }
     }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::scenario::Template;
 use super::topology::Topology;
 use crate::faults::duration::duration;
-use crate::outcome::{COMPARED, DELIVERED, LASTED, PROMISE_COUNTERS};
+use crate::outcome::{COMPARED, DELIVERED, LASTED, PROMISE_COUNTERS, WRITE_COUNTERS};
 use crate::report::availability::{Availability, Worst};
 use crate::report::text::findings::DELIVERIES_COMPARED;
 use crate::scenario::Expect;
@@ -143,10 +143,9 @@ fn lack_of_writes(period: &Period) -> Option<(&'static str, Expect)> {
     if Course::of(period.writes) != Course::NotShown {
         return None;
     }
-    let [(_, went_on), _] = PROMISE_COUNTERS;
     Some((
         "the trade's writes stopped where they are promised",
-        Expect::AtLeast(1, went_on.to_owned()),
+        Expect::AtLeast(1, WRITE_COUNTERS.went_on.to_owned()),
     ))
 }
 
@@ -167,9 +166,11 @@ fn lack_of_evidence(
     let mut promises = [period.writes, period.certificates]
         .into_iter()
         .zip(PROMISE_COUNTERS);
-    if let Some((_, (_, went_on))) = promises.find(|(progress, _)| Course::of(*progress) == Course::NotShown)
-    {
-        Some(("the probes saw no progress where it is promised", once(went_on)))
+    if let Some((_, counters)) = promises.find(|(progress, _)| Course::of(*progress) == Course::NotShown) {
+        Some((
+            "the probes saw no progress where it is promised",
+            once(counters.went_on),
+        ))
     } else if period.writes.promised && delivered_wh <= 0 {
         Some((
             "no PPA delivered energy, although writes are promised",
