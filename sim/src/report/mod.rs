@@ -22,6 +22,8 @@ mod notes;
 pub(crate) mod overwrite;
 pub(crate) mod related;
 mod roles;
+#[cfg(test)]
+mod test_events;
 pub mod text;
 pub(crate) mod uncertified;
 pub(crate) mod verdict;

@@ -193,19 +193,11 @@ pub(crate) fn events(timeline: &Timeline, violation: &Violation) -> Vec<Line> {
 mod tests {
     use super::*;
     use crate::faults::Fault;
-    use crate::faults::timeline::Attempt;
+    use crate::report::test_events;
 
     #[test]
     fn only_earlier_events_of_the_named_nodes_requests_and_seals_are_selected() {
-        let attempt = |key: &str| {
-            EventKind::Attempt(Attempt {
-                key: key.into(),
-                node: 1,
-                action: "balancing.seal".into(),
-                asked_ms: 0,
-                heard: AttemptResult::Done,
-            })
-        };
+        let attempt = |key| test_events::attempt(key, 1, 0, AttemptResult::Done);
         let sealed = |asset: &str, epoch| EventKind::Sealed {
             asset: asset.into(),
             epoch,

@@ -92,27 +92,18 @@ fn lack_of_signers(topology: &Topology) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::report::test_events::{newest_block, topology};
     use crate::support::trace::Origin;
 
     #[test]
     fn seals_count_if_voters_are_lacking_or_they_have_waited_long() {
         let during = |stalled: &[u64], lasts: Range<u64>| {
-            let topology = Topology {
-                voters: vec![(1..=5).collect()],
-                stalled: stalled.iter().copied().collect(),
-                ..Topology::default()
-            };
-            let block = |index, new_seals| EventKind::NewestBlock {
-                index,
-                digest: String::new(),
-                new_seals,
-            };
             let events = [
-                (100, EventKind::Topology(Box::new(topology))),
-                (110, block(3, 1)),
+                (100, topology(5, stalled, &[])),
+                (110, newest_block(3, 1)),
                 (120, EventKind::Certified(3, 3)),
-                (200, block(5, 2)),
-                (300, block(8, 4)),
+                (200, newest_block(5, 2)),
+                (300, newest_block(8, 4)),
                 (2_000, EventKind::Certified(5, 8)),
                 (2_010, EventKind::Certified(8, 8)),
             ];

@@ -74,10 +74,7 @@ impl From<&Case> for RunSpec {
             mix,
             rules,
             programs,
-            timing: None,
-            settings: NodeSettings::Drawn,
-            trade: None,
-            follows: None,
+            ..RunSpec::default()
         }
     }
 }

@@ -9,6 +9,7 @@ use checkers::wording::list;
 use server::base::config::{Cluster, Timing};
 
 use super::RunSpec;
+use super::mistake::read_file;
 use crate::faults::{Fault, LineProperty};
 
 /// The heartbeat interval and the longest election timeout of `network = "wan"`.
@@ -183,8 +184,7 @@ impl ClusterFile {
     pub(crate) fn read(path: &Path) -> io::Result<Self> {
         let name = path.display().to_string();
         let invalid = |what: String| io::Error::new(io::ErrorKind::InvalidInput, what);
-        let text = study::toml_file::read(path)
-            .map_err(|error| invalid(format!("{name}: can't read the file: {error}")))?;
+        let text = read_file(path).map_err(|error| invalid(error.to_string()))?;
         let cluster = Cluster::parse(&name, &text).map_err(|error| invalid(error.to_string()))?;
 
         let table: toml::Table = text.parse().unwrap_or_default();

@@ -240,21 +240,19 @@ pub(super) fn check_minority_refuses(events: &[Event]) -> Verdict {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::timeline::{Attempt, AttemptResult};
+    use crate::faults::timeline::AttemptResult;
+    use crate::report::test_events::{self, newest_block};
 
     fn event(at_ms: u64, who: Origin, what: EventKind) -> Event {
         Event { at_ms, who, what }
     }
 
     fn attempt(at_ms: u64, node: u64, asked_ms: u64, heard: AttemptResult) -> Event {
-        let attempt = Attempt {
-            key: "c1-1".into(),
-            node,
-            action: "balancing.seal".into(),
-            asked_ms,
-            heard,
-        };
-        event(at_ms, Origin::Clients, EventKind::Attempt(attempt))
+        event(
+            at_ms,
+            Origin::Clients,
+            test_events::attempt("c1-1", node, asked_ms, heard),
+        )
     }
 
     #[test]
@@ -290,13 +288,8 @@ mod tests {
 
     /// The voters 1 to 3, of which node 1 can't reach those that are `blocked`.
     fn topology(at_ms: u64, stalled: &[u64], blocked: &[u64]) -> Event {
-        let topology = Topology {
-            voters: vec![[1, 2, 3].into()],
-            stalled: stalled.iter().copied().collect(),
-            blocked: blocked.iter().map(|node| (1, *node)).collect(),
-            ..Topology::default()
-        };
-        event(at_ms, Origin::World, EventKind::Topology(Box::new(topology)))
+        let blocked = Vec::from_iter(blocked.iter().map(|node| (1, *node)));
+        event(at_ms, Origin::World, test_events::topology(3, stalled, &blocked))
     }
 
     #[test]
@@ -333,27 +326,19 @@ mod tests {
     #[test]
     fn a_voter_that_lacks_a_block_or_its_certificate_is_not_certified() {
         let judge = |index: u64, head: u64| {
-            let block = EventKind::NewestBlock {
-                index: 9,
-                digest: String::new(),
-                new_seals: 1,
-            };
             let events = [
                 topology(0, &[], &[]),
                 event(1, Origin::World, EventKind::Fault(Fault::Remove(3))),
-                event(2, Origin::Node(1), block),
+                event(2, Origin::Node(1), newest_block(9, 1)),
                 event(3, Origin::Node(1), EventKind::Certified(9, 9)),
                 event(3, Origin::Node(2), EventKind::Certified(9, 9)),
                 event(5_000, Origin::Node(3), EventKind::Certified(index, head)),
             ];
-            check_all_certified(
-                &RunSpec {
-                    nodes: 3,
-                    ..RunSpec::default()
-                },
-                &events,
-            )
-            .status()
+            let case = RunSpec {
+                nodes: 3,
+                ..RunSpec::default()
+            };
+            check_all_certified(&case, &events).status()
         };
         assert_eq!(
             [judge(9, 9), judge(7, 9), judge(7, 7)],

@@ -347,7 +347,8 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::faults::timeline::{Attempt, Timeline};
+    use crate::faults::timeline::Timeline;
+    use crate::report::test_events;
     use checkers::Violation;
 
     fn event(at_ms: u64, who: Origin, what: EventKind) -> Event {
@@ -357,15 +358,7 @@ mod tests {
     #[test]
     fn a_report_shows_the_timeline_the_nodes_and_the_violations() {
         let n1 = Origin::Node(1);
-        let attempt = |key: &str, heard| {
-            EventKind::Attempt(Attempt {
-                key: key.into(),
-                node: 1,
-                action: "balancing.seal".into(),
-                asked_ms: 4_000,
-                heard,
-            })
-        };
+        let attempt = |key, heard| test_events::attempt(key, 1, 4_000, heard);
         let events = vec![
             event(0, n1, EventKind::Up),
             event(

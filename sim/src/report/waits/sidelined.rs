@@ -135,19 +135,16 @@ mod tests {
     use super::AttemptResult::{Done, NoResponse};
     use super::*;
     use crate::faults::timeline::Role;
+    use crate::report::test_events::topology;
     use crate::support::trace::Origin;
 
     #[test]
     fn in_a_partial_partition_the_leader_decides_who_is_sidelined() {
-        let cut = |at_ms, links: &[(u64, u64)]| Event {
-            at_ms,
-            who: Origin::World,
-            what: EventKind::Topology(Box::new(Topology {
-                voters: vec![[1, 2, 3].into()],
-                stalled: BTreeSet::new(),
-                blocked: links.iter().flat_map(|&(a, b)| [(a, b), (b, a)]).collect(),
-                ..Topology::default()
-            })),
+        let cut = |at_ms, links: &[(u64, u64)]| {
+            let blocked = Vec::from_iter(links.iter().flat_map(|&(a, b)| [(a, b), (b, a)]));
+            let who = Origin::World;
+            let what = topology(3, &[], &blocked);
+            Event { at_ms, who, what }
         };
         let role = |at_ms, node, role, term| Event {
             at_ms,
@@ -195,11 +192,7 @@ mod tests {
         let sidelined = Sidelined::of(&down.map(|(at_ms, nodes)| Event {
             at_ms,
             who: Origin::World,
-            what: EventKind::Topology(Box::new(Topology {
-                voters: vec![[1, 2, 3].into()],
-                stalled: nodes.iter().copied().collect(),
-                ..Topology::default()
-            })),
+            what: topology(3, nodes, &[]),
         }));
 
         for (node, waited, heard, expected) in [

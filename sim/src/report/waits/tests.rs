@@ -4,7 +4,8 @@ use super::End::{Never, Unseen, Within};
 use super::*;
 use crate::faults::Fault;
 use crate::faults::timeline::AttemptResult::{Done, NoResponse};
-use crate::faults::timeline::{Attempt, AttemptResult, EventKind, Role, Timeline, Topology};
+use crate::faults::timeline::{AttemptResult, EventKind, Role, Timeline};
+use crate::report::test_events::{attempt, newest_block, topology};
 use crate::scenario::RunSpec;
 use crate::support::trace::Origin;
 
@@ -25,23 +26,11 @@ fn fault(at_ms: u64, fault: Fault) -> Event {
 }
 
 fn write(asked_ms: u64, ended_ms: u64, heard: AttemptResult) -> Event {
-    let attempt = Attempt {
-        key: "c1-1".into(),
-        node: 1,
-        action: "balancing.seal".into(),
-        asked_ms,
-        heard,
-    };
-    at(ended_ms, 1, EventKind::Attempt(attempt))
+    at(ended_ms, 1, attempt("c1-1", 1, asked_ms, heard))
 }
 
 fn block(at_ms: u64, node: u64, index: u64) -> Event {
-    let block = EventKind::NewestBlock {
-        index,
-        digest: format!("digest {index}"),
-        new_seals: 1,
-    };
-    at(at_ms, node, block)
+    at(at_ms, node, newest_block(index, 1))
 }
 
 fn certified(at_ms: u64, index: u64) -> Event {
@@ -229,13 +218,9 @@ fn a_node_has_caught_up_when_it_has_the_block_that_an_honest_node_had() {
 
 #[test]
 fn the_wait_for_a_leader_counts_from_the_last_heal_of_the_scenario() {
-    let topology = Topology {
-        voters: vec![[1, 2, 3].into()],
-        ..Topology::default()
-    };
     let role = |at_ms, node, role| at(at_ms, node, EventKind::Role { role, term: 2 });
     let events = [
-        at(0, 1, EventKind::Topology(Box::new(topology))),
+        at(0, 1, topology(3, &[], &[])),
         fault(5_000, Fault::Heal),
         fault(DURATION_MS, Fault::Heal),
         role(6_000, 1, Role::Leads),
