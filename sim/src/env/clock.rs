@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::time::Duration;
 
 /// The start of virtual time, in milliseconds since the Unix epoch: 2026-01-01T00:00:00Z. Any date that gives
 /// realistic epoch numbers would do.
@@ -21,6 +22,11 @@ impl Time {
             Some(began) => u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX),
             None => self.virtual_ms.load(Ordering::Relaxed),
         }
+    }
+
+    /// The time that remains until `at_ms`, or zero if that has passed.
+    pub(crate) fn until(&self, at_ms: u64) -> Duration {
+        Duration::from_millis(at_ms.saturating_sub(self.now_ms()))
     }
 
     pub(crate) fn is_real(&self) -> bool {

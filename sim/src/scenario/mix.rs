@@ -36,8 +36,8 @@ pub(crate) enum Operation {
     LateSettlements,
     /// A request that must be refused.
     InvalidRequest,
-    /// Features of rules 2: totals, dated terms and shared pools. A cluster without initial rules adopts newer
-    /// ones first, unless [`Operation::Adopt`] is enabled too.
+    /// Features of rules 2: totals, dated terms and shared pools. A cluster without initial rules adopts
+    /// newer ones first, unless [`Operation::Adopt`] is enabled too.
     RulesV2,
     /// An adoption of newer rules.
     Adopt,

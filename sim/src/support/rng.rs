@@ -78,6 +78,13 @@ impl Rng {
             chunk.copy_from_slice(&self.next().to_le_bytes()[..chunk.len()]);
         }
     }
+
+    /// Random bytes, for a nonce or a key.
+    pub(crate) fn bytes<const N: usize>(&mut self) -> [u8; N] {
+        let mut bytes = [0; N];
+        self.fill(&mut bytes);
+        bytes
+    }
 }
 
 /// A probability in parts per million, so that no decision depends on floating point.

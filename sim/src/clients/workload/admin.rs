@@ -10,17 +10,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ed25519_dalek::{Signer as _, SigningKey};
-use ledger::base::canonical::Canonical as _;
-use ledger::crypto::jws;
 use ledger::{Action, Digest, Signature, Timestamp};
 use serde_json::{Value, json};
 use server::gateway::sign_envelope;
 use server::runtime::admin_command::{self, AdminCommand, AdminTask};
 
-use super::Options;
-use crate::clients::workload::genesis::{key, node_key, peer, public};
-use crate::clients::workload::http::{Http, Response};
-use crate::clients::workload::rest::{Goal, Rest};
+use super::genesis::{OTHER_CLUSTER, key, node_key, peer, public};
+use super::http::{Http, Response, envelope_body};
+use super::rest::{Goal, Rest};
+use super::{LIFETIME_MS, Options};
 use crate::env::clock::{EPOCH_MS, Time};
 use crate::faults::Fault;
 use crate::faults::timeline::{self, EventKind};
@@ -28,8 +26,6 @@ use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 use checkers::history::History;
 
-/// An envelope's lifetime, in milliseconds.
-const ENVELOPE_LIFETIME_MS: u64 = 600_000;
 /// A node id that is never registered.
 const UNKNOWN_NODE: u64 = 99;
 /// A node that is registered but never started.
@@ -37,7 +33,7 @@ const ABSENT_NODE: u64 = 98;
 /// A key rotation count that no node reaches, which yields an unused key.
 const UNUSED_KEY: u64 = 1_000;
 /// The maximum number of attempts at a command to one node.
-const ATTEMPTS: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 /// The interval at which the admin looks for missing endorsements. It leaves the nodes time to give their
 /// own.
 const STATUS_INTERVAL: Duration = Duration::from_secs(2);
@@ -49,6 +45,24 @@ pub(super) fn describe(action: &Action) -> String {
     let debug = format!("{action:?}");
     let variant = debug.split([' ', '(']).next().unwrap_or_default();
     format!("the action {variant}")
+}
+
+/// The action that adds a node, or corrects its address.
+fn new_node(node: u64, key: &SigningKey, address: String) -> Action {
+    Action::RegisterNode {
+        node,
+        key: public(key),
+        peer: Some(address),
+    }
+}
+
+/// The action that replaces a node's key.
+fn new_key(node: u64, key: &SigningKey) -> Action {
+    Action::RegisterNode {
+        node,
+        key: public(key),
+        peer: None,
+    }
 }
 
 /// The administrator.
@@ -102,79 +116,86 @@ impl Admin {
 
     /// Waits until `at_ms`, and submits the [actions that must be refused](Self::invalid_actions).
     async fn submit_invalid(&mut self, at_ms: u64, renewed: &BTreeMap<u64, u64>) {
-        let remaining_ms = at_ms.saturating_sub(self.time.now_ms());
-        tokio::time::sleep(Duration::from_millis(remaining_ms)).await;
+        tokio::time::sleep(self.time.until(at_ms)).await;
 
         for (action, what) in self.invalid_actions(renewed) {
             if self.submit(action, "an order that had to be refused").await {
-                self.history.lock().oddities.push((self.time.now_ms(), what));
+                self.report_oddity(what);
             }
         }
     }
 
     /// Executes all orders, and returns how often each node got a new key.
     pub(super) async fn execute_orders(&mut self) -> BTreeMap<u64, u64> {
-        let mut renewed = BTreeMap::new();
-        let mut failed = false;
         let mut orders = std::mem::take(&mut self.orders);
+        let mut renewed = BTreeMap::new();
         let mut on_leader = Vec::new();
+        let mut has_snapshot_failed = false;
         while !orders.is_empty() {
             // Other overdue orders go first: a snapshot waits for certificates, which may need the key or
             // voter that such an order adds.
-            let now = self.time.now_ms();
-            let urgent =
-                |(at, order): &(u64, Fault)| *at <= now && !matches!(order.effect(), Fault::Snapshot(_));
-            let (at, order) = orders.remove(orders.iter().position(urgent).unwrap_or(0));
-            tokio::time::sleep(Duration::from_millis(at.saturating_sub(now))).await;
+            let now_ms = self.time.now_ms();
+            let is_snapshot = |order: &Fault| matches!(order.effect(), Fault::Snapshot(_));
+            let urgent = orders
+                .iter()
+                .position(|(due_ms, order)| *due_ms <= now_ms && !is_snapshot(order));
+            let (due_ms, order) = orders.remove(urgent.unwrap_or(0));
+            tokio::time::sleep(self.time.until(due_ms)).await;
+
             let fault = self.resolve(order, &mut on_leader).await;
-            let refused = |accepted: bool| (!accepted).then_some("the cluster refused it");
-            let failure = match fault {
-                Fault::Join(node) => refused(self.join(node).await),
-                Fault::Promote(node) => {
-                    let action = Action::PromoteNode { node };
-                    refused(self.submit(action, "a learner was promoted").await)
+            let result = match fault {
+                // Blocks may stay uncertified until the next seal, for example if their signers were a
+                // Byzantine node and two nodes whose keys were revoked.
+                Fault::Snapshot(_) if has_snapshot_failed && due_ms < now_ms => {
+                    Err("it was skipped after an earlier snapshot had failed")
                 }
-                Fault::Remove(node) => refused(self.remove(node, "a node was removed").await),
-                Fault::RemoveLeader => {
-                    let leader = self.leader().await;
-                    timeline::note(EventKind::Removes(leader));
-                    refused(self.remove(leader, "the leader was removed").await)
-                }
-                Fault::RotateKey(node) => {
-                    let times = renewed.entry(node).or_insert(0);
-                    *times += 1;
-                    let key = public(&node_key(self.load.seed, node, *times));
-                    let action = Action::RegisterNode {
-                        node,
-                        key,
-                        peer: None,
-                    };
-                    refused(self.submit(action, "a key was replaced").await)
-                }
-                Fault::Transfer(to) => self.transfer(to).await.err(),
-                // Skip overdue snapshots after a failure. Blocks may stay uncertified until the next seal,
-                // for example if their signers were a Byzantine node and two nodes whose keys were revoked.
-                Fault::Snapshot(_) if failed && at < now => {
-                    Some("it was skipped after an earlier snapshot had failed")
-                }
-                Fault::Snapshot(node) => {
-                    let order = self.order(node, AdminTask::Snapshot {}, "a snapshot was ordered");
-                    failed = order.await.is_none();
-                    failed.then_some("the node did not confirm it")
-                }
-                // The other faults are not admin orders, and the world reports an order that found no leader.
-                _ => None,
+                _ => self.execute(&fault, &mut renewed).await,
             };
-            if let Some(why) = failure {
-                timeline::note(EventKind::Missed {
-                    due_ms: at,
-                    fault,
-                    why,
-                });
+            if let Fault::Snapshot(_) = fault {
+                has_snapshot_failed = result.is_err();
+            }
+
+            if let Err(why) = result {
+                timeline::note(EventKind::Missed { due_ms, fault, why });
             }
             self.load.roster.lock().open -= 1;
         }
         renewed
+    }
+
+    /// Executes one order, or says why it had no effect. `renewed` counts each node's key rotations.
+    async fn execute(&mut self, order: &Fault, renewed: &mut BTreeMap<u64, u64>) -> Result<(), &'static str> {
+        let is_accepted = match *order {
+            Fault::Join(node) => self.join(node).await,
+            Fault::Promote(node) => {
+                let action = Action::PromoteNode { node };
+                self.submit(action, "a learner was promoted").await
+            }
+            Fault::Remove(node) => self.remove(node, "a node was removed").await,
+            Fault::RemoveLeader => {
+                let leader = self.leader().await;
+                timeline::note(EventKind::Removes(leader));
+                self.remove(leader, "the leader was removed").await
+            }
+            Fault::RotateKey(node) => {
+                let times = renewed.entry(node).or_insert(0);
+                *times += 1;
+                let action = new_key(node, &node_key(self.load.seed, node, *times));
+                self.submit(action, "a key was replaced").await
+            }
+            Fault::Transfer(to) => return self.transfer(to).await,
+            Fault::Snapshot(node) => {
+                let confirmation = self.order_snapshot(node).await;
+                return confirmation.map(drop).ok_or("the node did not confirm it");
+            }
+            // The other faults are not admin orders, and the world reports an order that found no leader.
+            _ => return Ok(()),
+        };
+
+        if !is_accepted {
+            return Err("the cluster refused it");
+        }
+        Ok(())
     }
 
     /// If an order names the leader, waits until the world has found one and inserts its id. `earlier`
@@ -185,6 +206,7 @@ impl Admin {
         };
         let nth = earlier.iter().filter(|other| **other == order).count();
         earlier.push(order.clone());
+
         loop {
             match timeline::resolved(&order, nth).and_then(|leader| fault.with_leader(leader)) {
                 Some(resolved) => return resolved,
@@ -199,13 +221,12 @@ impl Admin {
         if self.load.nodes != 3 {
             return;
         }
+
         let node = self.any_member();
-        if self
-            .submit(Action::RevokeNode { node }, "an order that had to be refused")
-            .await
-        {
+        let action = Action::RevokeNode { node };
+        if self.submit(action, "an order that had to be refused").await {
             let what = format!("n{node} was removed while another of the three nodes was down");
-            self.history.lock().oddities.push((self.time.now_ms(), what));
+            self.report_oddity(what);
         }
     }
 
@@ -221,8 +242,7 @@ impl Admin {
     /// Once the faults have ended or no longer change, endorses the voters whenever a node's status asks for
     /// it. Until then no checkpoint is certified, so a node that needs a snapshot may be unable to catch up.
     pub(super) async fn endorse_on_request(&mut self) -> Infallible {
-        let remaining_ms = self.load.busy_until_ms().saturating_sub(self.time.now_ms());
-        tokio::time::sleep(Duration::from_millis(remaining_ms)).await;
+        tokio::time::sleep(self.time.until(self.load.busy_until_ms())).await;
         loop {
             tokio::time::sleep(STATUS_INTERVAL).await;
             for node in self.load.sound_members() {
@@ -246,16 +266,14 @@ impl Admin {
     /// Endorses the sets in a node's response to `cluster.unlinked`.
     async fn endorse_unlinked(&mut self, node: u64, body: &Value) {
         let sets: Vec<_> = serde_json::from_value(body["voters"].clone()).unwrap_or_default();
+
         // A gateway's key may change the members of a development cluster, but its endorsement doesn't count.
         let usual = std::mem::replace(&mut self.key, key(self.load.seed, "admin", 0));
         for voters in sets {
             let admins = serde_json::from_value(body["admins"].clone()).unwrap_or_default();
-            self.submit_to(
-                Some(node),
-                Action::Endorse { voters, admins },
-                "the admin endorsed the voters",
-            )
-            .await;
+            let action = Action::Endorse { voters, admins };
+            let counter = "the admin endorsed the voters";
+            self.submit_to(Some(node), action, counter).await;
         }
         self.key = usual;
     }
@@ -264,9 +282,7 @@ impl Admin {
     async fn read(&mut self, node: u64, action: &str) -> Value {
         loop {
             match self.call(node, action, &json!({})).await {
-                Some(Response {
-                    status: 200, body, ..
-                }) => return body,
+                Some(answer) if answer.status == 200 => return answer.body,
                 _ => self.pause(50..=500).await,
             }
         }
@@ -274,11 +290,8 @@ impl Admin {
 
     /// Registers a node that is never started.
     pub async fn expect_guest(&mut self) {
-        let action = Action::RegisterNode {
-            node: ABSENT_NODE,
-            key: public(&node_key(self.load.seed, ABSENT_NODE, 0)),
-            peer: Some(peer(ABSENT_NODE)),
-        };
+        let key = node_key(self.load.seed, ABSENT_NODE, 0);
+        let action = new_node(ABSENT_NODE, &key, peer(ABSENT_NODE));
         if self.submit(action, "a node was registered that never came").await {
             self.load.roster.lock().members.insert(ABSENT_NODE);
         }
@@ -300,12 +313,10 @@ impl Admin {
     /// were.
     pub(super) async fn compact(&mut self, nodes: Vec<u64>, rest: &Rest) -> Result<bool, String> {
         // An order can cause a checkpoint, and thus a newer snapshot on the nodes that have already purged.
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             let mut indexes = Vec::new();
             for &node in &nodes {
-                let done = self
-                    .order(node, AdminTask::Snapshot {}, "a snapshot was ordered")
-                    .await;
+                let done = self.order_snapshot(node).await;
                 let done = done.ok_or_else(|| format!("n{node} failed to take a snapshot"))?;
                 indexes.push(done["snapshot"].as_u64());
             }
@@ -313,6 +324,7 @@ impl Admin {
                 break;
             }
         }
+
         // A node responds once the snapshot is durable, and purges afterwards.
         Ok(rest.wait(Goal::Compacted, TIMEOUT).await)
     }
@@ -320,48 +332,39 @@ impl Admin {
     /// Returns actions that must be refused, each with the violation to report if it is accepted. `renewed`
     /// counts each node's key rotations.
     fn invalid_actions(&mut self, renewed: &BTreeMap<u64, u64>) -> Vec<(Action, String)> {
-        let (never_rotated, left) = {
-            let roster = self.load.roster.lock();
-            let members = roster.members.iter().copied();
-            let never_rotated: Vec<u64> = members.filter(|node| !renewed.contains_key(node)).collect();
-            (never_rotated, roster.left.first().copied())
-        };
         let seed = self.load.seed;
-        let register = |node, key| Action::RegisterNode {
-            node,
-            key: public(&key),
-            peer: None,
-        };
+        let roster = self.load.roster.lock().clone();
         let mut invalid = Vec::new();
+
+        // A revoked key stays invalid, however long ago it was revoked.
         for (&node, &times) in renewed {
-            // A revoked key stays invalid, however long ago it was revoked.
-            let old = node_key(seed, node, self.rng.below(times));
+            let revoked = node_key(seed, node, self.rng.below(times));
             let what = format!("a revoked key of n{node} was registered again");
-            invalid.push((register(node, old), what));
+            invalid.push((new_key(node, &revoked), what));
         }
-        if let Some(node) = left {
+        if let Some(&node) = roster.left.first() {
             let what = format!("n{node} was registered again after its removal");
-            invalid.push((register(node, node_key(seed, node, UNUSED_KEY)), what));
+            invalid.push((new_key(node, &node_key(seed, node, UNUSED_KEY)), what));
         }
+
+        let mut never_rotated = Vec::from_iter(roster.members);
+        never_rotated.retain(|node| !renewed.contains_key(node));
         if let [node, .., other] = never_rotated[..] {
             let what = format!("n{node} was registered with the key of n{other}");
-            invalid.push((register(node, node_key(seed, other, 0)), what));
-            let added = Action::RegisterNode {
-                node,
-                key: public(&node_key(seed, node, UNUSED_KEY)),
-                peer: Some(peer(node)),
-            };
-            invalid.push((
-                added,
-                format!("n{node} was added a second time, which replaced its key"),
-            ));
+            invalid.push((new_key(node, &node_key(seed, other, 0)), what));
+            let what = format!("n{node} was added a second time, which replaced its key");
+            let unused = node_key(seed, node, UNUSED_KEY);
+            invalid.push((new_node(node, &unused, peer(node)), what));
         }
-        let what = "an unregistered node got a new key".to_owned();
-        invalid.push((register(UNKNOWN_NODE, node_key(seed, UNKNOWN_NODE, 0)), what));
-        let what = "an unregistered node was promoted".to_owned();
-        invalid.push((Action::PromoteNode { node: UNKNOWN_NODE }, what));
-        let what = "an unregistered node was removed".to_owned();
-        invalid.push((Action::RevokeNode { node: UNKNOWN_NODE }, what));
+
+        let node = UNKNOWN_NODE;
+        for (action, what) in [
+            (new_key(node, &node_key(seed, node, 0)), "got a new key"),
+            (Action::PromoteNode { node }, "was promoted"),
+            (Action::RevokeNode { node }, "was removed"),
+        ] {
+            invalid.push((action, format!("an unregistered node {what}")));
+        }
         invalid
     }
 
@@ -369,20 +372,22 @@ impl Admin {
         self.history.lock().count(what);
     }
 
+    /// Records a wrong response, which fails the run.
+    fn report_oddity(&self, what: String) {
+        self.history.lock().oddities.push((self.time.now_ms(), what));
+    }
+
     /// Registers a joining node. Occasionally it registers a wrong address first and then corrects it.
     async fn join(&mut self, node: u64) -> bool {
-        let key = public(&node_key(self.load.seed, node, 0));
-        let at = |peer| Action::RegisterNode {
-            node,
-            key,
-            peer: Some(peer),
-        };
+        let key = node_key(self.load.seed, node, 0);
         if self.rng.chance(PerMillion::percent(25)) {
-            self.submit(at(peer(UNKNOWN_NODE)), "a node was registered where it isn't")
-                .await;
+            let mistake = new_node(node, &key, peer(UNKNOWN_NODE));
+            self.submit(mistake, "a node was registered where it isn't").await;
             self.pause(0..=3_000).await;
         }
-        let accepted = self.submit(at(peer(node)), "a node joined").await;
+
+        let action = new_node(node, &key, peer(node));
+        let accepted = self.submit(action, "a node joined").await;
         if accepted {
             self.load.roster.lock().members.insert(node);
         }
@@ -400,19 +405,19 @@ impl Admin {
     }
 
     async fn transfer(&mut self, to: u64) -> Result<(), &'static str> {
-        for attempt in 0..ATTEMPTS {
+        for attempt in 0..MAX_ATTEMPTS {
             let leader = self.leader().await;
-            if leader == to {
-                return (attempt > 0)
-                    .then_some(())
-                    .ok_or("the node was already the leader");
+            if leader == to && attempt == 0 {
+                return Err("the node was already the leader");
             }
+            // An earlier attempt may have worked without being confirmed.
+            if leader == to {
+                return Ok(());
+            }
+
+            let task = AdminTask::Transfer { to };
             let counter = "leadership was handed over by order";
-            if self
-                .order(leader, AdminTask::Transfer { to }, counter)
-                .await
-                .is_some()
-            {
+            if self.order(leader, task, counter).await.is_some() {
                 return Ok(());
             }
         }
@@ -426,11 +431,9 @@ impl Admin {
     /// Picks a member that is expected to be running. While other clients wait for the admin, each request to
     /// a stopped node would cost them seconds.
     fn any_member(&mut self) -> u64 {
-        let members: Vec<u64> = {
-            let roster = self.load.roster.lock();
-            let is_running = |node: &&u64| **node != ABSENT_NODE && roster.away != Some(**node);
-            roster.members.iter().filter(is_running).copied().collect()
-        };
+        let roster = self.load.roster.lock();
+        let mut members = Vec::from_iter(roster.members.iter().copied());
+        members.retain(|node| *node != ABSENT_NODE && roster.away != Some(*node));
         *self.rng.pick(&members)
     }
 
@@ -438,19 +441,13 @@ impl Admin {
     async fn leader(&mut self) -> u64 {
         loop {
             let node = self.any_member();
-            let answer = self
-                .http
-                .call(node, "cluster.status", None, &json!({}), TIMEOUT)
-                .await;
-            if let Some(leader) = answer.ok().and_then(|answer| answer.body["leader"].as_u64()) {
+            if let Some(status) = self.http.query(node, "cluster.status", TIMEOUT).await
+                && let Some(leader) = status.body["leader"].as_u64()
+            {
                 return leader;
             }
             self.pause(50..=500).await;
         }
-    }
-
-    fn now(&self) -> Timestamp {
-        Timestamp::ZERO.plus(EPOCH_MS + self.time.now_ms())
     }
 
     /// Submits an action until it is answered. Returns whether it was accepted, and counts it if so.
@@ -461,59 +458,47 @@ impl Admin {
     /// Like [`Self::submit`], but uses the `preferred` node until a request to it fails.
     async fn submit_to(&mut self, mut preferred: Option<u64>, action: Action, counter: &'static str) -> bool {
         trace::record(format_args!("admin submits {action:?}"));
-        let mut nonce = [0; 16];
-        self.rng.fill(&mut nonce);
-        let mut now = self.now();
+        let nonce = self.rng.bytes();
+        let mut ledger_ms = EPOCH_MS + self.time.now_ms();
         let mut key = self.key.clone();
         let mut cosigner = self.cosigner.clone();
+
         loop {
-            let not_after = now.plus(ENVELOPE_LIFETIME_MS);
+            let not_after = Timestamp::ZERO.plus(ledger_ms).plus(LIFETIME_MS);
             let envelope = sign_envelope(&key, self.load.cluster, nonce, not_after, action.clone());
-            let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
+            let body = envelope_body(&envelope);
             let node = preferred.unwrap_or_else(|| self.any_member());
-            // A refusal is a definite response too. The checkers decide whether it is correct.
-            match self.call(node, "envelope.submit", &body).await {
-                Some(Response {
-                    status: 200, body, ..
-                }) if !body["pending"].is_null() => match cosigner.take() {
-                    Some(next) => key = next,
-                    None => {
-                        let what = format!(
-                            "{} is still pending, although enough admins have signed it",
-                            describe(&action)
-                        );
-                        self.history.lock().oddities.push((self.time.now_ms(), what));
-                        return false;
-                    }
-                },
-                Some(Response { status: 200, .. }) => {
+            let Some(answer) = self.call(node, "envelope.submit", &body).await else {
+                preferred = None;
+                self.pause(50..=500).await;
+                continue;
+            };
+
+            match (answer.status, answer.code(), answer.now) {
+                (200, ..) if answer.body["pending"].is_null() => {
                     self.count(counter);
                     return true;
                 }
+                (200, ..) => {
+                    let Some(next) = cosigner.take() else {
+                        let action = describe(&action);
+                        let what =
+                            format!("{action} is still pending, although enough admins have signed it");
+                        self.report_oddity(what);
+                        return false;
+                    };
+                    key = next;
+                }
                 // A majority's clocks are wrong, and so is the ledger's time. Sign again relative to that
                 // time.
-                Some(Response {
-                    body,
-                    now: Some(ledger_ms),
-                    ..
-                }) if matches!(
-                    body["error"]["code"].as_str(),
-                    Some("expired" | "not_after_too_far")
-                ) =>
-                {
-                    now = Timestamp::ZERO.plus(ledger_ms);
-                }
-                Some(Response { body, .. }) if body["error"]["code"] == "no_majority_left" => {
+                (_, "expired" | "not_after_too_far", Some(now)) => ledger_ms = now,
+                (_, "no_majority_left", _) => {
                     self.count("a change was refused that would have stopped the cluster");
                     return false;
                 }
-                // Retry after `no_genesis`: a node that lost its disk knows no cluster, but another node
-                // does.
-                Some(Response {
-                    status: 403..=409,
-                    body,
-                    ..
-                }) if body["error"]["code"] != "no_genesis" => return false,
+                // A refusal is a definite response too, and the checkers decide whether it is correct. But a
+                // node that lost its disk knows no cluster, whereas another node does.
+                (403..=409, code, _) if code != "no_genesis" => return false,
                 _ => {
                     preferred = None;
                     self.pause(50..=500).await;
@@ -522,10 +507,15 @@ impl Admin {
         }
     }
 
+    async fn order_snapshot(&mut self, node: u64) -> Option<Value> {
+        let task = AdminTask::Snapshot {};
+        self.order(node, task, "a snapshot was ordered").await
+    }
+
     /// Sends a command to one node. If it is known to have been executed, counts it and returns the response.
     async fn order(&mut self, node: u64, task: AdminTask, counter: &'static str) -> Option<Value> {
         trace::record(format_args!("admin orders n{node} {task:?}"));
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             // Base the expiry on the ledger's time, which follows a majority's clocks. An expiry a minute
             // beyond it would be refused.
             let status = self.call(node, "cluster.status", &json!({})).await;
@@ -534,6 +524,7 @@ impl Admin {
                 continue;
             };
             let body = self.signed_body(node, task, now + admin_command::LIFETIME_MS / 2);
+
             if self.rng.chance(PerMillion::percent(20)) {
                 self.misdirect(node, &body).await;
             }
@@ -543,28 +534,22 @@ impl Admin {
             if self.rng.chance(PerMillion::percent(20)) {
                 self.order_forged(node, task, now).await;
             }
+
             let starts = timeline::starts(node);
             match self.call(node, "cluster.order", &body).await {
-                Some(Response {
-                    status: 200,
-                    body: done,
-                    ..
-                }) => {
+                Some(answer) if answer.status == 200 => {
                     self.count(counter);
-                    if matches!(task, AdminTask::Transfer { .. }) && done["leader"] == node {
-                        let what = format!(
+                    if matches!(task, AdminTask::Transfer { .. }) && answer.body["leader"] == node {
+                        self.report_oddity(format!(
                             "n{node} acknowledged a leader transfer but still reports itself as leader"
-                        );
-                        self.history.lock().oddities.push((self.time.now_ms(), what));
+                        ));
                     }
                     if self.rng.chance(PerMillion::percent(50)) {
                         self.repeat(node, &body, starts).await;
                     }
-                    return Some(done);
+                    return Some(answer.body);
                 }
-                Some(Response {
-                    status: 403..=422, ..
-                }) => return None,
+                Some(answer) if (403..=422).contains(&answer.status) => return None,
                 _ => self.pause(50..=500).await,
             }
         }
@@ -592,20 +577,19 @@ impl Admin {
     /// refused.
     async fn order_forged(&mut self, node: u64, task: AdminTask, now: u64) {
         let not_after = now + admin_command::LIFETIME_MS / 2;
-        let [one, other] = [(); 2].map(|()| self.token(self.load.cluster, node, task, not_after));
-        let (Some((order, _)), Some((_, signature))) = (one.rsplit_once('.'), other.rsplit_once('.')) else {
-            return;
-        };
+        let one = self.token(self.load.cluster, node, task, not_after);
+        let other = self.token(self.load.cluster, node, task, not_after);
+        let (order, _) = one.rsplit_once('.').expect("a token ends with its signature");
+        let (_, signature) = other.rsplit_once('.').expect("a token ends with its signature");
         let forged = format!("{order}.{signature}");
-        let foreign = self.token(Digest([0xee; 32]), node, task, not_after);
+        let foreign = self.token(OTHER_CLUSTER, node, task, not_after);
+
         for (token, what) in [
             (forged, "with an invalid signature"),
             (foreign, "for another cluster"),
         ] {
-            let answer = self.call(node, "cluster.order", &json!({ "order": token })).await;
-            if answer.is_some_and(|answer| answer.status == 200) {
-                let what = format!("n{node} executed an order {what}");
-                self.history.lock().oddities.push((self.time.now_ms(), what));
+            if self.is_executed(node, &json!({ "order": token })).await {
+                self.report_oddity(format!("n{node} executed an order {what}"));
             }
         }
     }
@@ -617,10 +601,9 @@ impl Admin {
         let far = 10 * admin_command::LIFETIME_MS;
         for not_after in [now.saturating_sub(far), now + far] {
             let body = self.signed_body(node, task, not_after);
-            let answer = self.call(node, "cluster.order", &body).await;
-            if answer.is_some_and(|answer| answer.status == 200) {
+            if self.is_executed(node, &body).await {
                 let what = format!("at {now} n{node} executed an order with the invalid expiry {not_after}");
-                self.history.lock().oddities.push((self.time.now_ms(), what));
+                self.report_oddity(what);
             }
         }
     }
@@ -628,25 +611,23 @@ impl Admin {
     /// Sends a command to another node than the one it names, which must refuse it.
     async fn misdirect(&mut self, node: u64, body: &Value) {
         let other = self.any_member();
-        if other == node {
-            return;
-        }
-        let answer = self.call(other, "cluster.order", body).await;
-        if answer.is_some_and(|answer| answer.status == 200) {
-            let what = format!("n{other} executed an order addressed to n{node}");
-            self.history.lock().oddities.push((self.time.now_ms(), what));
+        if other != node && self.is_executed(other, body).await {
+            self.report_oddity(format!("n{other} executed an order addressed to n{node}"));
         }
     }
 
     /// Resends an executed command. A process must not execute it twice, but a restarted one does not
     /// remember it.
     async fn repeat(&mut self, node: u64, body: &Value, starts: usize) {
-        let answer = self.call(node, "cluster.order", body).await;
-        let executed = answer.is_some_and(|answer| answer.status == 200);
-        if executed && timeline::starts(node) == starts {
-            let what = format!("n{node} executed an order twice");
-            self.history.lock().oddities.push((self.time.now_ms(), what));
+        if self.is_executed(node, body).await && timeline::starts(node) == starts {
+            self.report_oddity(format!("n{node} executed an order twice"));
         }
+    }
+
+    /// Sends a signed command once, and returns whether the node confirmed it.
+    async fn is_executed(&mut self, node: u64, body: &Value) -> bool {
+        let answer = self.call(node, "cluster.order", body).await;
+        answer.is_some_and(|answer| answer.status == 200)
     }
 
     async fn call(&mut self, node: u64, action: &str, body: &Value) -> Option<Response> {

@@ -9,25 +9,20 @@ use std::time::Duration;
 
 use checkers::history::History;
 use ed25519_dalek::SigningKey;
-use ledger::base::canonical::Canonical as _;
-use ledger::crypto::jws;
-use ledger::{Action, AssetId, Digest, Envelope, Epoch, GramsCo2, Label, Settlement, Timestamp, Wh};
+use ledger::{Action, AssetId, Envelope, Epoch, GramsCo2, Label, Nonce, Settlement, Timestamp, Wh};
 use parking_lot::Mutex;
 use serde_json::json;
 use server::base::stream_protocol::StreamResponse;
 use server::gateway::sign_envelope;
 
-use super::Options;
-use crate::clients::workload::http::{Http, Response};
+use super::genesis::OTHER_CLUSTER;
+use super::http::{Http, Response, envelope_body};
+use super::{LIFETIME_MS, Options};
 use crate::env::clock::{EPOCH_MS, Time};
 use crate::support::rng::{PerMillion, Rng};
 
 /// The timeout of a request.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// The id of another cluster.
-const OTHER_CLUSTER: Digest = Digest([0xee; 32]);
-/// An envelope's lifetime, in milliseconds.
-const LIFETIME_MS: u64 = 600_000;
 /// The short lifetime of an envelope that is signed again, in milliseconds.
 const SHORT_LIFETIME_MS: u64 = 3_000;
 /// An offset that exceeds any simulated clock error, in milliseconds.
@@ -58,55 +53,59 @@ impl Adversary {
         while self.time.now_ms() < until_ms {
             tokio::time::sleep(Duration::from_millis(self.rng.within(500..=2_500))).await;
             attempt += 1;
+
             if self.rng.chance(PerMillion::percent(15)) {
                 self.sign_again(attempt, until_ms).await;
-                continue;
-            }
-            if self.rng.chance(PerMillion::percent(15)) {
+            } else if self.rng.chance(PerMillion::percent(15)) {
                 self.submit_at_expiry(attempt).await;
-                continue;
-            }
-            if self.rng.chance(PerMillion::percent(15)) {
+            } else if self.rng.chance(PerMillion::percent(15)) {
                 self.appoint_and_approve(attempt).await;
-                continue;
-            }
-            if self.rng.chance(PerMillion::percent(15)) {
+            } else if self.rng.chance(PerMillion::percent(15)) {
                 self.submit_on_both_transports(attempt).await;
-                continue;
-            }
-            let Some((what, envelope)) = self.forge(attempt) else {
-                continue;
-            };
-            let (node, Some(answer)) = self.submit(&envelope).await else {
-                continue;
-            };
-            let mut history = self.history.lock();
-            history.count("forged envelopes answered");
-            if answer.status == 200 {
-                let what = format!("n{node} accepted an envelope {what}: {}", answer.body);
-                history.oddities.push((self.time.now_ms(), what));
+            } else {
+                self.submit_forgery(attempt).await;
             }
         }
     }
 
-    async fn submit(&mut self, envelope: &Envelope) -> (u64, Option<Response>) {
-        let node = self.rng.within(1..=self.load.nodes);
-        let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
-        let answer = self
-            .http
-            .call(node, "envelope.submit", None, &body, TIMEOUT)
-            .await;
-        (node, answer.ok())
+    fn any_node(&mut self) -> u64 {
+        self.rng.within(1..=self.load.nodes)
+    }
+
+    /// Signs an action for this cluster with the trusted key.
+    fn sign(&self, nonce: Nonce, not_after_ms: u64, action: Action) -> Envelope {
+        let not_after = Timestamp::ZERO.plus(not_after_ms);
+        sign_envelope(&self.gateway, self.load.cluster, nonce, not_after, action)
+    }
+
+    /// Sends an envelope to a random node. Returns that node and its response.
+    async fn submit(&mut self, envelope: &Envelope) -> Option<(u64, Response)> {
+        let node = self.any_node();
+        let body = envelope_body(envelope);
+        let call = self.http.call(node, "envelope.submit", None, &body, TIMEOUT);
+        Some((node, call.await.ok()?))
     }
 
     /// The ledger's time according to a random node.
     async fn ledger_ms(&mut self) -> Option<u64> {
-        let node = self.rng.within(1..=self.load.nodes);
-        let answer = self
-            .http
-            .call(node, "cluster.status", None, &json!({}), TIMEOUT)
-            .await;
-        answer.ok()?.now
+        let node = self.any_node();
+        self.http.query(node, "cluster.status", TIMEOUT).await?.now
+    }
+
+    async fn submit_forgery(&mut self, attempt: u64) {
+        let Some((defect, envelope)) = self.forge(attempt) else {
+            return;
+        };
+        let Some((node, answer)) = self.submit(&envelope).await else {
+            return;
+        };
+
+        let mut history = self.history.lock();
+        history.count("forged envelopes answered");
+        if answer.status == 200 {
+            let what = format!("n{node} accepted an envelope {defect}: {}", answer.body);
+            history.oddities.push((self.time.now_ms(), what));
+        }
     }
 
     /// Submits one request three times: with a short and a long expiry, in either order, and with the long
@@ -115,15 +114,11 @@ impl Adversary {
     async fn sign_again(&mut self, attempt: u64, until_ms: u64) {
         let Some(now) = self.ledger_ms().await else { return };
         let action = self.metadata_update("renewed", attempt);
-        let mut nonce = [0; 16];
-        self.rng.fill(&mut nonce);
+        let nonce = self.rng.bytes();
         let short = now + SHORT_LIFETIME_MS;
-        let sign = |not_after| {
-            let not_after = Timestamp::ZERO.plus(not_after);
-            sign_envelope(&self.gateway, self.load.cluster, nonce, not_after, action.clone())
-        };
-        let brief = sign(short);
-        let long = sign(now + LIFETIME_MS);
+        let brief = self.sign(nonce, short, action.clone());
+        let long = self.sign(nonce, now + LIFETIME_MS, action);
+
         let mut both = [&brief, &long];
         if self.rng.chance(PerMillion::percent(50)) {
             both.reverse();
@@ -131,6 +126,7 @@ impl Adversary {
         for envelope in both {
             self.submit(envelope).await;
         }
+
         while self.time.now_ms() < until_ms && self.ledger_ms().await.is_none_or(|now| now <= short) {
             tokio::time::sleep(Duration::from_millis(self.rng.within(100..=1_000))).await;
         }
@@ -141,41 +137,32 @@ impl Adversary {
     /// Appoints an auditor, who immediately approves through a random node. That node may not have applied
     /// the appointment yet, and must not refuse the approval for that reason.
     async fn appoint_and_approve(&mut self, attempt: u64) {
-        let mut seed = [0; 32];
-        self.rng.fill(&mut seed);
-        let auditor = SigningKey::from_bytes(&seed);
+        let auditor = SigningKey::from_bytes(&self.rng.bytes());
         let name = format!("audited-{attempt}");
         let key = hex::encode(auditor.verifying_key().to_bytes());
-        for (action, body) in [
-            ("asset.upsert", json!({"assetId": name})),
-            (
-                "audit.setRule",
-                json!({"assetId": name, "approvals": 1, "auditors": [key]}),
-            ),
-        ] {
-            let node = self.rng.within(1..=self.load.nodes);
+        let upsert = json!({"assetId": name});
+        let rule = json!({"assetId": name, "approvals": 1, "auditors": [key]});
+        for (action, body) in [("asset.upsert", upsert), ("audit.setRule", rule)] {
+            let node = self.any_node();
             let answer = self.http.call(node, action, None, &body, TIMEOUT).await;
             if !answer.is_ok_and(|answer| answer.status == 200) {
                 return;
             }
         }
-        let (Ok(asset), Ok(epoch)) = (AssetId::try_from(name.as_str()), Epoch::new(1)) else {
-            return;
-        };
-        let mut nonce = [0; 16];
-        self.rng.fill(&mut nonce);
+
+        let asset = name.parse().expect("a valid id");
+        let Ok(epoch) = Epoch::new(1) else { return };
+        let nonce = self.rng.bytes();
         let until = Timestamp::ZERO.plus(EPOCH_MS + self.time.now_ms() + LIFETIME_MS);
         let approval = Action::Approve { asset, epoch };
         let envelope = sign_envelope(&auditor, self.load.cluster, nonce, until, approval);
-        let (node, Some(answer)) = self.submit(&envelope).await else {
+        let Some((node, answer)) = self.submit(&envelope).await else {
             return;
         };
+
         let mut history = self.history.lock();
         history.count("an auditor approved as soon as he was named");
-        if matches!(
-            answer.body["error"]["code"].as_str(),
-            Some("unknown_signer" | "not_auditor" | "unknown_asset")
-        ) {
+        if matches!(answer.code(), "unknown_signer" | "not_auditor" | "unknown_asset") {
             let what = format!(
                 "n{node} refused the auditor of {name}, who was already appointed: {}",
                 answer.body
@@ -189,19 +176,20 @@ impl Adversary {
     async fn submit_at_expiry(&mut self, attempt: u64) {
         let Some(now) = self.ledger_ms().await else { return };
         let action = self.metadata_update("came last", attempt);
-        let mut nonce = [0; 16];
-        self.rng.fill(&mut nonce);
-        let until = Timestamp::ZERO.plus(now);
-        let envelope = sign_envelope(&self.gateway, self.load.cluster, nonce, until, action);
-        let (node, Some(answer)) = self.submit(&envelope).await else {
+        let nonce = self.rng.bytes();
+        let envelope = self.sign(nonce, now, action);
+        let Some((node, answer)) = self.submit(&envelope).await else {
             return;
         };
+
         let mut history = self.history.lock();
         history.count("envelopes that came last");
-        if answer.body["error"]["code"] == "expired" && answer.now.is_some_and(|node_ms| node_ms <= now) {
+        if answer.code() == "expired"
+            && let Some(node_ms) = answer.now
+            && node_ms <= now
+        {
             let what = format!(
-                "at the ledger time {}, n{node} refused as expired an envelope that is valid until {now}",
-                answer.now.unwrap_or_default()
+                "at the ledger time {node_ms}, n{node} refused as expired an envelope that is valid until {now}"
             );
             history.oddities.push((self.time.now_ms(), what));
         }
@@ -221,21 +209,21 @@ impl Adversary {
                 epoch,
             }
         };
-        let mut nonce = [0; 16];
-        self.rng.fill(&mut nonce);
-        let until = Timestamp::ZERO.plus(now + LIFETIME_MS);
-        let envelope = sign_envelope(&self.gateway, self.load.cluster, nonce, until, action);
+        let nonce = self.rng.bytes();
+        let envelope = self.sign(nonce, now + LIFETIME_MS, action);
+
         let streamed_first = self.rng.chance(PerMillion::percent(50));
         let mut streamed = None;
         if streamed_first {
             streamed = self.stream(&envelope).await;
         }
-        let (node, Some(answer)) = self.submit(&envelope).await else {
+        let Some((node, answer)) = self.submit(&envelope).await else {
             return;
         };
         if !streamed_first {
             streamed = self.stream(&envelope).await;
         }
+
         let http_error = match answer.status {
             // Overload or a missing leader says nothing about the other submission.
             429.. => return,
@@ -247,6 +235,7 @@ impl Adversary {
             Some(StreamResponse::Done { .. }) => None,
             Some(StreamResponse::Failed { code, .. }) => Some(code.as_str()),
         };
+
         let mut history = self.history.lock();
         history.count("envelopes sent on a stream as well");
         if http_error != stream_error {
@@ -260,7 +249,7 @@ impl Adversary {
 
     /// Sends an envelope on a binary stream.
     async fn stream(&mut self, envelope: &Envelope) -> Option<StreamResponse> {
-        let node = self.rng.within(1..=self.load.nodes);
+        let node = self.any_node();
         let stream = self.http.stream(node, TIMEOUT).await.ok()?;
         let reply = tokio::time::timeout(TIMEOUT, stream.submit(envelope)).await;
         reply.ok()?.ok()
@@ -279,33 +268,28 @@ impl Adversary {
     /// Returns a description of a defect, and an envelope that must be refused because of it.
     fn forge(&mut self, attempt: u64) -> Option<(&'static str, Envelope)> {
         let now = EPOCH_MS + self.time.now_ms();
-        let unknown_key = SigningKey::from_bytes(&[0x5a; 32]);
-        let (what, cluster, key, not_after) = match self.rng.below(6) {
-            0 => (
-                "signed by an unknown key",
-                self.load.cluster,
-                &unknown_key,
-                now + LIFETIME_MS,
-            ),
-            1 => (
-                "that expires days from now",
-                self.load.cluster,
-                &self.gateway,
-                now + FAR_MS,
-            ),
-            2 => (
-                "that expired long ago",
-                self.load.cluster,
-                &self.gateway,
-                now.saturating_sub(FAR_MS),
-            ),
-            _ => (
-                "signed for another cluster",
-                OTHER_CLUSTER,
-                &self.gateway,
-                now + LIFETIME_MS,
-            ),
+        let mut key = self.gateway.clone();
+        let mut cluster = self.load.cluster;
+        let mut not_after_ms = now + LIFETIME_MS;
+        let defect = match self.rng.below(6) {
+            0 => {
+                key = SigningKey::from_bytes(&[0x5a; 32]);
+                "signed by an unknown key"
+            }
+            1 => {
+                not_after_ms = now + FAR_MS;
+                "that expires days from now"
+            }
+            2 => {
+                not_after_ms = now.saturating_sub(FAR_MS);
+                "that expired long ago"
+            }
+            _ => {
+                cluster = OTHER_CLUSTER;
+                "signed for another cluster"
+            }
         };
+
         let settlement = Settlement {
             meter: "rogue".try_into().ok()?,
             epoch: Epoch::new(1).ok()?,
@@ -317,9 +301,8 @@ impl Adversary {
         let action = Action::Settle {
             settlements: vec![settlement],
         };
-        let mut nonce = [0; 16];
-        self.rng.fill(&mut nonce);
-        let not_after = Timestamp::new(not_after).ok()?;
-        Some((what, sign_envelope(key, cluster, nonce, not_after, action)))
+        let nonce = self.rng.bytes();
+        let not_after = Timestamp::new(not_after_ms).ok()?;
+        Some((defect, sign_envelope(&key, cluster, nonce, not_after, action)))
     }
 }

@@ -9,11 +9,10 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::community::Community;
+use super::full_disks::may_lack_space;
+use super::http::{Http, NoResponse, Response, items, outcome_name, outcome_of, rejection};
 use super::repeatable::repeatable_part;
-use super::{EPOCH_EVERY_MS, FIRST_EPOCH, Options};
-use crate::clients::workload::full_disks::may_lack_space;
-use crate::clients::workload::http::{Http, NoResponse, Response};
-pub(super) use crate::clients::workload::http::{outcome_of, rejection};
+use super::{EPOCH_EVERY_MS, FIRST_EPOCH, LATE_EPOCHS, Options};
 use crate::env::clock::Time;
 use crate::faults::timeline::{self, Attempt, AttemptResult, EventKind};
 use crate::support::rng::{PerMillion, Rng};
@@ -24,7 +23,9 @@ use checkers::history::{
 };
 
 /// The maximum number of attempts at an operation.
-const ATTEMPTS: usize = 6;
+const MAX_ATTEMPTS: usize = 6;
+/// The timeout of a request that repeats the key of an answered operation.
+const REPEAT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A client of a development cluster, whose gateways sign its requests.
 pub(super) struct Client {
@@ -67,17 +68,32 @@ struct Sent {
     duplicate: Option<(u64, Result<Response, NoResponse>)>,
 }
 
+impl Sent {
+    /// For the request and any duplicate: the refusal, if the response guarantees that it had no effect.
+    fn rejections(&self) -> impl Iterator<Item = Option<Outcome>> {
+        let duplicate = self.duplicate.iter().map(|(_, again)| again);
+        let answers = std::iter::once(&self.answer).chain(duplicate);
+        answers.map(|answer| rejection(answer.as_ref().ok()?))
+    }
+}
+
 impl Client {
     /// The epoch that the built-in clients work on. Without any it never advances, so the final checks seal
     /// and read no unused epochs. For the same reason it stands still while only probes work.
     pub(super) fn epoch(&self) -> u64 {
+        if self.load.clients == 0 {
+            return FIRST_EPOCH;
+        }
+
         let now_ms = self.time.now_ms();
         let busy_until_ms = self.load.busy_until_ms();
         let probed_ms = now_ms.min(self.load.until_ms).saturating_sub(busy_until_ms);
-        match self.load.clients {
-            0 => FIRST_EPOCH,
-            _ => FIRST_EPOCH + (now_ms - probed_ms) / EPOCH_EVERY_MS,
-        }
+        FIRST_EPOCH + (now_ms - probed_ms) / EPOCH_EVERY_MS
+    }
+
+    /// Picks the current or a recent epoch.
+    pub(super) fn recent_epoch(&mut self) -> u64 {
+        self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1))
     }
 
     /// The nodes that must pass all final checks.
@@ -104,6 +120,7 @@ impl Client {
         {
             return home;
         }
+
         let pick_removed = self.rng.chance(PerMillion::percent(3));
         let roster = self.load.roster.lock();
         let nodes = if pick_removed && !roster.left.is_subset(&avoided) {
@@ -111,9 +128,12 @@ impl Client {
         } else {
             &roster.members
         };
-        let down = roster.away.filter(|_| self.time.now_ms() >= self.load.until_ms);
-        let trusted = nodes.difference(&avoided).copied();
-        let mut candidates: Vec<u64> = trusted.filter(|node| down != Some(*node)).collect();
+
+        let mut candidates: Vec<u64> = nodes.difference(&avoided).copied().collect();
+        if self.time.now_ms() >= self.load.until_ms {
+            // The node that the final checks keep down works until the faults end.
+            candidates.retain(|node| roster.away != Some(*node));
+        }
         if candidates.is_empty() {
             candidates.extend(nodes);
         }
@@ -129,194 +149,221 @@ impl Client {
         tokio::time::sleep(Duration::from_millis(self.rng.within(ms))).await;
     }
 
+    pub(super) fn count(&self, what: &'static str) {
+        self.history.lock().count(what);
+    }
+
+    /// Records a wrong response, which fails the run.
+    pub(super) fn report_oddity(&self, what: String) {
+        self.history.lock().oddities.push((self.time.now_ms(), what));
+    }
+
+    /// The key of the last operation that was begun. Labels start with it, which makes them unique.
+    pub(super) fn last_key(&self) -> String {
+        format!("{}-{}", self.name, self.operation_count)
+    }
+
+    /// Begins an operation, and returns its key.
+    pub(super) fn next_key(&mut self) -> String {
+        self.operation_count += 1;
+        self.last_key()
+    }
+
+    /// Like [`Self::operate`], for an operation without settlements.
+    pub(super) async fn write(&mut self, action: &str, body: Value) -> Outcome {
+        self.operate(action, body, Vec::new()).await
+    }
+
     /// Sends an operation, retries it until its outcome is known or the attempts run out, and records it in
     /// the history.
     pub(super) async fn operate(&mut self, action: &str, body: Value, settles: Vec<Reported>) -> Outcome {
-        self.operation_count += 1;
-        let key = format!("{}-{}", self.name, self.operation_count);
-        let asked = self.moment();
-        if self.load.mute.contains(&key) {
+        let mut operation = Operation {
+            key: self.next_key(),
+            keyed: true,
+            action: action.to_owned(),
+            body,
+            settles,
+            asked: self.moment(),
+            ..Operation::default()
+        };
+        if self.load.mute.contains(&operation.key) {
             return Outcome::Unknown;
         }
-        let mut outcome = Outcome::Unknown;
-        let mut parsed = None;
-        let mut ended = asked;
-        // `uncertain` is set once an attempt may have had an effect, which is the case unless its response
-        // rules that out.
-        let mut uncertain = false;
+
+        self.send_with_retries(&mut operation).await;
+
+        let outcome = operation.outcome.clone();
+        let mut history = self.history.lock();
+        history.count(outcome_name(&outcome));
+        history.operations.push(operation);
+        outcome
+    }
+
+    /// Makes the attempts at an operation, and fills in how it ended.
+    async fn send_with_retries(&mut self, operation: &mut Operation) {
+        // Unless every attempt was rejected, one of them may have had an effect.
+        let mut is_uncertain = false;
         let mut refusal = Outcome::Unknown;
+
         let mut node = self.any_node();
-        for attempt in 0..ATTEMPTS {
-            let Sent {
-                sent_ms,
-                received_ms,
-                answer,
-                duplicate,
-            } = self.send(node, action, &key, &body).await;
-            ended = self.moment();
-            // A reading first waits for a read barrier, which it may share with earlier requests, and so fail
-            // sooner.
-            if action != "metering.updateReading" {
-                self.check_early_failure(&key, node, sent_ms..received_ms, &answer);
-            }
-            if !settles.is_empty() {
-                self.history.lock().waits.push(Wait {
-                    node,
-                    since_ms: sent_ms,
-                    until_ms: received_ms,
-                });
-            }
-            let had_no_effect = |answer: &Result<Response, NoResponse>| {
-                answer.as_ref().is_ok_and(|answer| rejection(answer).is_some())
-            };
-            let no_effect =
-                had_no_effect(&answer) && duplicate.as_ref().is_none_or(|(_, again)| had_no_effect(again));
-            for response in [Some(&answer), duplicate.as_ref().map(|(_, again)| again)]
-                .into_iter()
-                .flatten()
+        for attempt in 0..MAX_ATTEMPTS {
+            let sent = self.send(node, operation).await;
+            operation.ended = self.moment();
+            self.check_attempt(node, operation, &sent);
+
+            if let Ok(answer) = &sent.answer
+                && outcome_of(answer) != Outcome::Unknown
             {
-                match response.as_ref().ok().and_then(rejection) {
+                if attempt > 0 {
+                    self.count("answered by a retry");
+                }
+                return self.conclude(node, operation, answer).await;
+            }
+
+            for rejection in sent.rejections() {
+                match rejection {
+                    None => is_uncertain = true,
                     // A `rules_too_old` refusal may have been committed, so keep it if a later attempt never
                     // reaches the log.
                     Some(_) if matches!(refusal, Outcome::Refused(409, _)) => {}
                     Some(why) => refusal = why,
-                    None => uncertain = true,
                 }
             }
-            if let (Ok(answer), Some((other, Ok(again)))) = (&answer, &duplicate) {
-                self.history.lock().count("sent twice at once");
-                self.record_repeat((action, &body), &key, answer, *other, again);
-            }
-            match answer {
-                Ok(answer) => {
-                    trace::record(format_args!("{key} receives {answer}"));
-                    self.check_response(action, node, &answer);
-                    outcome = outcome_of(&answer);
-                    if outcome != Outcome::Unknown {
-                        parsed = (outcome == Outcome::Done)
-                            .then(|| write_response::parse(action, &body, &answer.body));
-                        self.record_seals(node, &answer.body);
-                        if attempt > 0 {
-                            self.history.lock().count("answered by a retry");
-                        }
-                        if let [settled] = &settles[..] {
-                            self.check_own_statement(node, settled, &answer);
-                        }
-                        if self.rng.chance(PerMillion::percent(10)) {
-                            self.resend(action, &key, &body, &settles, &answer).await;
-                        }
-                        if outcome == Outcome::Done && self.rng.chance(PerMillion::percent(5)) {
-                            self.reuse_key(&key).await;
-                        }
-                        break;
-                    }
-                }
-                Err(error) => {
-                    trace::record(format_args!("{key} gets no response: {error:?}"));
-                    if error == NoResponse::Deadline {
-                        self.history.lock().count("requests without an answer");
-                    }
-                }
-            }
+
             // A client that was told that nothing happened need not retry.
-            if no_effect && self.rng.chance(PerMillion::percent(75)) {
+            let had_no_effect = sent.rejections().all(|rejection| rejection.is_some());
+            if had_no_effect && self.rng.chance(PerMillion::percent(75)) {
                 break;
             }
             self.pause(10..=400).await;
             node = self.any_node();
         }
-        if outcome == Outcome::Unknown && !uncertain {
-            self.history.lock().count("turned away, for good");
-            outcome = refusal;
+
+        if !is_uncertain {
+            self.count("turned away, for good");
+            operation.outcome = refusal;
         }
-        let mut history = self.history.lock();
-        history.count(match &outcome {
-            Outcome::Done => "done",
-            Outcome::Refused(..) => "refused",
-            Outcome::Unknown => "unknown",
-        });
-        history.operations.push(Operation {
-            key,
-            keyed: true,
-            action: action.to_owned(),
-            body,
-            settles,
-            asked,
-            ended,
-            outcome: outcome.clone(),
-            told: parsed,
-        });
-        outcome
     }
 
     /// Makes one attempt, with a random timeout. Sometimes the same request goes to a second node
     /// concurrently.
-    async fn send(&mut self, node: u64, action: &str, key: &str, body: &Value) -> Sent {
+    async fn send(&mut self, node: u64, operation: &Operation) -> Sent {
+        let Operation {
+            key, action, body, ..
+        } = operation;
         // The longest timeout exceeds the node's, so that the client receives `no_leader`, which guarantees
         // that nothing was done.
         let beyond_node_timeout = self.load.request_ms + 500;
         let timeout = Duration::from_millis(*self.rng.pick(&[50, 300, 1_500, 5_000, beyond_node_timeout]));
         trace::record(format_args!("{key} sends to n{node}: {action} {body}"));
         let sent_ms = self.time.now_ms();
+
         // Simulate an impatient user who submits twice.
-        let duplicate = self.rng.chance(PerMillion::percent(4)).then(|| self.any_node());
+        let second_node = self.rng.chance(PerMillion::percent(4)).then(|| self.any_node());
         let call = async {
             let answer = self.http.call(node, action, Some(key), body, timeout).await;
             record_attempt(key, node, action, sent_ms, &answer);
-            (answer, self.time.now_ms())
-        };
-        let ((answer, received_ms), duplicate) = match duplicate {
-            None => (call.await, None),
-            Some(other) => {
-                let again = self.second_http.call(other, action, Some(key), body, timeout);
-                let (answer, again) = futures::join!(call, again);
-                (answer, Some((other, again)))
+            Sent {
+                sent_ms,
+                received_ms: self.time.now_ms(),
+                answer,
+                duplicate: None,
             }
         };
-        Sent {
-            sent_ms,
-            received_ms,
-            answer,
-            duplicate,
+        let Some(other) = second_node else {
+            return call.await;
+        };
+
+        let again = self.second_http.call(other, action, Some(key), body, timeout);
+        let (mut sent, again) = futures::join!(call, again);
+        sent.duplicate = Some((other, again));
+        sent
+    }
+
+    /// Checks and records one attempt, whatever its outcome.
+    fn check_attempt(&self, node: u64, operation: &Operation, sent: &Sent) {
+        let key = &operation.key;
+        // A reading first waits for a read barrier, which it may share with earlier requests, and so fail
+        // sooner.
+        if operation.action != "metering.updateReading" {
+            self.check_early_failure(key, node, sent.sent_ms..sent.received_ms, &sent.answer);
+        }
+        if !operation.settles.is_empty() {
+            self.history.lock().waits.push(Wait {
+                node,
+                since_ms: sent.sent_ms,
+                until_ms: sent.received_ms,
+            });
+        }
+
+        match &sent.answer {
+            Ok(answer) => {
+                if let Some((other, Ok(again))) = &sent.duplicate {
+                    self.count("sent twice at once");
+                    self.record_repeat(operation, answer, *other, again);
+                }
+                trace::record(format_args!("{key} receives {answer}"));
+                self.check_response(&operation.action, node, answer);
+            }
+            Err(error) => {
+                trace::record(format_args!("{key} gets no response: {error:?}"));
+                if *error == NoResponse::Deadline {
+                    self.count("requests without an answer");
+                }
+            }
         }
     }
 
-    /// Resends an answered operation. Every second successful single settlement is resent on a stream, where
-    /// the same key applies.
-    async fn resend(
-        &mut self,
-        action: &str,
-        key: &str,
-        body: &Value,
-        settles: &[Reported],
-        first: &Response,
-    ) {
-        match settles {
-            [settled]
-                if outcome_of(first) == Outcome::Done
-                    && action == "balancing.addSettlement"
-                    && self.operation_count.is_multiple_of(2) =>
-            {
-                self.repeat_on_stream(key, (settled, body), first).await;
-            }
-            _ => self.repeat_over_http(action, key, body, first).await,
+    /// Takes an operation's outcome from a definite response, and sometimes tests its idempotency key.
+    async fn conclude(&mut self, node: u64, operation: &mut Operation, answer: &Response) {
+        operation.outcome = outcome_of(answer);
+        let is_done = operation.outcome == Outcome::Done;
+        if is_done {
+            operation.told = Some(write_response::parse(
+                &operation.action,
+                &operation.body,
+                &answer.body,
+            ));
+        }
+        self.record_seals(node, &answer.body);
+        if let [settled] = &operation.settles[..] {
+            self.check_own_statement(node, settled, answer);
+        }
+
+        if self.rng.chance(PerMillion::percent(10)) {
+            self.resend(operation, answer).await;
+        }
+        if is_done && self.rng.chance(PerMillion::percent(5)) {
+            self.reuse_key(&operation.key).await;
         }
     }
 
     /// Sends an answered operation again, to a random node. It must have no effect and get the same response.
-    async fn repeat_over_http(&mut self, action: &str, key: &str, body: &Value, first: &Response) {
+    async fn resend(&mut self, operation: &Operation, first: &Response) {
+        let Operation {
+            key, action, body, ..
+        } = operation;
+        // Every second successful single settlement is resent on a stream, where the same key applies.
+        if let [settled] = &operation.settles[..]
+            && operation.outcome == Outcome::Done
+            && action == "balancing.addSettlement"
+            && self.operation_count.is_multiple_of(2)
+        {
+            return self.repeat_on_stream(key, settled, body, first).await;
+        }
+
         let node = self.any_node();
         let Ok(again) = self
             .http
-            .call(node, action, Some(key), body, Duration::from_secs(2))
+            .call(node, action, Some(key), body, REPEAT_TIMEOUT)
             .await
         else {
             return;
         };
         if outcome_of(&again) != Outcome::Unknown {
-            self.history.lock().count("repeated");
+            self.count("repeated");
         }
-        self.record_repeat((action, body), key, first, node, &again);
+        self.record_repeat(operation, first, node, &again);
     }
 
     /// Reuses the key of a successful operation for a different request, which must be refused.
@@ -324,30 +371,23 @@ impl Client {
         let node = self.any_node();
         let action = "balancing.addSettlement";
         let meter = &self.community.meters[0].id;
-        let body = json!({"meterId": meter, "epoch": self.epoch(), "consumption": 1, "label": format!("{key}-again")});
-        let answer = self
-            .http
-            .call(node, action, Some(key), &body, Duration::from_secs(2))
-            .await;
-        let Ok(answer) = answer else { return };
+        let label = format!("{key}-again");
+        let body = json!({"meterId": meter, "epoch": self.epoch(), "consumption": 1, "label": label});
+        let call = self.http.call(node, action, Some(key), &body, REPEAT_TIMEOUT);
+        let Ok(answer) = call.await else { return };
+
         self.check_response(action, node, &answer);
-        let outcome = outcome_of(&answer);
         trace::record(format_args!(
             "{key}, reused for another request, receives {answer}"
         ));
-        match outcome {
+        match outcome_of(&answer) {
             Outcome::Unknown => {}
             Outcome::Refused(_, code) if code == "nonce_reused" => {
-                self.history
-                    .lock()
-                    .count("a key used for something else, refused");
+                self.count("a key used for something else, refused");
             }
-            Outcome::Done | Outcome::Refused(..) => {
-                let what = format!(
-                    "n{node} should refuse the reused key {key} with nonce_reused, but it was {outcome}"
-                );
-                self.history.lock().oddities.push((self.time.now_ms(), what));
-            }
+            outcome => self.report_oddity(format!(
+                "n{node} should refuse the reused key {key} with nonce_reused, but it was {outcome}"
+            )),
         }
     }
 
@@ -376,26 +416,21 @@ impl Client {
         let statement = &answer.body["statement"];
         if answer.status == 200 && !statement.is_null() && statement["label"] != *settled.label {
             let what = format!("n{node} answered {settled} with another request's statement: {statement}");
-            self.history.lock().oddities.push((self.time.now_ms(), what));
+            self.report_oddity(what);
         }
     }
 
     /// Records two responses to one operation. If both state an outcome, the checkers require them to be
     /// equal.
-    fn record_repeat(
-        &self,
-        (action, body): (&str, &Value),
-        key: &str,
-        first: &Response,
-        node: u64,
-        again: &Response,
-    ) {
+    fn record_repeat(&self, operation: &Operation, first: &Response, node: u64, again: &Response) {
+        let Operation { action, body, .. } = operation;
         self.check_response(action, node, again);
         if outcome_of(first) == Outcome::Unknown || outcome_of(again) == Outcome::Unknown {
             return;
         }
+
         self.history.lock().repeats.push(Repeat {
-            key: key.to_owned(),
+            key: operation.key.clone(),
             at_ms: self.time.now_ms(),
             node,
             first: (first.status, repeatable_part(action, body, &first.body)),
@@ -416,32 +451,39 @@ impl Client {
 
 /// Records every seal that a response mentions, so that the final checks prove it and the timeline shows it.
 pub(crate) fn record_seals(history: &Mutex<History>, now_ms: u64, node: u64, body: &Value) {
-    let one = |seal: &Value| {
-        let block = seal["block"].as_u64();
-        let seen = SealSeen {
-            at_ms: now_ms,
-            node,
-            asset: seal["assetId"].as_str()?.to_owned(),
-            epoch: seal["epoch"].as_u64()?,
-            version: seal["version"].as_u64()?,
-            digest: seal["digest"].as_str()?.to_owned(),
-            token: block.filter(|_| seal["seal"].is_string()),
+    let candidates = std::iter::once(body)
+        .chain(items(&body["seals"]))
+        .chain(items(&body["autoseals"]))
+        .chain([&body["autoseal"]]);
+
+    let mut seals = Vec::new();
+    for candidate in candidates {
+        let Some(seal) = parse_seal(candidate, now_ms, node) else {
+            continue;
         };
         timeline::note(EventKind::Sealed {
-            asset: seen.asset.clone(),
-            epoch: seen.epoch,
-            version: seen.version,
+            asset: seal.asset.clone(),
+            epoch: seal.epoch,
+            version: seal.version,
             // The response to sealing a whole epoch names the block only once.
-            block: block.or(body["block"].as_u64()),
+            block: candidate["block"].as_u64().or(body["block"].as_u64()),
         });
-        Some(seen)
-    };
-    let all = body["seals"].as_array().into_iter().flatten();
-    let auto = body["autoseals"].as_array().into_iter().flatten();
-    let auto = auto.chain([&body["autoseal"]]);
-    let seals = one(body).into_iter().chain(all.filter_map(one));
-    let seals: Vec<SealSeen> = seals.chain(auto.filter_map(one)).collect();
+        seals.push(seal);
+    }
     history.lock().seals.extend(seals);
+}
+
+fn parse_seal(seal: &Value, at_ms: u64, node: u64) -> Option<SealSeen> {
+    let has_token = seal["seal"].is_string();
+    Some(SealSeen {
+        at_ms,
+        node,
+        asset: seal["assetId"].as_str()?.to_owned(),
+        epoch: seal["epoch"].as_u64()?,
+        version: seal["version"].as_u64()?,
+        digest: seal["digest"].as_str()?.to_owned(),
+        token: if has_token { seal["block"].as_u64() } else { None },
+    })
 }
 
 /// Reports a malformed response, or one with a status that no node may return.
@@ -452,17 +494,19 @@ pub(crate) fn check_response(
     node: u64,
     answer: &Response,
 ) {
-    let allowed = match answer.status {
+    let error = &answer.body["error"];
+    let is_allowed = match answer.status {
         200 => true,
-        503 | 504 => !answer.body["error"]["code"].is_null(),
-        507 => answer.body["error"]["code"] == "low_resources" && may_lack_space(now_ms),
+        503 | 504 => !error["code"].is_null(),
+        507 => error["code"] == "low_resources" && may_lack_space(now_ms),
         // The request itself was malformed, so it tested nothing.
-        422 if answer.body["error"]["code"] == "unknown_parameter" => false,
-        400..500 => !answer.body["error"]["code"].is_null() && !answer.body["error"]["message"].is_null(),
+        422 if error["code"] == "unknown_parameter" => false,
+        400..500 => !error["code"].is_null() && !error["message"].is_null(),
         _ => false,
     };
+
     let report = |what: String| history.lock().oddities.push((now_ms, what));
-    if !allowed {
+    if !is_allowed {
         report(format!(
             "n{node} gave an invalid response to {action}: {} {}",
             answer.status, answer.body
@@ -484,9 +528,8 @@ pub(crate) fn record_attempt(
     asked_ms: u64,
     answer: &Result<Response, NoResponse>,
 ) {
-    timeline::note(EventKind::Attempt(attempt_of(
-        key, node, action, asked_ms, answer,
-    )));
+    let attempt = attempt_of(key, node, action, asked_ms, answer);
+    timeline::note(EventKind::Attempt(attempt));
 }
 
 /// Describes a finished request for the timeline.

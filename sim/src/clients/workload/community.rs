@@ -5,8 +5,12 @@ use ledger::model::roster::{RosterId, roster_id};
 use serde_json::{Value, json};
 
 use super::FIRST_EPOCH;
-use super::week::Week;
+use super::week::{STREET, Week};
 use crate::support::rng::{PerMillion, Rng};
+
+pub(super) const STREETS: [&str; 2] = ["east", "west"];
+/// The balancing groups, which are the possible upstreams of a meter.
+pub(super) const GROUPS: [&str; 3] = ["east", "west", "district"];
 
 /// The probes' seller and its buyers, each with the watt-hours that it draws in a turn.
 pub(super) const PROBED_METERS: [(&str, i64); 3] =
@@ -36,11 +40,9 @@ pub(super) struct Member {
 impl Community {
     /// The id of the roster that lists all meters.
     pub(super) fn roster(&self) -> RosterId {
-        let meters = self
-            .meters
-            .iter()
-            .filter_map(|meter| AssetId::try_from(meter.id.as_str()).ok());
-        roster_id(&meters.collect::<Vec<_>>())
+        let ids = self.meters.iter().map(|meter| meter.id.as_str());
+        let meters: Vec<AssetId> = ids.filter_map(|id| id.try_into().ok()).collect();
+        roster_id(&meters)
     }
 
     /// Draws two streets below one district, each with some producers and consumers who trade with each
@@ -54,47 +56,51 @@ impl Community {
             audited: Vec::new(),
             week: None,
         };
+
         // Real meter ids often share a long prefix that names the operator and area.
         let area = *rng.pick(&["", "DE0007-low-voltage-", "Süd + \"Nord\" 7/"]);
-        for street in ["east", "west"] {
-            community.upserts.push(json!({
-                "assetId": street, "type": "balance", "balancerule": {"from": "district", "to": "district"},
-            }));
-            for n in 0..rng.within(3..=5) {
-                let produces = n == 0 || rng.chance(PerMillion::percent(30));
-                let id = format!("{area}{street}-{}{n}", if produces { "pv" } else { "home" });
-                // If a rule names only one side, the other side defaults to the root.
-                let rule = match rng.below(4) {
-                    0 if produces => json!({"to": street}),
-                    0 => json!({"from": street}),
-                    _ => json!({"from": street, "to": street}),
-                };
-                community
-                    .upserts
-                    .push(json!({"assetId": id, "type": "meter", "balancerule": rule}));
-                community.meters.push(Member { id, produces });
-            }
+        for street in STREETS {
+            community.draw_street(rng, area, street);
         }
-        community
-            .assets
-            .extend(community.meters.iter().map(|meter| meter.id.clone()));
-        community
-            .assets
-            .extend(["east", "west", "district"].map(str::to_owned));
+        community.assets.extend(GROUPS.map(str::to_owned));
+
         for n in 0..rng.within(4..=8) {
             // Make the order of the ids differ from the order of creation.
             let contract = community.draw_contract(rng, (7 * n + 3) % 10);
             community.contracts.extend(contract);
         }
+
         if rng.chance(PerMillion::percent(50)) {
             community.audited.push(rng.pick(&community.meters).id.clone());
-            let groups = ["east", "west", "district"];
-            community.audited.extend(
-                rng.chance(PerMillion::percent(50))
-                    .then(|| (*rng.pick(&groups)).to_owned()),
-            );
+            if rng.chance(PerMillion::percent(50)) {
+                community.audited.push((*rng.pick(&GROUPS)).to_owned());
+            }
         }
         community
+    }
+
+    /// Adds a street and its meters, of which the first produces.
+    fn draw_street(&mut self, rng: &mut Rng, area: &str, street: &str) {
+        self.add_asset(street, "balance", upstream_rule("district"));
+        for n in 0..rng.within(3..=5) {
+            let produces = n == 0 || rng.chance(PerMillion::percent(30));
+            let id = format!("{area}{street}-{}{n}", if produces { "pv" } else { "home" });
+            // If a rule names only one side, the other side defaults to the root.
+            let rule = match rng.below(4) {
+                0 if produces => json!({"to": street}),
+                0 => json!({"from": street}),
+                _ => upstream_rule(street),
+            };
+
+            self.add_asset(&id, "meter", rule);
+            self.assets.push(id.clone());
+            self.meters.push(Member { id, produces });
+        }
+    }
+
+    fn add_asset(&mut self, id: &str, kind: &str, rule: Value) {
+        let upsert = json!({"assetId": id, "type": kind, "balancerule": rule});
+        self.upserts.push(upsert);
     }
 
     /// The community if probes are the only clients: their assets, and a meter without contracts for the
@@ -127,11 +133,21 @@ impl Community {
     /// Adds the assets and contracts of the community week.
     pub(super) fn add_week(&mut self) {
         let week = Week::bundled();
-        self.upserts.extend(week.upserts());
+        self.add_asset(STREET, "balance", upstream_rule("district"));
+        for meter in week.meter_ids() {
+            self.add_asset(meter, "meter", upstream_rule(STREET));
+        }
         self.contracts.extend(week.contracts());
         self.week = Some(week);
     }
 
+    /// Draws a contract with an id that is almost certainly new.
+    pub(super) fn draw_new_contract(&self, rng: &mut Rng) -> Option<Value> {
+        let n = 1_000 + rng.below(1_000_000);
+        self.draw_contract(rng, n)
+    }
+
+    /// Draws the contract `ppa-{n}`, unless both parties turn out to be the same meter.
     pub(super) fn draw_contract(&self, rng: &mut Rng, n: u64) -> Option<Value> {
         // Give one owner several contracts, so that they compete.
         let same_owner = rng.chance(PerMillion::percent(50));
@@ -144,6 +160,7 @@ impl Community {
         if owner.id == partner.id {
             return None;
         }
+
         let mut contract = json!({
             "contractId": format!("ppa-{n}"),
             "assetId": owner.id,
@@ -154,6 +171,7 @@ impl Community {
             "delivery": rng.pick(&["as_available", "matched", "firm"]),
             "price": price(rng),
         });
+
         match rng.below(8) {
             0 | 1 => contract["load_min"] = json!(rng.within(0..=200)),
             // All or nothing: the minimum equals the maximum.
@@ -171,6 +189,11 @@ impl Community {
         }
         Some(contract)
     }
+}
+
+/// The balancing rule of an asset that has one upstream for both directions.
+pub(super) fn upstream_rule(upstream: &str) -> Value {
+    json!({"from": upstream, "to": upstream})
 }
 
 /// Draws a price in millionths of the currency per kWh. Some prices are negative, and round ones produce

@@ -1,7 +1,7 @@
 //! The keys, addresses and epoch length of a seed's cluster, shared by nodes and clients.
 
 use ed25519_dalek::SigningKey;
-use ledger::{NodeId, PublicKey};
+use ledger::{Digest, NodeId, PublicKey};
 
 use crate::env::host::ip;
 pub(crate) use crate::env::network::PEER_PORT;
@@ -11,6 +11,8 @@ use crate::support::rng::Rng;
 pub(crate) const EPOCH_LENGTH_MS: u64 = 900_000;
 /// The length of an epoch in a jointly founded cluster, whose epochs follow the ledger's time.
 pub(crate) const PARTIES_EPOCH_LENGTH_MS: u64 = 2_000;
+/// An id that no simulated cluster has.
+pub(super) const OTHER_CLUSTER: Digest = Digest([0xee; 32]);
 
 /// A node's signing key after `renewed` key rotations.
 pub fn node_key(seed: u64, node: NodeId, renewed: u64) -> SigningKey {
@@ -28,9 +30,7 @@ pub fn peer(node: NodeId) -> String {
 /// Derives a key from the seed. `owner` and `id` are `node` and a node id, `gateway` and 0, or `admin` and 0
 /// to 2.
 pub fn key(seed: u64, owner: &str, id: u64) -> SigningKey {
-    let mut bytes = [0; 32];
-    Rng::fork(seed, &format!("key of {owner} {id}")).fill(&mut bytes);
-    SigningKey::from_bytes(&bytes)
+    SigningKey::from_bytes(&Rng::fork(seed, &format!("key of {owner} {id}")).bytes())
 }
 
 /// The public key of a signing key.

@@ -14,10 +14,11 @@ use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use ledger::base::canonical::Canonical as _;
+use ledger::crypto::jws::base64url;
 use ledger::model::roster::{Row, Rows};
-use ledger::{Epoch, RosterBatch};
+use ledger::{Envelope, Epoch, RosterBatch};
 use raft::Network;
-use serde_json::Value;
+use serde_json::{Value, json};
 use server::client::stream::StreamClient;
 use sha256::Sha256;
 
@@ -26,6 +27,9 @@ use crate::env::host::ip;
 
 /// The port nodes serve HTTP on.
 pub const API_PORT: u16 = 3000;
+
+/// The status as the node itself knows it, which needs no leader.
+pub(super) const LOCAL_STATUS: &str = "cluster.status?consistency=local";
 
 /// How many bytes of a response body are displayed.
 const DISPLAYED_BYTES: usize = 200;
@@ -45,6 +49,35 @@ pub struct Response {
     pub lacks: Option<&'static str>,
 }
 
+impl Response {
+    async fn read(response: hyper::Response<Incoming>) -> hyper::Result<Self> {
+        let status = response.status().as_u16();
+        let header = |name| response.headers().get(name)?.to_str().ok()?.parse::<u64>().ok();
+        let now = header("gridseal-now");
+        let lacks = if now.is_none() {
+            Some("the header gridseal-now")
+        } else if matches!(status, 429 | 503) && header("retry-after").is_none() {
+            Some("the header retry-after")
+        } else {
+            None
+        };
+
+        let bytes = response.into_body().collect().await?.to_bytes();
+        Ok(Response {
+            status,
+            body: serde_json::from_slice(&bytes).unwrap_or(Value::Null),
+            bytes,
+            now,
+            lacks,
+        })
+    }
+
+    /// The error code, which is empty if there is none.
+    pub(super) fn code(&self) -> &str {
+        self.body["error"]["code"].as_str().unwrap_or_default()
+    }
+}
+
 impl fmt::Display for Response {
     /// Shows the status, the start of the body, its length and a digest that identifies it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -62,16 +95,25 @@ impl fmt::Display for Response {
     }
 }
 
+/// The items of a list in a response. Anything else has none.
+pub(super) fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// The parameters of `envelope.submit`.
+pub(super) fn envelope_body(envelope: &Envelope) -> Value {
+    json!({"envelope": base64url(&envelope.to_bytes())})
+}
+
 /// Returns the refusal if the response guarantees that this attempt had no effect and never will.
 pub(super) fn rejection(answer: &Response) -> Option<Outcome> {
-    let code = answer.body["error"]["code"].as_str()?;
-    matches!(
-        (answer.status, code),
+    let is_rejected = matches!(
+        (answer.status, answer.code()),
         (429, "busy" | "archive_busy" | "rate_limited")
             | (503, "no_leader" | "stopping" | "member_version_unknown")
             | (409, "rules_too_old" | "rules_unknown_to")
-    )
-    .then(|| Outcome::Refused(answer.status, code.to_owned()))
+    );
+    is_rejected.then(|| Outcome::Refused(answer.status, answer.code().to_owned()))
 }
 
 /// Classifies a response as done, refused or unknown.
@@ -100,6 +142,12 @@ pub enum NoResponse {
     Deadline,
     /// The connection broke.
     Broken(String),
+}
+
+impl NoResponse {
+    pub(super) fn not_sent(why: impl fmt::Display) -> Self {
+        NoResponse::NotSent(why.to_string())
+    }
 }
 
 impl fmt::Display for NoResponse {
@@ -162,9 +210,9 @@ impl Http {
         action: &str,
         key: Option<&str>,
         body: &Value,
-        deadline: Duration,
+        timeout: Duration,
     ) -> Result<Response, NoResponse> {
-        self.call_until(node, action, key, body, deadline, std::future::pending())
+        self.call_until(node, action, key, body, timeout, std::future::pending())
             .await
     }
 
@@ -175,7 +223,7 @@ impl Http {
         action: &str,
         key: Option<&str>,
         body: &Value,
-        deadline: Duration,
+        timeout: Duration,
         give_up: impl Future<Output = NoResponse>,
     ) -> Result<Response, NoResponse> {
         let (kind, content) = encode(action, body);
@@ -188,6 +236,7 @@ impl Http {
         if let Some(token) = &self.token {
             request = request.header("authorization", format!("Bearer {token}"));
         }
+
         let line = if self.is_recorded {
             history_file::Request::begin(&self.client, node, action, key, body)
         } else {
@@ -195,27 +244,33 @@ impl Http {
         };
         let result = tokio::select! {
             biased;
-            result = self.send(node, request.body(Full::new(content)), deadline) => result,
+            result = self.send(node, request.body(Full::new(content)), timeout) => result,
             why = give_up => Err(why),
         };
+
         if let Some(line) = line {
             end_history_line(line, &result);
         }
         result
     }
 
+    /// Calls an action that has no parameters, such as `cluster.status`.
+    pub(super) async fn query(&mut self, node: u64, action: &str, timeout: Duration) -> Option<Response> {
+        self.call(node, action, None, &json!({}), timeout).await.ok()
+    }
+
     /// Whether a node reports ready on `/readyz`, as a load balancer would ask.
-    pub async fn is_ready(&mut self, node: u64, deadline: Duration) -> Result<bool, NoResponse> {
-        Ok(self.get(node, "/readyz", deadline).await?.status == 200)
+    pub async fn is_ready(&mut self, node: u64, timeout: Duration) -> Result<bool, NoResponse> {
+        Ok(self.get(node, "/readyz", timeout).await?.status == 200)
     }
 
     /// A node's metrics by name.
     pub async fn metrics(
         &mut self,
         node: u64,
-        deadline: Duration,
+        timeout: Duration,
     ) -> Result<BTreeMap<String, u64>, NoResponse> {
-        let answer = self.get(node, "/metrics", deadline).await?;
+        let answer = self.get(node, "/metrics", timeout).await?;
         let parse_metric = |line: &str| {
             let (name, value) = line.strip_prefix("gridseal_")?.split_once(' ')?;
             Some((name.to_owned(), value.parse().ok()?))
@@ -224,18 +279,19 @@ impl Http {
         Ok(text.lines().filter_map(parse_metric).collect())
     }
 
-    async fn get(&mut self, node: u64, path: &str, deadline: Duration) -> Result<Response, NoResponse> {
+    async fn get(&mut self, node: u64, path: &str, timeout: Duration) -> Result<Response, NoResponse> {
         let request = Request::get(path).header("host", "node");
-        self.send(node, request.body(Full::default()), deadline).await
+        self.send(node, request.body(Full::default()), timeout).await
     }
 
     async fn send(
         &mut self,
         node: u64,
         request: hyper::http::Result<Request<Full<Bytes>>>,
-        deadline: Duration,
+        timeout: Duration,
     ) -> Result<Response, NoResponse> {
-        let request = request.map_err(|e| NoResponse::NotSent(e.to_string()))?;
+        let request = request.map_err(NoResponse::not_sent)?;
+
         // Remove the connection from the map, so that it is never reused if this call is abandoned half-way.
         let open = self.open.remove(&node);
         let exchange = async {
@@ -246,44 +302,26 @@ impl Http {
             let broken = |e: hyper::Error| NoResponse::Broken(e.to_string());
             sender.ready().await.map_err(broken)?;
             let response = sender.send_request(request).await.map_err(broken)?;
-            let status = response.status();
-            let header = |name| response.headers().get(name)?.to_str().ok()?.parse().ok();
-            let now: Option<u64> = header("gridseal-now");
-            let retry_after: Option<u64> = header("retry-after");
-            let lacks = match status.as_u16() {
-                _ if now.is_none() => Some("the header gridseal-now"),
-                429 | 503 if retry_after.is_none() => Some("the header retry-after"),
-                _ => None,
-            };
-            let bytes = response.into_body().collect().await.map_err(broken)?.to_bytes();
-            Ok((sender, status, bytes, now, lacks))
+            let response = Response::read(response).await.map_err(broken)?;
+            Ok::<_, NoResponse>((sender, response))
         };
-        match tokio::time::timeout(deadline, exchange).await {
-            Err(_) => Err(NoResponse::Deadline),
-            Ok(Err(error)) => Err(error),
-            Ok(Ok((sender, status, bytes, now, lacks))) => {
-                self.open.insert(node, sender);
-                Ok(Response {
-                    status: StatusCode::as_u16(&status),
-                    body: serde_json::from_slice(&bytes).unwrap_or(Value::Null),
-                    bytes,
-                    now,
-                    lacks,
-                })
-            }
-        }
+        let result = tokio::time::timeout(timeout, exchange).await;
+        let (sender, response) = result.unwrap_or(Err(NoResponse::Deadline))?;
+
+        self.open.insert(node, sender);
+        Ok(response)
     }
 
     /// Opens a binary stream to a node.
     ///
     /// # Errors
     /// The stream could not be opened, which is always [`NoResponse::NotSent`].
-    pub async fn stream(&self, node: u64, deadline: Duration) -> Result<StreamClient, NoResponse> {
+    pub async fn stream(&self, node: u64, timeout: Duration) -> Result<StreamClient, NoResponse> {
         let addr = SocketAddr::new(ip(node), API_PORT).to_string();
         let opened = async { StreamClient::over(self.network.dial(&addr).await?, &addr).await };
-        let opened = tokio::time::timeout(deadline, opened).await;
-        let opened = opened.map_err(|_| NoResponse::NotSent("connection timed out".to_owned()))?;
-        opened.map_err(|error| NoResponse::NotSent(error.to_string()))
+        let opened = tokio::time::timeout(timeout, opened).await;
+        let opened = opened.map_err(|_| NoResponse::not_sent("connection timed out"))?;
+        opened.map_err(NoResponse::not_sent)
     }
 
     /// Opens the event stream of a node after the event `last_id`, optionally for one asset. Dropping the
@@ -293,24 +331,20 @@ impl Http {
         let request = Request::get(format!("/api/events{filter}"))
             .header("host", "node")
             .header("last-event-id", last_id);
+        let request = request.body(Full::default());
+
         let mut sender = self.connect(node).await.ok()?;
-        let response = sender
-            .send_request(request.body(Full::default()).ok()?)
-            .await
-            .ok()?;
+        let response = sender.send_request(request.ok()?).await.ok()?;
         (response.status() == StatusCode::OK).then(|| response.into_body())
     }
 
     async fn connect(&self, node: u64) -> Result<SendRequest<Full<Bytes>>, NoResponse> {
         let addr = SocketAddr::new(ip(node), API_PORT).to_string();
-        let stream = self
-            .network
-            .dial(&addr)
-            .await
-            .map_err(|e| NoResponse::NotSent(e.to_string()))?;
-        let (sender, connection) = handshake(TokioIo::new(stream))
-            .await
-            .map_err(|e| NoResponse::NotSent(e.to_string()))?;
+        let dialled = self.network.dial(&addr).await;
+        let stream = dialled.map_err(NoResponse::not_sent)?;
+        let greeted = handshake(TokioIo::new(stream)).await;
+        let (sender, connection) = greeted.map_err(NoResponse::not_sent)?;
+
         // The sender gets the same error and reports it.
         tokio::spawn(async move { drop(connection.await) });
         Ok(sender)
@@ -319,22 +353,23 @@ impl Http {
 
 /// Completes a request's line in the history file.
 pub(crate) fn end_history_line(line: history_file::Request, result: &Result<Response, NoResponse>) {
-    let outcome = match result
-        .as_ref()
-        .map(|response| rejection(response).unwrap_or_else(|| outcome_of(response)))
-    {
-        Ok(Outcome::Done) => "done",
-        Ok(Outcome::Refused(..)) => "refused",
-        Err(NoResponse::NotSent(_)) => "not sent",
-        Ok(Outcome::Unknown) | Err(_) => "unknown",
+    let response = match result {
+        Ok(response) => response,
+        Err(NoResponse::NotSent(_)) => return line.end("not sent", None),
+        Err(_) => return line.end("unknown", None),
     };
-    line.end(
-        outcome,
-        result
-            .as_ref()
-            .ok()
-            .map(|response| (response.status, &response.body)),
-    );
+
+    let outcome = rejection(response).unwrap_or_else(|| outcome_of(response));
+    line.end(outcome_name(&outcome), Some((response.status, &response.body)));
+}
+
+/// An outcome's name in the history file and among the counters.
+pub(super) fn outcome_name(outcome: &Outcome) -> &'static str {
+    match outcome {
+        Outcome::Done => "done",
+        Outcome::Refused(..) => "refused",
+        Outcome::Unknown => "unknown",
+    }
 }
 
 /// Returns the content type and the encoded body. About half of the lists are sent as NDJSON, and about half
@@ -344,21 +379,22 @@ fn encode(action: &str, body: &Value) -> (&'static str, Bytes) {
     if let Some(batch) = packed(body) {
         return ("application/vnd.gridseal.batch", Bytes::from(batch.to_bytes()));
     }
+
     let json = body.to_string();
     let use_alternative = json.bytes().fold(0, |parity, byte| parity ^ byte) % 2 == 1;
-    // An asset's extra fields are stored as they arrive, and a form would turn them all into strings.
-    let has_free_fields = matches!(action, "asset.upsert" | "envelope.submit");
-    let form = (use_alternative && !has_free_fields)
-        .then(|| form(body))
-        .flatten();
-    match (body, form) {
-        (Value::Array(items), _) if use_alternative => {
+    if use_alternative {
+        if let Value::Array(items) = body {
             let lines: Vec<String> = items.iter().map(Value::to_string).collect();
-            ("application/x-ndjson", lines.join("\n").into())
+            return ("application/x-ndjson", lines.join("\n").into());
         }
-        (_, Some(form)) => ("application/x-www-form-urlencoded", form.into()),
-        _ => ("application/json", json.into()),
+
+        // An asset's extra fields are stored as they arrive, and a form would turn them all into strings.
+        let has_free_fields = matches!(action, "asset.upsert" | "envelope.submit");
+        if !has_free_fields && let Some(form) = form(body) {
+            return ("application/x-www-form-urlencoded", form.into());
+        }
     }
+    ("application/json", json.into())
 }
 
 /// Encodes an object as a form. Returns `None` if a field is not a string, number or boolean.
@@ -403,8 +439,6 @@ fn packed(body: &Value) -> Option<RosterBatch> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -415,13 +449,15 @@ mod tests {
         );
         assert_eq!(form(&json!({"contractId": null})), None);
         assert_eq!(form(&json!({"mol": ["a"]})), None);
+
         let kinds = |action, body: fn(u64) -> Value| -> Vec<&str> {
             let mut kinds: Vec<&str> = (0..9).map(|n| encode(action, &body(n)).0).collect();
             kinds.sort_unstable();
             kinds.dedup();
             kinds
         };
-        let (json, lines) = ("application/json", "application/x-ndjson");
+        let json = "application/json";
+        let lines = "application/x-ndjson";
         let form = "application/x-www-form-urlencoded";
         assert_eq!(
             kinds("balancing.addSettlements", |n| json!([{"epoch": n}, {}])),

@@ -17,6 +17,7 @@ mod final_checks;
 mod full_disks;
 pub(crate) mod genesis;
 pub mod http;
+mod journal_read;
 mod operations;
 mod own_trade;
 pub mod parties;
@@ -26,6 +27,7 @@ mod repeatable;
 pub(crate) mod rest;
 pub mod roster;
 mod services;
+mod settlements;
 mod stand_in;
 mod stream;
 mod test_writes;
@@ -47,12 +49,12 @@ use self::adversary::Adversary;
 use self::client::Client;
 pub(crate) use self::client::{attempt_of, check_response, lacks_leader, record_attempt, record_seals};
 use self::community::Community;
+use self::http::Http;
 pub(crate) use self::own_trade::OwnTrade;
 use self::rest::{Goal, Rest};
 pub(crate) use self::services::Trader;
 use self::stand_in::Activity;
 use self::test_writes::TestWrites;
-use crate::clients::workload::http::Http;
 use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
 use crate::faults::{Fault, timeline};
@@ -82,6 +84,9 @@ pub(crate) const DONE: &str = "done";
 
 /// The maximum length of the idle period, in runs that have one.
 pub const IDLE: Duration = Duration::from_secs(45);
+
+/// The lifetime of envelopes and reader tokens, in milliseconds, unless a client tests their expiry.
+const LIFETIME_MS: u64 = 600_000;
 
 /// The maximum number of concurrent requests of one client.
 const POOL_SIZE: usize = 8;
@@ -140,7 +145,24 @@ impl Options {
 
     /// The nodes that are exempt from the final checks by now. It locks the roster.
     fn excused_now(&self) -> BTreeSet<u64> {
-        &(&self.excused | &self.roster.lock().halted) | &timeline::wrong_nodes()
+        let mut excused = &self.excused | &self.roster.lock().halted;
+        excused.extend(timeline::wrong_nodes());
+        excused
+    }
+
+    /// The voters and learners. It locks the roster.
+    fn members(&self) -> BTreeSet<u64> {
+        self.roster.lock().members.clone()
+    }
+
+    /// The members whose ledgers are not corrupt. It locks the roster.
+    fn trusted_members(&self) -> BTreeSet<u64> {
+        &self.roster.lock().members - &self.distrusted_now()
+    }
+
+    /// Whether a node may never restart. It locks the roster.
+    fn has_halted(&self, node: u64) -> bool {
+        self.roster.lock().halted.contains(&node)
     }
 
     /// The members that are not exempt. It locks the roster.
@@ -193,16 +215,13 @@ pub(crate) fn program_with(
 ) -> Program {
     let load = Arc::new(options);
     Rc::new(move |machine: Machine| {
-        let gateway = crate::clients::workload::genesis::key(load.seed, "gateway", 0);
-        let load = Arc::clone(&load);
-        let history = Arc::clone(&history);
         let mut workload = Workload::new(
-            load,
+            Arc::clone(&load),
             settings.clone(),
-            gateway,
+            genesis::key(load.seed, "gateway", 0),
             Arc::new(machine.network),
             machine.time,
-            history,
+            Arc::clone(&history),
         );
         workload.services = Arc::clone(&services);
         workload.rest = rest.clone();
@@ -245,12 +264,14 @@ async fn run_phases(workload: Workload) -> Result<(), String> {
     // The founder lives until the end, because dropping it would close its connections.
     let _founder = workload.create_community().await;
     let mut verifier = workload.client("judge");
+
     let work_and_recovery = Box::pin(async {
         let (admin, services) = futures::join!(workload.work(), workload.use_services());
         let admin = admin?;
         if verifier.healthy_nodes().is_empty() {
             return Err("no node is sound".to_owned());
         }
+
         workload.check_membership_and_certificates(&mut verifier).await?;
         if let Some(trade) = &workload.settings.trade {
             workload.begin_phase("the trade's epochs are sealed again");
@@ -264,13 +285,17 @@ async fn run_phases(workload: Workload) -> Result<(), String> {
         done = work_and_recovery => done?,
         never = workload.endorse_changed_voters() => match never {},
     };
+
     if verifier.lacks_certificates {
         // Bills and snapshots need certificates, but the nodes' state can still be compared.
         workload.record_final_state(&mut verifier).await?;
         workload.begin_phase(DONE);
         return Ok(());
     }
-    if let (Some(admin), Some(node)) = (&mut admin, verifier.healthy_nodes().first().copied()) {
+
+    if let Some(admin) = &mut admin
+        && let Some(node) = verifier.healthy_nodes().first().copied()
+    {
         workload.begin_phase("the admin endorses the voters");
         admin.endorse(node).await;
     }
@@ -280,6 +305,7 @@ async fn run_phases(workload: Workload) -> Result<(), String> {
         trade.read_bills(&mut verifier).await?;
     }
     workload.check_services(&mut verifier, services).await?;
+
     workload.record_final_state(&mut verifier).await?;
     workload.check_idle_cluster(&mut verifier, admin.as_mut()).await?;
     workload.begin_phase(DONE);
@@ -320,6 +346,7 @@ impl Workload {
         if load.mix.has(Operation::Week) {
             community.add_week();
         }
+
         Workload {
             community: Arc::new(community),
             auditor: hex::encode(gateway.verifying_key().to_bytes()),
@@ -400,6 +427,7 @@ impl Workload {
         if self.settings.trade.is_some() {
             return founder;
         }
+
         if self.load.mix.adopts_first(self.settings.rules) {
             founder.start_with_rules_v2().await;
         }
@@ -423,6 +451,7 @@ impl Workload {
         let activity = Activity::new(load.clients, self.time.clone());
         let clients = (1..).zip(activity.clients());
         let clients = clients.map(|(n, began_ms)| self.client(&format!("c{n}")).work(began_ms));
+
         let meter = self.community.meters[0].id.as_str();
         let adversary = Adversary {
             rng: Rng::fork(load.seed, "rogue"),
@@ -433,6 +462,7 @@ impl Workload {
             load: Arc::clone(load),
             history: Arc::clone(&self.history),
         };
+
         let (.., admin) = futures::join!(
             futures::future::join_all(clients),
             self.run_stand_ins(&activity),
@@ -441,12 +471,10 @@ impl Workload {
             self.client("balancer").probe_readiness(load.busy_until_ms()),
             self.run_admin()
         );
+
         // The probes' last turns come before the faults end.
         if load.mix.probes_from_ms.is_some() {
-            tokio::time::sleep(Duration::from_millis(
-                load.until_ms.saturating_sub(self.time.now_ms()),
-            ))
-            .await;
+            tokio::time::sleep(self.time.until(load.until_ms)).await;
         }
         Ok(admin)
     }
@@ -478,6 +506,7 @@ impl Workload {
         let Some(from_ms) = self.load.mix.probes_from_ms else {
             return;
         };
+
         let probes = self.all_nodes().into_iter().map(|node| {
             let client = self.client(&format!("c{}", probes::FIRST_NUMBER + node));
             client.probe(node, from_ms)
@@ -504,12 +533,14 @@ impl Workload {
     async fn check_membership_and_certificates(&self, verifier: &mut Client) -> Result<(), String> {
         self.begin_phase("the membership matches the admin's orders");
         verifier.await_members().await?;
+
         // A later block would certify the earlier ones too, so a lost signature is visible only before the
         // next block.
         if self.load.unmoved {
             self.begin_phase("every earlier block is certified on every node");
             verifier.await_certificates().await;
         }
+
         if self.load.whole {
             self.begin_phase("the last block is certified after its leader, or every node, lost power");
             // Try several times, because what is lost depends on exact timing.
@@ -525,15 +556,19 @@ impl Workload {
     async fn check_writes_and_seals(&self, verifier: &mut Client) -> Result<(), String> {
         self.begin_phase("every node accepts a write");
         verifier.write_on_every_node().await?;
+
         if let Some(grace_epochs) = self.load.seals_after {
             self.begin_phase("the leader seals automatically");
             verifier.check_auto_seals(grace_epochs).await?;
         }
+
         self.begin_phase("a node with an alarm serves no seals");
         verifier.check_alarmed_nodes().await?;
+
         self.begin_phase("everything can be sealed");
         verifier.seal_everything().await?;
         verifier.try_to_reactivate_cancelled().await?;
+
         self.begin_phase("every block is certified on every node");
         verifier.await_certificates().await;
         Ok(())
@@ -542,28 +577,29 @@ impl Workload {
     /// If one node was kept down, changes the membership without it, then lets it restart and checks that it
     /// catches up.
     async fn check_catch_up(&self, verifier: &mut Client, admin: Option<&mut Admin>) -> Result<(), String> {
-        let away = self.load.roster.lock().away;
-        if let Some(node) = away {
-            self.history
-                .lock()
-                .count("all sealed and certified without one node");
-            if let Some(admin) = admin {
-                // The node that is down will learn of these changes only from a snapshot, and takes a
-                // snapshot of its own at the end.
-                self.begin_phase("the membership changes while one node is down");
-                admin.remove_the_wrong_node().await;
-                admin.expect_guest().await;
-                verifier.await_members().await?;
-                admin.forget_guest().await;
-                verifier.await_members().await?;
-                self.begin_phase("the running nodes take snapshots and purge their logs");
-                admin.compact(verifier.healthy_nodes(), &self.rest).await?;
-            }
-            self.load.roster.lock().away = None;
-            self.begin_phase("the node that was down catches up");
-            verifier.await_catch_up(node).await?;
-            verifier.await_certificates().await;
+        let Some(node) = self.load.roster.lock().away else {
+            return Ok(());
+        };
+        verifier.count("all sealed and certified without one node");
+
+        if let Some(admin) = admin {
+            // The node that is down will learn of these changes only from a snapshot, and takes a snapshot of
+            // its own at the end.
+            self.begin_phase("the membership changes while one node is down");
+            admin.remove_the_wrong_node().await;
+            admin.expect_guest().await;
+            verifier.await_members().await?;
+            admin.forget_guest().await;
+            verifier.await_members().await?;
+
+            self.begin_phase("the running nodes take snapshots and purge their logs");
+            admin.compact(verifier.healthy_nodes(), &self.rest).await?;
         }
+
+        self.load.roster.lock().away = None;
+        self.begin_phase("the node that was down catches up");
+        verifier.await_catch_up(node).await?;
+        verifier.await_certificates().await;
         Ok(())
     }
 
@@ -574,6 +610,7 @@ impl Workload {
             self.begin_phase("late values are accepted");
             verifier.leave_values_unsealed().await?;
         }
+
         // A node keeps proposing a request until its own timeout, even if the client has given up. Only after
         // that is the state stable enough to compare nodes that are read one after the other.
         let own_time = Duration::from_millis(self.load.request_ms + IN_FLIGHT_MS);
@@ -581,9 +618,9 @@ impl Workload {
         if !(self.settings.is_real && self.settings.trade.is_some()) {
             self.rest.wait(Goal::Drained, DRAIN_TIME.max(own_time)).await;
         }
+
         self.begin_phase(AT_REST);
-        verifier.collect_state().await?;
-        Ok(())
+        verifier.collect_state().await
     }
 
     /// Checks that ledger time advances without requests, and has every node take a snapshot and purge its
@@ -597,9 +634,11 @@ impl Workload {
             self.begin_phase("ledger time advances while the cluster is idle");
             verifier.check_time_advances().await?;
         }
+
         if let Some(admin) = admin {
             self.begin_phase("every node takes a snapshot and purges its log");
-            if !admin.compact(verifier.healthy_nodes(), &self.rest).await? {
+            let is_compacted = admin.compact(verifier.healthy_nodes(), &self.rest).await?;
+            if !is_compacted {
                 // A transfer may still hold files. The first snapshot after its end deletes them, and a
                 // snapshot needs a new entry.
                 tokio::time::sleep(TRANSFER_TIMEOUT).await;

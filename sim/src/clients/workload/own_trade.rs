@@ -16,9 +16,9 @@ use futures::future::try_join_all;
 use parking_lot::Mutex;
 use serde_json::json;
 
-use super::client::{Client, outcome_of, record_attempt};
+use super::client::{Client, record_attempt};
 use super::final_checks::restart_of;
-use super::http::{NoResponse, Response};
+use super::http::{NoResponse, Response, outcome_of};
 use super::test_writes::TestWrites;
 use crate::faults::timeline::{self, EventKind};
 use crate::outcome::trade::bills::{Bill, Bills};
@@ -112,7 +112,7 @@ impl OwnTrade {
 
 impl Client {
     async fn sleep_until(&self, at_ms: u64) {
-        tokio::time::sleep(Duration::from_millis(at_ms.saturating_sub(self.time.now_ms()))).await;
+        tokio::time::sleep(self.time.until(at_ms)).await;
     }
 
     /// Gives new nodes a moment to elect a leader, so that their start doesn't appear as a failed write.
@@ -157,8 +157,7 @@ impl Client {
 
     /// Sends a request until it has a definite response, and fails if that is a refusal.
     async fn confirm(&mut self, request: Request) -> Result<(), String> {
-        self.operation_count += 1;
-        let key = format!("{}-{}", self.name, self.operation_count);
+        let key = self.next_key();
         let asked = self.moment();
         let (node, response) = self.repeat_until_answered(&key, &request).await;
         self.record_seals(node, &response.body);
@@ -210,13 +209,13 @@ impl Client {
                     self.check_response(action, node, &response);
                     if is_definite(&response) {
                         if attempts > 0 {
-                            self.history.lock().count("answered by a retry");
+                            self.count("answered by a retry");
                         }
                         return (node, response);
                     }
                 }
                 Err(NoResponse::Deadline) => {
-                    self.history.lock().count("requests without an answer");
+                    self.count("requests without an answer");
                     // Over slow disks or lines, every attempt may need longer than the first timeout.
                     timeout_ms = (2 * timeout_ms).min(self.load.request_ms + FIRST_TIMEOUT_MS);
                 }
@@ -246,7 +245,7 @@ impl Client {
 
     async fn final_bill(&mut self, node: u64, meter: &str, epochs: u64) -> Result<Bill, String> {
         let body = json!({"assetId": meter, "from": 1, "to": epochs});
-        let response = self.call_with_retry(node, "balancing.bill", &body, None).await?;
+        let response = self.query(node, "balancing.bill", &body).await?;
 
         let bill = &response.body["bill"];
         match Bill::read(bill) {
@@ -262,6 +261,6 @@ impl Client {
 
 fn is_definite(response: &Response) -> bool {
     // A node that has just joined or lost its disk knows no cluster, but another node does.
-    let is_transient = response.status == 408 || response.body["error"]["code"] == "no_genesis";
+    let is_transient = response.status == 408 || response.code() == "no_genesis";
     !is_transient && outcome_of(response) != Outcome::Unknown
 }

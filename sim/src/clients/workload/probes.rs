@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use super::FIRST_EPOCH;
 use super::client::Client;
 use super::community::PROBED_METERS;
+use super::settlements::settlement_without_co2;
 
 /// The interval at which a probe reports and seals an epoch. The probes take turns within it.
 const INTERVAL_MS: u64 = 3_000;
@@ -39,34 +40,38 @@ impl Client {
     pub(super) async fn probe(mut self, node: u64, from_ms: u64) {
         self.home = Some(node);
         let nodes = self.load.nodes;
-        let place = node % self.load.nodes;
-        let turns = (from_ms + place * INTERVAL_MS / nodes..self.load.until_ms).step_by(INTERVAL_MS as usize);
+        let place = node % nodes;
+        let first_ms = from_ms + place * INTERVAL_MS / nodes;
+        let turns = (first_ms..self.load.until_ms).step_by(INTERVAL_MS as usize);
+
         for (round, turn_ms) in (0..).zip(turns) {
             // Skip the turns that have passed while a request was waiting.
             let Some(wait_ms) = turn_ms.checked_sub(self.time.now_ms()) else {
                 continue;
             };
             tokio::time::sleep(Duration::from_millis(wait_ms)).await;
-            if !self.load.sound_members().contains(&node) {
-                continue;
+
+            if self.load.sound_members().contains(&node) {
+                let epoch = FIRST_EPOCH + (round * nodes + place) % EPOCHS;
+                self.take_turn(epoch, turn_ms).await;
             }
-            let epoch = FIRST_EPOCH + (round * nodes + place) % EPOCHS;
-            let values = PROBED_METERS.map(|(meter, consumption)| Reported {
-                meter: meter.to_owned(),
-                epoch,
-                consumption,
-                label: format!("{}-{turn_ms}-{meter}", self.name),
-            });
-            let item = |value: &Reported| json!({"meterId": value.meter, "epoch": epoch, "consumption": value.consumption, "label": value.label});
-            let body = values.iter().map(item).collect();
-            if self
-                .operate("balancing.addSettlements", body, values.into())
-                .await
-                == Outcome::Done
-            {
-                self.operate("balancing.sealEpoch", json!({"epoch": epoch}), Vec::new())
-                    .await;
-            }
+        }
+    }
+
+    async fn take_turn(&mut self, epoch: u64, turn_ms: u64) {
+        let values = PROBED_METERS.map(|(meter, consumption)| Reported {
+            meter: meter.to_owned(),
+            epoch,
+            consumption,
+            label: format!("{}-{turn_ms}-{meter}", self.name),
+        });
+        let body = values.iter().map(settlement_without_co2).collect();
+
+        let outcome = self
+            .operate("balancing.addSettlements", body, values.into())
+            .await;
+        if outcome == Outcome::Done {
+            self.write("balancing.sealEpoch", json!({"epoch": epoch})).await;
         }
     }
 }

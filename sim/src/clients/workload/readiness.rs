@@ -8,10 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::json;
-
 use super::client::Client;
-use super::operations::journal;
+use super::http::LOCAL_STATUS;
 use crate::faults::timeline;
 use checkers::history::Moment;
 
@@ -25,34 +23,39 @@ const CALM_AFTER_MS: u64 = 5_000;
 impl Client {
     /// Polls newly started nodes until `until_ms`.
     pub(super) async fn probe_readiness(mut self, until_ms: u64) {
-        let mut cursor = 0;
-        let mut restarted = BTreeMap::new();
+        let mut start_cursor = 0;
         let mut event_cursor = 0;
+        let mut restarted = BTreeMap::new();
         let mut troubled_ms = 0;
         while self.time.now_ms() < until_ms {
             let is_calm = self.time.now_ms() > troubled_ms + CALM_AFTER_MS && restarted.is_empty();
+            self.pause(if is_calm { 20..=20 } else { 2..=20 }).await;
+
             // Probe only occasionally: an election lasts several iterations, and every request takes time.
-            let (pause_ms, iterations_per_probe) = if is_calm { (20..=20, 50) } else { (2..=20, 5) };
-            self.pause(pause_ms).await;
-            let is_leaderless =
-                self.rng.below(iterations_per_probe) == 0 && self.probe_leaderless_node().await;
+            let iterations_per_probe = if is_calm { 50 } else { 5 };
+            let should_probe = self.rng.below(iterations_per_probe) == 0;
+            let is_leaderless = should_probe && self.probe_leaderless_node().await;
             if !timeline::is_undisturbed(&mut event_cursor) || is_leaderless {
                 troubled_ms = self.time.now_ms();
             }
-            restarted.extend(timeline::started(&mut cursor));
-            if restarted.is_empty() {
-                continue;
+
+            restarted.extend(timeline::started(&mut start_cursor));
+            if !restarted.is_empty() {
+                self.poll_restarted(&mut restarted).await;
             }
-            let members = self.load.roster.lock().members.clone();
-            // A node that starts with the cluster has nothing to catch up on.
-            restarted.retain(|node, started_at| {
-                *started_at > 0 && members.contains(node) && !self.avoided().contains(node)
-            });
-            for (node, started_at) in restarted.clone() {
-                if self.http.is_ready(node, TIMEOUT).await == Ok(true) {
-                    restarted.remove(&node);
-                    self.read_from_restarted(node, Moment::at(started_at)).await;
-                }
+        }
+    }
+
+    /// Reads from the nodes that are ready, and removes them. `restarted` has the time of each start.
+    async fn poll_restarted(&mut self, restarted: &mut BTreeMap<u64, u64>) {
+        // A node that starts with the cluster has nothing to catch up on.
+        let watched = &self.load.members() - &self.avoided();
+        restarted.retain(|node, started_ms| *started_ms > 0 && watched.contains(node));
+
+        for (node, started_ms) in restarted.clone() {
+            if self.http.is_ready(node, TIMEOUT).await == Ok(true) {
+                restarted.remove(&node);
+                self.read_from_restarted(node, Moment::at(started_ms)).await;
             }
         }
     }
@@ -65,11 +68,13 @@ impl Client {
         let Some(term) = self.leaderless_term(node).await else {
             return false;
         };
+
         let ready = self.http.is_ready(node, TIMEOUT).await;
         // If the node had found and lost a leader in between, its term would have changed.
         if self.leaderless_term(node).await != Some(term) || timeline::starts(node) != starts {
             return true;
         }
+
         let mut history = self.history.lock();
         history.count("a node without a leader asked whether it is ready");
         if ready == Ok(true) {
@@ -81,29 +86,32 @@ impl Client {
 
     /// A node's term, if it knows no leader in that term.
     async fn leaderless_term(&mut self, node: u64) -> Option<u64> {
-        let status = "cluster.status?consistency=local";
-        let answer = self.http.call(node, status, None, &json!({}), TIMEOUT).await;
-        let status = answer.ok()?.body;
-        status["term"].as_u64().filter(|_| status["leader"].is_null())
+        let status = self.http.query(node, LOCAL_STATUS, TIMEOUT).await?.body;
+        if !status["leader"].is_null() {
+            return None;
+        }
+        status["term"].as_u64()
     }
 
     /// Reads the latest settlements from a node that started at `started_at` and reports ready.
     async fn read_from_restarted(&mut self, node: u64, started_at: Moment) {
         let community = Arc::clone(&self.community);
-        let history = Arc::clone(&self.history);
         let starts = timeline::starts(node);
         for _ in 0..METERS {
             let meter = &self.rng.pick(&community.meters).id;
             for epoch in [self.epoch() - 1, self.epoch()] {
-                let now = || self.time.now_ms();
-                let read = journal(&history, now, &mut self.http, node, (meter, epoch), true).await;
-                let Some(mut read) = read else { return };
+                let mut request = self.journal_read(node, meter, epoch);
+                request.local = true;
+                let Some(mut read) = request.send(&mut self.http).await else {
+                    return;
+                };
+
                 // After another restart, the earlier readiness response no longer applies.
                 if timeline::starts(node) == starts {
                     read.ready_since = Some(started_at);
-                    history.lock().count("a node looked at as soon as it was ready");
+                    self.count("a node looked at as soon as it was ready");
                 }
-                history.lock().reads.push(read);
+                self.history.lock().reads.push(read);
             }
         }
     }

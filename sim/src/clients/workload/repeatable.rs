@@ -4,14 +4,15 @@ use serde_json::Value;
 
 /// What the outcome of a request determines of its response.
 pub(super) fn repeatable_part(action: &str, request: &Value, response: &Value) -> Value {
-    match (action, request["mol"].as_array(), response.as_array()) {
-        ("meritorder.set", Some(listed), Some(order)) => order
-            .iter()
-            .filter(|item| listed.contains(&item["contractId"]))
-            .map(without_version)
-            .collect(),
-        _ => without_volatile_fields(response),
+    if action == "meritorder.set"
+        && let Some(listed) = request["mol"].as_array()
+        && let Some(order) = response.as_array()
+    {
+        // The response has all of the owner's contracts, and other clients add some.
+        let own = order.iter().filter(|item| listed.contains(&item["contractId"]));
+        return own.map(without_version).collect();
     }
+    without_volatile_fields(response)
 }
 
 /// A merit order shows the figures of each PPA's present version, which a replacement may change between two

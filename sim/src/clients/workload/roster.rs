@@ -4,6 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use serde_json::Value;
+
+use super::http::items;
 
 /// Shared by the clients, the admin and the harness.
 pub type Shared = Arc<Mutex<Roster>>;
@@ -38,4 +41,10 @@ impl Roster {
             halted: BTreeSet::new(),
         }))
     }
+}
+
+/// The voters and learners in a response to `cluster.status`.
+pub(super) fn listed_members(status: &Value) -> BTreeSet<u64> {
+    let listed = items(&status["voters"]).iter().chain(items(&status["learners"]));
+    listed.filter_map(Value::as_u64).collect()
 }

@@ -39,9 +39,8 @@ impl Activity {
 
     fn stalled(&self) -> u64 {
         let now_ms = self.time.now_ms();
-        self.clients()
-            .filter(|began| began.get() + STALLED_MS < now_ms)
-            .count() as u64
+        let stalled = self.clients().filter(|began| began.get() + STALLED_MS < now_ms);
+        stalled.count() as u64
     }
 }
 

@@ -1,6 +1,7 @@
 //! Settlements over the binary stream, and resends of HTTP requests on it: an idempotency key applies to
 //! both.
 
+use std::error::Error;
 use std::time::Duration;
 
 use checkers::history::{Repeat, Reported};
@@ -23,21 +24,24 @@ impl Client {
     pub(super) async fn repeat_on_stream(
         &mut self,
         key: &str,
-        settled: (&Reported, &Value),
+        settled: &Reported,
+        body: &Value,
         first: &Response,
     ) {
         let node = self.any_node();
         let Ok(stream) = self.http.stream(node, TIMEOUT).await else {
             return;
         };
-        let reply = settle(&self.name, (&stream, node), settled, Some(key), TIMEOUT).await;
+        let reply = settle(&self.name, &stream, node, settled, body, Some(key), TIMEOUT).await;
         trace::record(format_args!("{key}, resent on a stream, receives {reply:?}"));
+
         let again = match reply {
             Ok(StreamResponse::Done { index, first, .. }) => (200, json!(format!("{index}.{first}"))),
             // Overload or a missing leader says nothing about the first request.
             Err(_) | Ok(StreamResponse::Failed { status: 429.., .. }) => return,
             Ok(StreamResponse::Failed { status, code, .. }) => (status, json!(code)),
         };
+
         let repeat = Repeat {
             key: key.to_owned(),
             at_ms: self.time.now_ms(),
@@ -61,36 +65,35 @@ fn nonce(key: &str) -> Nonce {
 /// Sends the settlement that these `balancing.addSettlement` parameters describe on a stream.
 async fn settle(
     client: &str,
-    (stream, node): (&StreamClient, u64),
-    (settled, body): (&Reported, &Value),
+    stream: &StreamClient,
+    node: u64,
+    settled: &Reported,
+    body: &Value,
     key: Option<&str>,
     timeout: Duration,
 ) -> Result<StreamResponse, NoResponse> {
-    let not_sent = |error: &dyn std::fmt::Display| NoResponse::NotSent(error.to_string());
-    let settlement = Settlement {
-        meter: settled
-            .meter
-            .as_str()
-            .try_into()
-            .map_err(|error| not_sent(&error))?,
-        epoch: Epoch::new(settled.epoch).map_err(|error| not_sent(&error))?,
-        consumption: Wh::new(settled.consumption).map_err(|error| not_sent(&error))?,
-        label: settled
-            .label
-            .as_str()
-            .try_into()
-            .map_err(|error| not_sent(&error))?,
-        co2eq: GramsCo2::new(body["co2eq"].as_i64().unwrap_or(0)).map_err(|error| not_sent(&error))?,
-        autoseal: body["autoseal"].as_u64(),
-    };
+    let settlement = to_settlement(settled, body).map_err(NoResponse::not_sent)?;
+
     let line = history_file::Request::begin(client, node, "stream", key, body);
     let reply = tokio::time::timeout(timeout, stream.settle(vec![settlement], key.map(nonce))).await;
     let reply = reply.map_err(|_| NoResponse::Deadline)?;
     let reply = reply.map_err(|error| NoResponse::Broken(error.to_string()))?;
+
     if let Some(line) = line {
         end_history_line(line, &Ok(to_http(&reply)));
     }
     Ok(reply)
+}
+
+fn to_settlement(settled: &Reported, body: &Value) -> Result<Settlement, Box<dyn Error>> {
+    Ok(Settlement {
+        meter: settled.meter.as_str().try_into()?,
+        epoch: Epoch::new(settled.epoch)?,
+        consumption: Wh::new(settled.consumption)?,
+        label: settled.label.as_str().try_into()?,
+        co2eq: GramsCo2::new(body["co2eq"].as_i64().unwrap_or(0))?,
+        autoseal: body["autoseal"].as_u64(),
+    })
 }
 
 fn answer(status: u16, body: Value, now: Timestamp) -> Response {
@@ -111,11 +114,10 @@ fn to_http(reply: &StreamResponse) -> Response {
             now,
             code,
             message,
-        } => answer(
-            *status,
-            json!({"error": {"code": code, "message": message}}),
-            *now,
-        ),
+        } => {
+            let body = json!({"error": {"code": code, "message": message}});
+            answer(*status, body, *now)
+        }
         StreamResponse::Done { index, now, .. } => answer(200, json!({"index": index}), *now),
     }
 }
@@ -124,38 +126,33 @@ fn to_http(reply: &StreamResponse) -> Response {
 /// so the statement is looked up in the meter's journal.
 pub(super) async fn settle_on(
     stream: &StreamClient,
-    settled: (&Reported, &Value),
+    settled: &Reported,
+    body: &Value,
     http: &mut Http,
     node: u64,
     timeout: Duration,
 ) -> Result<Response, NoResponse> {
-    let reply = settle(&http.client, (stream, node), settled, None, timeout).await?;
-    match reply {
-        failed @ StreamResponse::Failed { .. } => Ok(to_http(&failed)),
-        StreamResponse::Done {
-            index, first, now, ..
-        } => {
-            let params = json!({"assetId": settled.0.meter, "epoch": settled.0.epoch});
-            let journal = http
-                .call(
-                    node,
-                    "balancing.journal?consistency=local",
-                    None,
-                    &params,
-                    timeout,
-                )
-                .await;
-            let statements = journal
-                .ok()
-                .and_then(|journal| journal.body["statements"].as_array().cloned());
-            let id = format!("{index}.{first}");
-            let booked = statements.map(|all| {
-                let mut matching = all.into_iter().filter(|statement| statement["id"] == *id);
-                matching
-                    .next()
-                    .unwrap_or_else(|| json!({"id": id, "label": null}))
-            });
-            Ok(answer(200, json!({"index": index, "statement": booked}), now))
-        }
+    let reply = settle(&http.client, stream, node, settled, body, None, timeout).await?;
+    let StreamResponse::Done {
+        index, first, now, ..
+    } = reply
+    else {
+        return Ok(to_http(&reply));
+    };
+
+    let action = "balancing.journal?consistency=local";
+    let params = json!({"assetId": settled.meter, "epoch": settled.epoch});
+    let mut statement = Value::Null;
+    if let Ok(journal) = http.call(node, action, None, &params, timeout).await
+        && let Some(statements) = journal.body["statements"].as_array()
+    {
+        // A missing statement gets a label that is nobody's, so that the caller reports it.
+        let id = format!("{index}.{first}");
+        let booked = statements
+            .iter()
+            .find(|statement| statement["id"] == *id)
+            .cloned();
+        statement = booked.unwrap_or_else(|| json!({"id": id, "label": null}));
     }
+    Ok(answer(200, json!({"index": index, "statement": statement}), now))
 }

@@ -68,9 +68,8 @@ impl<'a> TestWrites<'a> {
         let mut last_tick_ms = 0;
         let mut sent_ms = 0;
         loop {
-            let mut tick = std::pin::pin!(sleep(Duration::from_millis(
-                TICK_MS - self.time.now_ms() % TICK_MS
-            )));
+            let until_tick = Duration::from_millis(TICK_MS - self.time.now_ms() % TICK_MS);
+            let mut tick = std::pin::pin!(sleep(until_tick));
             loop {
                 tokio::select! {
                     biased;
@@ -101,8 +100,7 @@ impl<'a> TestWrites<'a> {
                 last_tick_ms = now_ms;
                 timeline::note(EventKind::TickSent(now_ms));
             }
-            let nodes = &self.load.roster.lock().members - &self.load.distrusted_now();
-            for node in nodes {
+            for node in self.load.trusted_members() {
                 writes.push(self.write(node, now_ms));
             }
         }

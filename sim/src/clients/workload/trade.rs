@@ -8,51 +8,54 @@ use serde_json::{Value, json};
 
 use super::LATE_EPOCHS;
 use super::client::Client;
-use super::operations::{amount, settlement};
+use super::community::GROUPS;
+use super::settlements::{amount, settlement};
 use crate::support::rng::PerMillion;
 use checkers::history::{Outcome, Reported};
 
-/// The possible upstreams of a meter.
-const GROUPS: [&str; 3] = ["east", "west", "district"];
 /// The key of an auditor who never approves anything.
 pub(super) const IDLE_AUDITOR: &str = "d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a";
 
 impl Client {
     pub(super) async fn trade(&mut self) {
-        let change = match self.rng.below(13) {
-            0 => {
-                let n = 1_000 + self.rng.below(1_000_000);
-                let community = Arc::clone(&self.community);
-                if let Some(mut body) = community.draw_contract(&mut self.rng, n) {
-                    if self.rng.below(4) == 0 {
-                        // The gateway generates an id, which is the same for every attempt.
-                        body["contractId"] = Value::Null;
-                    }
-                    self.operate("contract.add", body, Vec::new()).await;
-                }
-                return;
-            }
-            1 => return self.set_merit_order().await,
-            2 => "contract.suspend",
-            3..6 => "contract.activate",
-            6 => "contract.confirm",
+        match self.rng.below(13) {
+            0 => self.add_contract().await,
+            1 => self.set_merit_order().await,
+            2 => self.change_status("contract.suspend").await,
+            3..6 => self.change_status("contract.activate").await,
+            6 => self.change_status("contract.confirm").await,
             // Cancel rarely, because it is permanent and there are few contracts.
-            7 if self.rng.below(4) == 0 => "contract.cancel",
-            7 => return self.confirm_suspended().await,
-            8 => return self.set_audit_rule().await,
-            9 | 10 => return self.write_and_read_note().await,
-            _ => return self.move_asset().await,
+            7 if self.rng.below(4) == 0 => self.change_status("contract.cancel").await,
+            7 => self.confirm_suspended().await,
+            8 => self.set_audit_rule().await,
+            9 | 10 => self.write_and_read_note().await,
+            _ => self.move_asset().await,
+        }
+    }
+
+    async fn add_contract(&mut self) {
+        let Some(mut body) = self.community.draw_new_contract(&mut self.rng) else {
+            return;
         };
+        if self.rng.below(4) == 0 {
+            // The gateway generates an id, which is the same for every attempt.
+            body["contractId"] = Value::Null;
+        }
+        self.write("contract.add", body).await;
+    }
+
+    async fn change_status(&mut self, change: &str) {
         let contract = if self.community.contracts.is_empty() {
             Value::Null
         } else {
             self.rng.pick(&self.community.contracts)["contractId"].clone()
         };
         let body = json!({"contractId": contract});
-        self.operate(change, body.clone(), Vec::new()).await;
+        self.write(change, body.clone()).await;
+
         if change == "contract.cancel" {
             // Activating a cancelled contract must be refused.
-            self.operate("contract.activate", body, Vec::new()).await;
+            self.write("contract.activate", body).await;
         }
     }
 
@@ -62,10 +65,10 @@ impl Client {
         if community.contracts.is_empty() {
             return;
         }
+
         let contract = &self.rng.pick(&community.contracts)["contractId"];
         for change in ["contract.suspend", "contract.confirm", "contract.activate"] {
-            self.operate(change, json!({"contractId": contract}), Vec::new())
-                .await;
+            self.write(change, json!({"contractId": contract})).await;
         }
     }
 
@@ -76,6 +79,7 @@ impl Client {
         let Some(owner) = community.contracts.first().map(|contract| &contract["assetId"]) else {
             return;
         };
+
         let owned = community
             .contracts
             .iter()
@@ -85,9 +89,10 @@ impl Client {
         if self.rng.below(10) == 0 {
             order.push(&self.rng.pick(&community.contracts)["contractId"]);
         }
+
         let body = json!({"assetId": owner, "mol": order});
-        if self.operate("meritorder.set", body, Vec::new()).await == Outcome::Done {
-            self.history.lock().count("a merit order set");
+        if self.write("meritorder.set", body).await == Outcome::Done {
+            self.count("a merit order set");
         }
     }
 
@@ -95,25 +100,25 @@ impl Client {
     /// below any other, which must be refused if it creates a cycle.
     async fn move_asset(&mut self) {
         let community = Arc::clone(&self.community);
+        let groups = GROUPS.map(str::to_owned);
         let (asset, upstreams) = if self.rng.below(5) > 0 {
-            (
-                &self.rng.pick(&community.meters).id,
-                &GROUPS.map(str::to_owned)[..],
-            )
+            (&self.rng.pick(&community.meters).id, &groups[..])
         } else {
             (self.rng.pick(&community.assets), &community.assets[..])
         };
+
         let mut rule = json!({});
         for side in ["from", "to"] {
             if self.rng.below(8) > 0 {
                 rule[side] = json!(self.rng.pick(upstreams));
             }
         }
+
         let body = json!({"assetId": asset, "balancerule": rule});
-        if self.operate("asset.upsert", body, Vec::new()).await != Outcome::Done {
+        if self.write("asset.upsert", body).await != Outcome::Done {
             return;
         }
-        self.history.lock().count("an asset moved");
+        self.count("an asset moved");
         if self.rng.chance(PerMillion::percent(50)) {
             self.correct_moved(asset).await;
         }
@@ -128,12 +133,13 @@ impl Client {
                 meter: asset.to_owned(),
                 epoch,
                 consumption: amount(&mut self.rng, false),
-                label: format!("{}-{}-moved", self.name, self.operation_count),
+                label: format!("{}-moved", self.last_key()),
             };
             let body = settlement(&mut self.rng, &settled);
             self.operate("balancing.addSettlement", body, vec![settled]).await;
+
             let body = json!({"assetId": asset, "epoch": epoch});
-            self.operate("balancing.correct", body, Vec::new()).await;
+            self.write("balancing.correct", body).await;
         }
     }
 
@@ -148,14 +154,12 @@ impl Client {
             // A field that later updates omit must keep its value.
             body["once"] = json!(n);
         }
-        match self.operate("asset.upsert", body, Vec::new()).await {
-            Outcome::Done => {}
+        if self.write("asset.upsert", body).await != Outcome::Done {
             // The update may still take effect after the next one, so switch to a new asset.
-            _ => {
-                self.note_asset += 1;
-                return;
-            }
+            self.note_asset += 1;
+            return;
         }
+
         let node = self.any_node();
         let action = "asset.get";
         let body = json!({"assetId": asset});
@@ -164,10 +168,11 @@ impl Client {
             return;
         };
         self.check_response(action, node, &answer);
+
         let mut history = self.history.lock();
         history.count("a note read back elsewhere");
-        let unknown = answer.body["error"]["code"] == "unknown_asset";
-        if unknown || (answer.status == 200 && answer.body["n"] != n) {
+        let is_stale = answer.status == 200 && answer.body["n"] != n;
+        if is_stale || answer.code() == "unknown_asset" {
             let what = format!(
                 "n{node} answers {action} {asset} with {}, but {n} was acknowledged",
                 answer.body
@@ -183,6 +188,7 @@ impl Client {
         let Some(asset) = community.audited.first() else {
             return;
         };
+
         let body = match self.rng.below(7) {
             0 => json!({"assetId": asset, "approvals": 0}),
             1 => json!({"assetId": asset, "approvals": 1, "auditors": [IDLE_AUDITOR]}),
@@ -190,7 +196,7 @@ impl Client {
             3 => json!({"assetId": asset, "approvals": 2, "auditors": [self.auditor, IDLE_AUDITOR]}),
             _ => json!({"assetId": asset, "approvals": 1}),
         };
-        self.operate("audit.setRule", body, Vec::new()).await;
+        self.write("audit.setRule", body).await;
     }
 
     /// Approves a seal, with the gateways' key as the auditor. It picks an audited asset if there is one.
@@ -204,6 +210,6 @@ impl Client {
         let asset = self.rng.pick(candidates);
         let epochs_back = self.rng.within(0..=LATE_EPOCHS + 1);
         let body = json!({"assetId": asset, "epoch": self.epoch().saturating_sub(epochs_back)});
-        self.operate("audit.approve", body, Vec::new()).await;
+        self.write("audit.approve", body).await;
     }
 }

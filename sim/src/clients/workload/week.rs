@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 /// The street that the meters belong to.
 pub(super) const STREET: &str = "lv";
+pub(super) const QUARTER_HOURS: u64 = 7 * 24 * 4;
 
 /// The meters and their readings.
 pub(super) struct Week {
@@ -30,6 +31,7 @@ impl Week {
                 id: id.to_owned(),
                 produces: kind == "pv",
             });
+
         let row = |line: &str| line.split(',').skip(1).filter_map(|wh| wh.parse().ok()).collect();
         Week {
             meters: meters.collect(),
@@ -37,13 +39,8 @@ impl Week {
         }
     }
 
-    /// Parameters of `asset.upsert`.
-    pub(super) fn upserts(&self) -> Vec<Value> {
-        let street = json!({"assetId": STREET, "type": "balance", "balancerule": {"from": "district", "to": "district"}});
-        let meters = self.meters.iter().map(|meter| {
-            json!({"assetId": meter.id, "type": "meter", "balancerule": {"from": STREET, "to": STREET}})
-        });
-        std::iter::once(street).chain(meters).collect()
+    pub(super) fn meter_ids(&self) -> impl Iterator<Item = &str> {
+        self.meters.iter().map(|meter| meter.id.as_str())
     }
 
     /// Parameters of `contract.add`: each plant sells to a household, and the delivery modes alternate.

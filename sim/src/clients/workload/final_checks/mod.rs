@@ -7,12 +7,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
-use super::client::{Client, outcome_of};
+use super::client::Client;
+use super::community::upstream_rule;
+use super::genesis::EPOCH_LENGTH_MS;
+use super::http::{LOCAL_STATUS, NoResponse, Response, items, outcome_of};
+use super::roster::listed_members;
 use super::trade::IDLE_AUDITOR;
 use super::{FIRST_EPOCH, IDLE, LATE_EPOCHS};
-use crate::clients::workload::genesis::EPOCH_LENGTH_MS;
-use crate::clients::workload::http::{NoResponse, Response};
 use crate::faults::{shortage, timeline};
 use checkers::consensus::recovery::CERTIFIED_MS;
 use checkers::history::{Operation, Outcome, Reported};
@@ -30,6 +33,8 @@ const AUTO_SEAL_TIMEOUT: Duration = Duration::from_secs(10);
 const HELD_SEAL_TIMEOUT: Duration = Duration::from_secs(40);
 /// An epoch that no other client uses. Like all of the workload's epochs, it ended long ago in ledger time.
 const AUTO_SEAL_EPOCH: u64 = 500;
+/// A meter that has no downstream assets and needs no approval.
+const AUTO_SEAL_METER: &str = "sealed-by-itself";
 
 /// The prefix of the assets that a leader seals just before it loses power, in an epoch used for nothing
 /// else.
@@ -53,9 +58,14 @@ const PAGE_SIZE: usize = 50;
 const MAX_APPROVAL_ROUNDS: usize = 6;
 
 fn describe(result: &Result<Response, NoResponse>) -> String {
-    result
-        .as_ref()
-        .map_or_else(ToString::to_string, ToString::to_string)
+    match result {
+        Ok(response) => response.to_string(),
+        Err(error) => error.to_string(),
+    }
+}
+
+fn is_leader(status: &Value) -> bool {
+    status["leader"] == status["node"]
 }
 
 /// Waits until a node's process starts again. A request that it had received before a power cut gets neither
@@ -70,68 +80,79 @@ pub(super) async fn restart_of(node: u64) -> NoResponse {
 
 impl Client {
     /// Calls a healthy node, retrying until the outcome is known or the deadline passes.
-    pub(super) async fn call_with_retry(
+    async fn call_with_retry(
         &mut self,
         node: u64,
         action: &str,
         body: &Value,
         key: Option<&str>,
     ) -> Result<Response, String> {
-        let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT + self.extra_timeout;
+        let deadline = self.deadline(2 * REQUEST_TIMEOUT);
         loop {
-            let give_up = restart_of(node);
-            let answer = self
+            let call = self
                 .http
-                .call_until(node, action, key, body, REQUEST_TIMEOUT, give_up)
-                .await;
-            match answer {
+                .call_until(node, action, key, body, REQUEST_TIMEOUT, restart_of(node));
+            let failure = match call.await {
                 Ok(answer) if outcome_of(&answer) != Outcome::Unknown => {
                     self.check_response(action, node, &answer);
                     return Ok(answer);
                 }
-                _ if tokio::time::Instant::now() < deadline
-                    && !self.load.roster.lock().halted.contains(&node) =>
-                {
-                    self.pause(50..=200).await;
-                }
-                other => {
-                    return Err(format!(
-                        "n{node} gave no definite response to {action} {body}: {}",
-                        describe(&other)
-                    ));
-                }
+                failure => failure,
+            };
+
+            if Instant::now() >= deadline || self.load.has_halted(node) {
+                let failure = describe(&failure);
+                return Err(format!(
+                    "n{node} gave no definite response to {action} {body}: {failure}"
+                ));
             }
+            self.pause(50..=200).await;
         }
+    }
+
+    /// Like [`Self::call_with_retry`], for a read, which needs no key.
+    pub(super) async fn query(
+        &mut self,
+        node: u64,
+        action: &str,
+        params: &Value,
+    ) -> Result<Response, String> {
+        self.call_with_retry(node, action, params, None).await
+    }
+
+    /// The end of a wait that usually lasts at most `timeout`.
+    fn deadline(&self, timeout: Duration) -> Instant {
+        Instant::now() + timeout + self.extra_timeout
+    }
+
+    fn any_healthy_node(&mut self) -> u64 {
+        let healthy = self.healthy_nodes();
+        *self.rng.pick(&healthy)
     }
 
     /// Waits until the leader reports exactly the expected members.
     pub(super) async fn await_members(&mut self) -> Result<(), String> {
-        let deadline = tokio::time::Instant::now() + MEMBERSHIP_TIMEOUT + self.extra_timeout;
+        let deadline = self.deadline(MEMBERSHIP_TIMEOUT);
         let mut last_status = Value::Null;
-        while tokio::time::Instant::now() < deadline {
-            let expected = self.load.roster.lock().members.clone();
+        while Instant::now() < deadline {
+            let expected = self.load.members();
             let away = self.load.roster.lock().away;
             // Distrusted nodes are asked too, because one may be leader until its ledger diverges.
             for node in expected.iter().copied().filter(|node| away != Some(*node)) {
-                let status = self
-                    .http
-                    .call(node, "cluster.status", None, &json!({}), REQUEST_TIMEOUT)
-                    .await;
-                let Ok(status) = status else { continue };
-                let listed = |list: &str| status.body[list].as_array().cloned().unwrap_or_default();
-                let members = [listed("voters"), listed("learners")].concat();
-                let members: BTreeSet<u64> = members.iter().filter_map(Value::as_u64).collect();
-                if status.body["leader"] == status.body["node"] && members == expected {
+                let Some(status) = self.http.query(node, "cluster.status", REQUEST_TIMEOUT).await else {
+                    continue;
+                };
+                if is_leader(&status.body) && listed_members(&status.body) == expected {
                     return Ok(());
                 }
                 last_status = status.body;
             }
             self.pause(50..=200).await;
         }
-        let expected = self.load.roster.lock().members.clone();
+
         Err(format!(
             "the members should be {}, but the last status has the voters {} and the learners {}",
-            wording::nodes(&expected),
+            wording::nodes(&self.load.members()),
             last_status["voters"],
             last_status["learners"]
         ))
@@ -140,20 +161,21 @@ impl Client {
     pub(super) async fn write_on_every_node(&mut self) -> Result<(), String> {
         let meter = self.community.meters[0].id.clone();
         for node in self.healthy_nodes() {
-            let mut done = self.settle_once(node, &meter, self.epoch()).await;
-            if done.is_ok() {
-                done = self.settle_without_key(node, &meter).await;
+            let mut result = self.settle_once(node, &meter, self.epoch()).await;
+            if result.is_ok() {
+                result = self.settle_without_key(node, &meter).await;
             }
+
             // The node may have halted just now.
-            if !self.load.roster.lock().halted.contains(&node) {
-                done?;
+            if !self.load.has_halted(node) {
+                result?;
             }
         }
         Ok(())
     }
 
     /// Returns a new idempotency key of the maximum length, which differs from the others only at its end.
-    fn next_key(&mut self) -> String {
+    fn next_long_key(&mut self) -> String {
         self.operation_count += 1;
         format!("judge-{:058}", self.operation_count)
     }
@@ -161,21 +183,21 @@ impl Client {
     /// Sends a settlement without a key, as small clients do, which the node merges with others. It can't be
     /// retried, so each attempt is a new settlement.
     async fn settle_without_key(&mut self, node: u64, meter: &str) -> Result<(), String> {
-        let deadline = tokio::time::Instant::now() + 2 * REQUEST_TIMEOUT + self.extra_timeout;
+        let deadline = self.deadline(2 * REQUEST_TIMEOUT);
         loop {
             let mut pending = self.new_settlement(meter, self.epoch());
             pending.keyed = false;
-            let answer = self
-                .http
-                .call(node, SETTLE, None, &pending.body, REQUEST_TIMEOUT)
-                .await;
+            let call = self.http.call(node, SETTLE, None, &pending.body, REQUEST_TIMEOUT);
+            let answer = call.await;
+
             let outcome = answer.as_ref().map_or(Outcome::Unknown, outcome_of);
             let answered = outcome != Outcome::Unknown;
             self.record_settlement(pending, outcome);
             if answered {
                 return Ok(());
             }
-            if tokio::time::Instant::now() >= deadline || self.load.roster.lock().halted.contains(&node) {
+
+            if Instant::now() >= deadline || self.load.has_halted(node) {
                 return Err(format!(
                     "n{node} did not answer a settlement without a key: {}",
                     describe(&answer)
@@ -197,7 +219,7 @@ impl Client {
 
     /// Creates the next settlement of the final checks, invoked at the current moment.
     fn new_settlement(&mut self, meter: &str, epoch: u64) -> Operation {
-        let key = self.next_key();
+        let key = self.next_long_key();
         let label = format!("judge-{}", self.operation_count);
         let body = json!({"meterId": meter, "epoch": epoch, "consumption": 1, "label": label, "co2eq": self.operation_count});
         let settled = Reported {
@@ -206,61 +228,31 @@ impl Client {
             consumption: 1,
             label,
         };
-        let asked = self.moment();
         Operation {
             key,
             keyed: true,
             action: SETTLE.into(),
             body,
             settles: vec![settled],
-            asked,
-            ended: asked,
-            outcome: Outcome::Unknown,
-            told: None,
+            asked: self.moment(),
+            ..Operation::default()
         }
     }
 
-    fn record_settlement(&mut self, pending: Operation, outcome: Outcome) {
-        let ended = self.moment();
-        let operation = Operation {
-            ended,
-            outcome,
-            ..pending
-        };
+    fn record_settlement(&self, mut operation: Operation, outcome: Outcome) {
+        operation.ended = self.moment();
+        operation.outcome = outcome;
         self.history.lock().operations.push(operation);
     }
 
     pub(super) async fn seal_everything(&mut self) -> Result<(), String> {
         let community = Arc::clone(&self.community);
         if let Some(asset) = community.audited.first() {
-            // One of two approvals is not enough. The oracle checks the responses.
-            let params = json!({"assetId": asset, "epoch": self.epoch()});
-            self.settle_anywhere(asset, self.epoch()).await?;
-            let auditors = [&self.auditor, IDLE_AUDITOR];
-            let both = json!({"assetId": asset, "approvals": 2, "auditors": auditors});
-            self.call_any_node("audit.setRule", &both).await?;
-            for action in ["audit.approve", "balancing.seal", "balancing.correct"] {
-                self.call_any_node(action, &params).await?;
-            }
-            // Nor is the approval of an auditor whom the rule no longer lists.
-            let other = json!({"assetId": asset, "approvals": 1, "auditors": [IDLE_AUDITOR]});
-            self.call_any_node("audit.setRule", &other).await?;
-            self.call_any_node("balancing.sealEpoch", &json!({"epoch": params["epoch"]}))
-                .await?;
-            // With a rule of one approval, one is enough, and the rule remains when the asset becomes an
-            // upstream.
-            let below = json!({"assetId": BELOW_AUDITED, "balancerule": {"from": asset, "to": asset}});
-            let one = json!({"assetId": asset, "approvals": 1});
-            for (action, body) in [
-                ("asset.upsert", &below),
-                ("audit.setRule", &one),
-                ("balancing.seal", &params),
-            ] {
-                self.call_any_node(action, body).await?;
-            }
+            self.try_audit_rules(asset).await?;
         }
+
+        // Replace whatever rule the workload left with one that this client can satisfy.
         for asset in &community.audited {
-            // Replace whatever rule the workload left with one that this client can satisfy.
             let body = json!({"assetId": asset, "approvals": 1});
             self.call_any_node("audit.setRule", &body).await?;
         }
@@ -269,37 +261,68 @@ impl Client {
         // group's files.
         let recent = FIRST_EPOCH - LATE_EPOCHS..=self.epoch();
         for epoch in self.imported_epochs().into_iter().chain(recent) {
-            let mut rounds = 0..MAX_APPROVAL_ROUNDS;
-            loop {
-                for asset in &community.audited {
-                    let body = json!({"assetId": asset, "epoch": epoch});
-                    self.call_any_node("audit.approve", &body).await?;
-                }
-                let answer = self
-                    .call_any_node("balancing.sealEpoch", &json!({"epoch": epoch}))
-                    .await?;
-                let held = answer.body["held"].as_array().map_or(0, Vec::len);
-                if answer.status == 200 && held == 0 {
-                    break;
-                }
-                // A seal consumes its approval, so a later seal in the same epoch needs another one.
-                let audited = !community.audited.is_empty() && answer.status == 200;
-                if rounds.next().is_none() || !audited {
-                    return Err(format!(
-                        "epoch {epoch} can't be sealed: {} {}",
-                        answer.status, answer.body
-                    ));
-                }
-            }
+            self.approve_and_seal(epoch, &community.audited).await?;
         }
         Ok(())
     }
 
+    /// Tries to seal an audited asset under several rules. The oracle checks the responses.
+    async fn try_audit_rules(&mut self, asset: &str) -> Result<(), String> {
+        let epoch = self.epoch();
+        let params = json!({"assetId": asset, "epoch": epoch});
+        self.settle_anywhere(asset, epoch).await?;
+
+        // One of two approvals is not enough.
+        let auditors = [&self.auditor, IDLE_AUDITOR];
+        let both = json!({"assetId": asset, "approvals": 2, "auditors": auditors});
+        self.call_any_node("audit.setRule", &both).await?;
+        for action in ["audit.approve", "balancing.seal", "balancing.correct"] {
+            self.call_any_node(action, &params).await?;
+        }
+
+        // Nor is the approval of an auditor whom the rule no longer lists.
+        let other = json!({"assetId": asset, "approvals": 1, "auditors": [IDLE_AUDITOR]});
+        let whole_epoch = json!({"epoch": epoch});
+        self.call_any_node("audit.setRule", &other).await?;
+        self.call_any_node("balancing.sealEpoch", &whole_epoch).await?;
+
+        // With a rule of one approval, one is enough, and the rule remains when the asset becomes an
+        // upstream.
+        let below = json!({"assetId": BELOW_AUDITED, "balancerule": upstream_rule(asset)});
+        let one = json!({"assetId": asset, "approvals": 1});
+        self.call_any_node("asset.upsert", &below).await?;
+        self.call_any_node("audit.setRule", &one).await?;
+        self.call_any_node("balancing.seal", &params).await?;
+        Ok(())
+    }
+
+    /// Seals an epoch until no seal is held for an approval.
+    async fn approve_and_seal(&mut self, epoch: u64, audited: &[String]) -> Result<(), String> {
+        let mut extra_rounds = 0;
+        loop {
+            for asset in audited {
+                let body = json!({"assetId": asset, "epoch": epoch});
+                self.call_any_node("audit.approve", &body).await?;
+            }
+            let params = json!({"epoch": epoch});
+            let Response { status, body, .. } = self.call_any_node("balancing.sealEpoch", &params).await?;
+            if status == 200 && items(&body["held"]).is_empty() {
+                return Ok(());
+            }
+
+            // A seal consumes its approval, so a later seal in the same epoch needs another one.
+            let may_need_approval = status == 200 && !audited.is_empty();
+            if !may_need_approval || extra_rounds == MAX_APPROVAL_ROUNDS {
+                return Err(format!("epoch {epoch} can't be sealed: {status} {body}"));
+            }
+            extra_rounds += 1;
+        }
+    }
+
     /// Sends an operation with a new key to a random healthy node.
     async fn call_any_node(&mut self, action: &str, body: &Value) -> Result<Response, String> {
-        let key = self.next_key();
-        let healthy = self.healthy_nodes();
-        let node = *self.rng.pick(&healthy);
+        let key = self.next_long_key();
+        let node = self.any_healthy_node();
         let answer = self.call_with_retry(node, action, body, Some(&key)).await?;
         self.record_seals(node, &answer.body);
         Ok(answer)
@@ -332,6 +355,7 @@ impl Client {
             let epoch = FIRST_EPOCH + self.rng.below(LATE_EPOCHS);
             self.settle_anywhere(&meter, epoch).await?;
         }
+
         let unsealed = self.epoch() + 1;
         for meter in &community.meters {
             self.settle_anywhere(&meter.id, unsealed).await?;
@@ -345,11 +369,9 @@ impl Client {
     pub(super) async fn await_certificates(&mut self) {
         let overdue_ms = self.time.now_ms() + CERTIFIED_MS;
         for node in self.healthy_nodes() {
-            while !matches!(self.blocks(node).await, Ok(blocks) if blocks.iter().all(|block| block["certified"] == true))
-            {
-                if self.lacks_certificates
-                    || (self.time.now_ms() > overdue_ms && shortage::lacks_signers_now())
-                {
+            while !self.has_certified_all(node).await {
+                let is_overdue = self.time.now_ms() > overdue_ms;
+                if self.lacks_certificates || (is_overdue && shortage::lacks_signers_now()) {
                     self.lacks_certificates = true;
                     return;
                 }
@@ -358,11 +380,17 @@ impl Client {
         }
     }
 
+    async fn has_certified_all(&mut self, node: u64) -> bool {
+        let blocks = self.blocks(node).await;
+        blocks.is_ok_and(|blocks| blocks.iter().all(|block| block["certified"] == true))
+    }
+
     /// Creates a block whose leader loses power just after the other nodes have signed it. No block follows,
     /// so they must resend their signatures. The interrupted request is retried.
     pub(super) async fn seal_before_power_loss(&mut self, round: u64) -> Result<(), String> {
         let asset = format!("{POWER_LOSS_ASSET}-{round}");
         self.settle_anywhere(&asset, POWER_LOSS_EPOCH).await?;
+
         self.load.roster.lock().doomed = true;
         let params = json!({"assetId": asset, "epoch": POWER_LOSS_EPOCH});
         self.call_any_node("balancing.seal", &params).await?;
@@ -372,33 +400,25 @@ impl Client {
     /// Waits until a node that was down has caught up, bounded only by the run's time limit. From then on it
     /// must serve requests, even if it received everything as a snapshot with no entries after it.
     pub(super) async fn await_catch_up(&mut self, node: u64) -> Result<(), String> {
-        let others: Vec<u64> = self
-            .healthy_nodes()
-            .into_iter()
-            .filter(|other| *other != node)
-            .collect();
+        let mut others = self.healthy_nodes();
+        others.retain(|other| *other != node);
         let other = *self.rng.pick(&others);
-        let committed = self
-            .call_with_retry(other, "cluster.status", &json!({}), None)
-            .await?;
-        let committed = committed.body["committed"].as_u64();
-        let local = "cluster.status?consistency=local";
+        let status = self.query(other, "cluster.status", &json!({})).await?;
+        let committed = status.body["committed"].as_u64();
+
         loop {
-            let status = self
-                .http
-                .call(node, local, None, &json!({}), REQUEST_TIMEOUT)
-                .await;
-            if status.is_ok_and(|status| status.body["applied"].as_u64() >= committed) {
+            let status = self.http.query(node, LOCAL_STATUS, REQUEST_TIMEOUT).await;
+            if status.is_some_and(|status| status.body["applied"].as_u64() >= committed) {
                 break;
             }
             self.pause(50..=100).await;
         }
+
         let last = json!({"from": committed, "limit": 1});
-        let answer = self
+        let call = self
             .http
-            .call(node, "cluster.blocks", None, &last, REQUEST_TIMEOUT)
-            .await;
-        match answer {
+            .call(node, "cluster.blocks", None, &last, REQUEST_TIMEOUT);
+        match call.await {
             Ok(answer) if answer.status == 200 => Ok(()),
             other => Err(format!(
                 "n{node} has applied entry {} but fails cluster.blocks: {}",
@@ -415,9 +435,11 @@ impl Client {
             let last = blocks.pop();
             let from = last
                 .as_ref()
-                .map_or(0, |block| block["index"].as_u64().unwrap_or(0));
+                .and_then(|block| block["index"].as_u64())
+                .unwrap_or(0);
             let body = json!({"from": from, "limit": PAGE_SIZE});
-            let page = self.call_with_retry(node, "cluster.blocks", &body, None).await?;
+            let page = self.query(node, "cluster.blocks", &body).await?;
+
             let Value::Array(page) = page.body else {
                 return Err(format!("n{node} returned no block list"));
             };
@@ -428,9 +450,10 @@ impl Client {
                     "the block list of n{node} from {from} does not start with that block"
                 ));
             }
-            let full = page.len() == PAGE_SIZE;
+
+            let is_full = page.len() == PAGE_SIZE;
             blocks.extend(page);
-            if !full {
+            if !is_full {
                 return Ok(blocks);
             }
         }
@@ -439,36 +462,21 @@ impl Client {
     /// Checks automatic sealing. The leader must seal epochs that have ended, and must leave open those that
     /// are still running or in their grace period.
     pub(super) async fn check_auto_seals(&mut self, grace_epochs: u64) -> Result<(), String> {
-        // These meters have no downstream assets and need no approval.
-        let meter = "sealed-by-itself";
         let open_meter = "not-over";
-        let now = self.ledger_ms().await?;
-        let newest = now / EPOCH_LENGTH_MS;
+        let newest = self.ledger_ms().await? / EPOCH_LENGTH_MS;
         let not_due = BTreeSet::from([newest - grace_epochs, newest]);
         for epoch in &not_due {
             self.settle_anywhere(open_meter, *epoch).await?;
         }
+
         // The last value arrives late, and must be sealed too.
         for epoch in [AUTO_SEAL_EPOCH, AUTO_SEAL_EPOCH + 1, AUTO_SEAL_EPOCH] {
-            self.settle_anywhere(meter, epoch).await?;
-            self.await_auto_seal(meter, epoch, AUTO_SEAL_TIMEOUT).await?;
+            self.check_auto_seal(epoch).await?;
         }
-        // A held seal must not block older epochs, and must be retried.
-        let audited = "sealed-when-approved";
-        let held = AUTO_SEAL_EPOCH + 3;
-        let older = AUTO_SEAL_EPOCH + 2;
-        self.call_any_node("asset.upsert", &json!({"assetId": audited}))
-            .await?;
-        let rule = json!({"assetId": audited, "approvals": 1});
-        self.call_any_node("audit.setRule", &rule).await?;
-        self.settle_anywhere(audited, held).await?;
-        self.settle_anywhere(meter, older).await?;
-        self.await_auto_seal(meter, older, AUTO_SEAL_TIMEOUT).await?;
-        let params = json!({"assetId": audited, "epoch": held});
-        self.call_any_node("audit.approve", &params).await?;
-        self.await_auto_seal(audited, held, HELD_SEAL_TIMEOUT).await?;
+        self.check_held_auto_seal().await?;
+
         for epoch in not_due {
-            let (_, journal) = self.read_seal_state(open_meter, epoch).await?;
+            let journal = self.read_journal(open_meter, epoch).await?;
             let due_ms = (epoch + 1 + grace_epochs) * EPOCH_LENGTH_MS;
             if journal["watermark"] != 0 && self.ledger_ms().await? < due_ms {
                 return Err(format!(
@@ -476,49 +484,62 @@ impl Client {
                 ));
             }
         }
-        self.history.lock().count("an epoch sealed by the leader itself");
+        self.count("an epoch sealed by the leader itself");
         Ok(())
+    }
+
+    /// Checks that the leader seals a new value of an epoch that has ended.
+    async fn check_auto_seal(&mut self, epoch: u64) -> Result<(), String> {
+        self.settle_anywhere(AUTO_SEAL_METER, epoch).await?;
+        self.await_auto_seal(AUTO_SEAL_METER, epoch, AUTO_SEAL_TIMEOUT)
+            .await
+    }
+
+    /// Checks that a seal that is held for an approval blocks no older epoch, and is retried.
+    async fn check_held_auto_seal(&mut self) -> Result<(), String> {
+        let audited = "sealed-when-approved";
+        let held = AUTO_SEAL_EPOCH + 3;
+        let upsert = json!({"assetId": audited});
+        let rule = json!({"assetId": audited, "approvals": 1});
+        self.call_any_node("asset.upsert", &upsert).await?;
+        self.call_any_node("audit.setRule", &rule).await?;
+        self.settle_anywhere(audited, held).await?;
+
+        self.check_auto_seal(held - 1).await?;
+
+        let params = json!({"assetId": audited, "epoch": held});
+        self.call_any_node("audit.approve", &params).await?;
+        self.await_auto_seal(audited, held, HELD_SEAL_TIMEOUT).await
     }
 
     /// The ledger's time, as some healthy node knows it.
     async fn ledger_ms(&mut self) -> Result<u64, String> {
-        let healthy = self.healthy_nodes();
-        let node = *self.rng.pick(&healthy);
-        let status = self
-            .call_with_retry(node, "cluster.status", &json!({}), None)
-            .await?;
-        status
-            .now
-            .ok_or_else(|| format!("n{node} did not report the ledger time"))
+        let node = self.any_healthy_node();
+        let now = self.query(node, "cluster.status", &json!({})).await?.now;
+        now.ok_or_else(|| format!("n{node} did not report the ledger time"))
     }
 
     async fn settle_anywhere(&mut self, meter: &str, epoch: u64) -> Result<(), String> {
-        let healthy = self.healthy_nodes();
-        let node = *self.rng.pick(&healthy);
+        let node = self.any_healthy_node();
         self.settle_once(node, meter, epoch).await
     }
 
-    /// Returns whether a journal is non-empty and fully sealed, and the journal.
-    async fn read_seal_state(&mut self, meter: &str, epoch: u64) -> Result<(bool, Value), String> {
-        let healthy = self.healthy_nodes();
-        let node = *self.rng.pick(&healthy);
+    async fn read_journal(&mut self, meter: &str, epoch: u64) -> Result<Value, String> {
+        let node = self.any_healthy_node();
         let params = json!({"assetId": meter, "epoch": epoch});
-        let journal = self
-            .call_with_retry(node, "balancing.journal", &params, None)
-            .await?
-            .body;
-        let statements = journal["statements"].as_array().map_or(0, Vec::len);
-        Ok((statements > 0 && journal["watermark"] == statements, journal))
+        Ok(self.query(node, "balancing.journal", &params).await?.body)
     }
 
     async fn await_auto_seal(&mut self, meter: &str, epoch: u64, within: Duration) -> Result<(), String> {
-        let deadline = tokio::time::Instant::now() + within;
+        let deadline = Instant::now() + within;
         loop {
-            let (sealed, journal) = self.read_seal_state(meter, epoch).await?;
-            if sealed {
+            let journal = self.read_journal(meter, epoch).await?;
+            let statements = items(&journal["statements"]).len();
+            if statements > 0 && journal["watermark"] == statements {
                 return Ok(());
             }
-            if tokio::time::Instant::now() > deadline {
+
+            if Instant::now() > deadline {
                 return Err(format!(
                     "{meter} was not sealed automatically in epoch {epoch}: {journal}"
                 ));
@@ -529,44 +550,48 @@ impl Client {
 
     /// Checks that a node with an alarm is not ready, serves no seals and gives up leadership.
     pub(super) async fn check_alarmed_nodes(&mut self) -> Result<(), String> {
-        let meter = self.community.meters[0].id.clone();
-        let members = self.load.roster.lock().members.clone();
-        for node in &self.load.distrusted_now() & &members {
-            let deadline = tokio::time::Instant::now() + REQUEST_TIMEOUT + self.extra_timeout;
-            loop {
-                let status = "cluster.status?consistency=local";
-                let status = self.call_with_retry(node, status, &json!({}), None).await?.body;
-                let alarmed = status["alarms"]
-                    .as_array()
-                    .is_some_and(|alarms| !alarms.is_empty());
-                if !alarmed {
-                    break;
-                }
-                if self.http.is_ready(node, REQUEST_TIMEOUT).await == Ok(true) {
-                    return Err(format!("n{node} has an alarm but reports ready"));
-                }
-                for action in ["balancing.sealedBalance", "balancing.proof"] {
-                    let body = json!({"assetId": meter, "epoch": FIRST_EPOCH});
-                    let local = format!("{action}?consistency=local");
-                    let answer = self.http.call(node, &local, None, &body, REQUEST_TIMEOUT).await;
-                    let answer =
-                        answer.map_err(|error| format!("n{node} did not answer {action}: {error}"))?;
-                    if (answer.status, &answer.body["error"]["code"]) != (503, &json!("alarm")) {
-                        let status = answer.status;
-                        let body = answer.body;
-                        return Err(format!(
-                            "n{node} has an alarm but answered {action} with {status} {body}"
-                        ));
-                    }
-                }
-                if status["leader"] != status["node"] {
-                    self.history.lock().count("a node with an alarm asked");
-                    break;
-                }
-                if tokio::time::Instant::now() > deadline {
-                    return Err(format!("n{node} has an alarm but is still leader: {status}"));
-                }
-                self.pause(200..=500).await;
+        for node in &self.load.distrusted_now() & &self.load.members() {
+            self.check_if_alarmed(node).await?;
+        }
+        Ok(())
+    }
+
+    async fn check_if_alarmed(&mut self, node: u64) -> Result<(), String> {
+        let deadline = self.deadline(REQUEST_TIMEOUT);
+        loop {
+            let status = self.query(node, LOCAL_STATUS, &json!({})).await?.body;
+            if items(&status["alarms"]).is_empty() {
+                return Ok(());
+            }
+
+            if self.http.is_ready(node, REQUEST_TIMEOUT).await == Ok(true) {
+                return Err(format!("n{node} has an alarm but reports ready"));
+            }
+            self.check_serves_no_seals(node).await?;
+
+            if !is_leader(&status) {
+                self.count("a node with an alarm asked");
+                return Ok(());
+            }
+            if Instant::now() > deadline {
+                return Err(format!("n{node} has an alarm but is still leader: {status}"));
+            }
+            self.pause(200..=500).await;
+        }
+    }
+
+    async fn check_serves_no_seals(&mut self, node: u64) -> Result<(), String> {
+        let params = json!({"assetId": self.community.meters[0].id, "epoch": FIRST_EPOCH});
+        for action in ["balancing.sealedBalance", "balancing.proof"] {
+            let local = format!("{action}?consistency=local");
+            let answer = self.http.call(node, &local, None, &params, REQUEST_TIMEOUT).await;
+            let answer = answer.map_err(|error| format!("n{node} did not answer {action}: {error}"))?;
+
+            if answer.status != 503 || answer.code() != "alarm" {
+                let Response { status, body, .. } = answer;
+                return Err(format!(
+                    "n{node} has an alarm but answered {action} with {status} {body}"
+                ));
             }
         }
         Ok(())
@@ -576,24 +601,26 @@ impl Client {
     /// envelope expiries from it.
     pub(super) async fn check_time_advances(&mut self) -> Result<(), String> {
         /// The leader of an idle cluster advances ledger time every 20 s.
-        const AT_LEAST_MS: u64 = 20_000;
-        let healthy = self.healthy_nodes();
-        let local = "cluster.status?consistency=local";
+        const MIN_ADVANCE_MS: u64 = 20_000;
+
         let mut before = BTreeMap::new();
-        for node in &healthy {
-            before.insert(
-                *node,
-                self.call_with_retry(*node, local, &json!({}), None).await?.now,
-            );
+        for node in self.healthy_nodes() {
+            let status = self.query(node, LOCAL_STATUS, &json!({})).await?;
+            before.insert(node, status.now);
         }
-        let deadline = tokio::time::Instant::now() + IDLE;
+
+        let deadline = Instant::now() + IDLE;
         for (node, then) in before {
             loop {
-                let now = self.call_with_retry(node, local, &json!({}), None).await?.now;
-                if now.zip(then).is_some_and(|(now, then)| now >= then + AT_LEAST_MS) {
+                let now = self.query(node, LOCAL_STATUS, &json!({})).await?.now;
+                if now
+                    .zip(then)
+                    .is_some_and(|(now, then)| now >= then + MIN_ADVANCE_MS)
+                {
                     break;
                 }
-                if tokio::time::Instant::now() >= deadline {
+
+                if Instant::now() >= deadline {
                     return Err(format!(
                         "the ledger time of n{node} only went from {} to {} in {} s",
                         or_none(then),
@@ -604,7 +631,7 @@ impl Client {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
         }
-        self.history.lock().count("time went on while nobody asked");
+        self.count("time went on while nobody asked");
         Ok(())
     }
 }

@@ -1,11 +1,10 @@
 //! Batches of assets and of contracts. Some end with an item that conflicts with an earlier one, and must
 //! have no effect.
 
-use std::sync::Arc;
-
 use serde_json::{Value, json};
 
 use crate::clients::workload::client::Client;
+use crate::clients::workload::community::{STREETS, upstream_rule};
 use crate::support::rng::PerMillion;
 
 impl Client {
@@ -16,21 +15,21 @@ impl Client {
             _ => ("contract.addMany", self.contract_items(conflicts)),
         };
         if !items.is_empty() {
-            self.operate(action, Value::Array(items), Vec::new()).await;
+            self.write(action, Value::Array(items)).await;
         }
     }
 
     /// Meters move to another street.
     fn asset_items(&mut self, conflicts: bool) -> Vec<Value> {
-        let community = Arc::clone(&self.community);
         let mut items = Vec::new();
         for _ in 0..self.rng.within(1..=3) {
-            let meter = self.rng.pick(&community.meters);
-            let street = *self.rng.pick(&["east", "west"]);
-            let rule = json!({"from": street, "to": street});
+            let meter = self.rng.pick(&self.community.meters);
+            let street = *self.rng.pick(&STREETS);
+            let rule = upstream_rule(street);
             items.push(json!({"assetId": meter.id, "balancerule": rule, "moved": self.operation_count}));
         }
-        if let Some(last) = items.last().filter(|_| conflicts) {
+
+        if conflicts && let Some(last) = items.last() {
             let cycle = json!({"assetId": last["balancerule"]["to"], "balancerule": {"to": last["assetId"]}});
             items.push(cycle);
         }
@@ -38,11 +37,12 @@ impl Client {
     }
 
     fn contract_items(&mut self, conflicts: bool) -> Vec<Value> {
-        let community = Arc::clone(&self.community);
         let first = 2_000_000 + self.rng.below(1_000_000);
-        let numbers = first..first + self.rng.within(1..=3);
-        let drawn = numbers.filter_map(|n| community.draw_contract(&mut self.rng, n));
-        let mut items: Vec<Value> = drawn.collect();
+        let mut items = Vec::new();
+        for n in first..first + self.rng.within(1..=3) {
+            items.extend(self.community.draw_contract(&mut self.rng, n));
+        }
+
         match items.first_mut() {
             Some(item) if conflicts => {
                 let again = item.clone();

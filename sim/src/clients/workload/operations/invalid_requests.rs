@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
+use crate::clients::workload::ROOT;
 use crate::clients::workload::client::Client;
-use crate::clients::workload::{LATE_EPOCHS, ROOT};
 
 /// A length that exceeds the limit for an asset's metadata.
 const TOO_LONG: usize = 4_200;
@@ -14,11 +14,12 @@ impl Client {
     /// Sends one invalid request, which must have no effect.
     pub(super) async fn send_invalid_request(&mut self) {
         let community = Arc::clone(&self.community);
-        let epoch = self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1));
+        let epoch = self.recent_epoch();
         let asset = self.rng.pick(&community.assets).clone();
         if community.contracts.is_empty() {
             return;
         }
+
         let known = self.rng.pick(&community.contracts);
         let unknown_id = format!("nobody-{}", self.rng.below(3));
         let contract = |name: &str, partner: &str| {
@@ -27,7 +28,10 @@ impl Client {
                 "delivery": "firm", "price": 7,
             })
         };
-        let (action, body): (&str, Value) = match self.rng.below(16) {
+        let root_journal = json!({"assetId": ROOT, "epoch": epoch});
+        let unknown_journal = json!({"assetId": unknown_id, "epoch": epoch});
+
+        let (action, body) = match self.rng.below(16) {
             0 => {
                 let mut again = known.clone();
                 again["energy"] = json!(7);
@@ -35,31 +39,26 @@ impl Client {
             }
             1 => ("contract.add", contract("with-itself", &asset)),
             2 => ("contract.add", contract("with-the-root", ROOT)),
-            3 => (
-                "asset.upsert",
-                json!({"assetId": ROOT, "balancerule": {"to": asset}}),
-            ),
-            4 => (
-                "asset.upsert",
-                json!({"assetId": "note-too-long", "n": "n".repeat(TOO_LONG)}),
-            ),
-            5 => ("balancing.seal", json!({"assetId": ROOT, "epoch": epoch})),
-            6 => ("balancing.correct", json!({"assetId": ROOT, "epoch": epoch})),
-            7 => ("balancing.seal", json!({"assetId": unknown_id, "epoch": epoch})),
-            8 => (
-                "balancing.correct",
-                json!({"assetId": unknown_id, "epoch": epoch}),
-            ),
-            9 => (
-                "balancing.sealEpoch",
-                json!({"epoch": epoch, "under": unknown_id}),
-            ),
-            10 => (
-                *self
-                    .rng
-                    .pick(&["contract.suspend", "contract.confirm", "contract.cancel"]),
-                json!({"contractId": unknown_id}),
-            ),
+            3 => {
+                let body = json!({"assetId": ROOT, "balancerule": {"to": asset}});
+                ("asset.upsert", body)
+            }
+            4 => {
+                let body = json!({"assetId": "note-too-long", "n": "n".repeat(TOO_LONG)});
+                ("asset.upsert", body)
+            }
+            5 => ("balancing.seal", root_journal),
+            6 => ("balancing.correct", root_journal),
+            7 => ("balancing.seal", unknown_journal),
+            8 => ("balancing.correct", unknown_journal),
+            9 => {
+                let body = json!({"epoch": epoch, "under": unknown_id});
+                ("balancing.sealEpoch", body)
+            }
+            10 => {
+                let changes = ["contract.suspend", "contract.confirm", "contract.cancel"];
+                (*self.rng.pick(&changes), json!({"contractId": unknown_id}))
+            }
             11 => ("meritorder.set", json!({"assetId": asset, "mol": [unknown_id]})),
             12 => {
                 let twice = [&known["contractId"], &known["contractId"]];
@@ -71,10 +70,11 @@ impl Client {
                 let body = json!({"roster": "00".repeat(32), "epoch": epoch, "label": "none", "rows": rows});
                 ("balancing.addSettlements", body)
             }
-            14 => ("audit.approve", json!({"assetId": unknown_id, "epoch": epoch})),
+            14 => ("audit.approve", unknown_journal),
             _ => ("audit.setRule", json!({"assetId": unknown_id, "approvals": 1})),
         };
-        self.history.lock().count("blunders");
-        self.operate(action, body, Vec::new()).await;
+
+        self.count("blunders");
+        self.write(action, body).await;
     }
 }

@@ -2,15 +2,14 @@
 //! correct them.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
 
-use super::{amount, settlement};
 use crate::clients::workload::client::{Client, record_attempt};
+use crate::clients::workload::settlements::draw_value;
 use crate::support::trace;
-use checkers::history::{Outcome, Reported};
+use checkers::history::Outcome;
 
 const ACTION: &str = "balancing.sealEpochs";
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,31 +33,22 @@ impl Client {
 
     /// Reports a value for each of some consecutive epochs, and seals them.
     pub(super) async fn import_past_epochs(&mut self) {
-        let community = Arc::clone(&self.community);
         let first = self.rng.within(FIRST_EPOCHS);
         let epochs = Vec::from_iter(first..first + self.rng.within(2..=MAX_EPOCHS));
 
         let mut settles = Vec::new();
         for &epoch in &epochs {
-            let meter = self.rng.pick(&community.meters);
-            settles.push(Reported {
-                meter: meter.id.clone(),
-                epoch,
-                consumption: amount(&mut self.rng, meter.produces),
-                label: format!("{}-{}-{epoch}-past", self.name, self.operation_count),
-            });
+            let meter = self.rng.pick(&self.community.meters);
+            let label = format!("{}-{epoch}-past", self.last_key());
+            settles.push(draw_value(&mut self.rng, meter, epoch, label));
         }
-        let body = settles
-            .iter()
-            .map(|settled| settlement(&mut self.rng, settled))
-            .collect();
-        if self.operate("balancing.addSettlements", body, settles).await != Outcome::Done {
+        if self.settle_batch(settles).await != Outcome::Done {
             return;
         }
 
         // The history has one action for each operation, so it omits this request. The oracle checks the
         // seals in the log.
-        let key = format!("{}-{}-seals", self.name, self.operation_count);
+        let key = format!("{}-seals", self.last_key());
         let body = json!({ "epochs": epochs });
         let node = self.any_node();
         let sent_ms = self.time.now_ms();

@@ -4,21 +4,14 @@
 //! read must not use a barrier that started before it, or it could miss acknowledged writes. That shows only
 //! with many readers close behind a writer.
 
-use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::json;
+use checkers::history::Outcome;
 
-use super::{amount, read};
 use crate::clients::workload::client::Client;
-use checkers::history::{Outcome, Reported};
-
-/// The number of readers that poll the journal. One uses a random node, and the others the node that the
-/// writer reads from.
-const READERS: usize = 3;
-/// The pause between two reads of a reader.
-const PAUSE: Duration = Duration::from_millis(1);
+use crate::clients::workload::journal_read::poll_during;
+use crate::clients::workload::settlements::{draw_value, settlement_without_co2};
 
 impl Client {
     /// Picks the leader if it can be found, or else a random node. A leader serves reads from its own state
@@ -26,14 +19,13 @@ impl Client {
     async fn leader_or_any(&mut self) -> u64 {
         let contacted = self.any_node();
         let timeout = Duration::from_millis(300);
-        let status = self
-            .http
-            .call(contacted, "cluster.status", None, &json!({}), timeout)
-            .await;
-        let leader = status.ok().and_then(|status| status.body["leader"].as_u64());
-        leader
-            .filter(|leader| !self.avoided().contains(leader))
-            .unwrap_or(contacted)
+        if let Some(status) = self.http.query(contacted, "cluster.status", timeout).await
+            && let Some(leader) = status.body["leader"].as_u64()
+            && !self.avoided().contains(&leader)
+        {
+            return leader;
+        }
+        contacted
     }
 
     /// Writes several settlements of one meter and reads each back at once, while other readers poll the same
@@ -44,41 +36,24 @@ impl Client {
         let epoch = self.epoch();
         let node = self.leader_or_any().await;
         let other = self.any_node();
-        let journal_id = (meter.id.as_str(), epoch);
-        let history = Arc::clone(&self.history);
-        let time = self.time.clone();
-        let now = || time.now_ms();
-        let mut readers = std::mem::take(&mut self.pool);
-        let (reading, last) = readers.split_at_mut(READERS);
-        let done = Cell::new(false);
-        let nodes = [node, node, other];
-        let reading = reading.iter_mut().zip(nodes).map(async |(http, node)| {
-            while !done.get() {
-                read(&history, now, http, node, journal_id, false).await;
-                // Without a pause this would spin, because a request to a stopped node fails instantly.
-                tokio::time::sleep(PAUSE).await;
-            }
-        });
-        let writing = async {
+
+        let polls = [node, node, other].map(|node| self.journal_read(node, &meter.id, epoch));
+        let read_back = self.journal_read(node, &meter.id, epoch);
+        let mut pool = std::mem::take(&mut self.pool);
+        let (for_polls, unused) = pool.split_at_mut(polls.len());
+
+        let writes = async {
             for n in 0..self.rng.within(2..=6) {
-                let settled = Reported {
-                    meter: meter.id.clone(),
-                    epoch,
-                    consumption: amount(&mut self.rng, meter.produces),
-                    label: format!("{}-{}-{n}-chased", self.name, self.operation_count),
-                };
-                let body = json!({
-                    "meterId": settled.meter, "epoch": epoch, "consumption": settled.consumption, "label": settled.label,
-                });
-                let settles = vec![settled];
-                if self.operate("balancing.addSettlement", body, settles).await == Outcome::Done {
-                    read(&history, now, &mut last[0], node, journal_id, false).await;
+                let label = format!("{}-{n}-chased", self.last_key());
+                let value = draw_value(&mut self.rng, meter, epoch, label);
+                let body = settlement_without_co2(&value);
+                if self.operate("balancing.addSettlement", body, vec![value]).await == Outcome::Done {
+                    read_back.send_and_record(&mut unused[0]).await;
                 }
             }
-            self.history.lock().count("settlements chased");
-            done.set(true);
+            self.count("settlements chased");
         };
-        futures::join!(futures::future::join_all(reading), writing);
-        self.pool = readers;
+        poll_during(&polls, for_polls, writes).await;
+        self.pool = pool;
     }
 }

@@ -5,14 +5,11 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::amount;
-use crate::clients::workload::LATE_EPOCHS;
 use crate::clients::workload::client::Client;
+use crate::clients::workload::community::{GROUPS, upstream_rule};
+use crate::clients::workload::settlements::draw_value;
 use crate::support::rng::PerMillion;
 use checkers::history::{Outcome, Reported};
-
-/// The possible upstreams of a meter.
-const GROUPS: [&str; 3] = ["east", "west", "district"];
 
 impl Client {
     /// Adopts newer rules before any other request. Retries until the nodes have announced support for them.
@@ -24,9 +21,9 @@ impl Client {
 
     pub(super) async fn adopt(&mut self) -> Outcome {
         let body = json!({"rules": 2 + self.rng.below(4)});
-        let outcome = self.operate("cluster.adoptRules", body, Vec::new()).await;
+        let outcome = self.write("cluster.adoptRules", body).await;
         if outcome == Outcome::Done {
-            self.history.lock().count("newer rules adopted");
+            self.count("newer rules adopted");
         }
         outcome
     }
@@ -40,11 +37,6 @@ impl Client {
         }
     }
 
-    /// Picks the current or a recent epoch.
-    fn recent_epoch(&mut self) -> u64 {
-        self.epoch().saturating_sub(self.rng.below(LATE_EPOCHS + 1))
-    }
-
     /// Sets the totals of some meters. Occasionally the same totals are sent again, which must change
     /// nothing.
     async fn set_totals(&mut self) {
@@ -52,17 +44,15 @@ impl Client {
         let mut settles = Vec::new();
         for n in 0..self.rng.within(1..=8) {
             let meter = self.rng.pick(&community.meters);
-            settles.push(Reported {
-                meter: meter.id.clone(),
-                epoch: self.recent_epoch(),
-                consumption: amount(&mut self.rng, meter.produces),
-                label: format!("{}-{}-total-{n}", self.name, self.operation_count),
-            });
+            let epoch = self.recent_epoch();
+            let label = format!("{}-total-{n}", self.last_key());
+            settles.push(draw_value(&mut self.rng, meter, epoch, label));
         }
+
         let grams = self.rng.below(400);
-        let total = |s: &Reported| {
+        let total = |value: &Reported| {
             json!({
-                "meterId": s.meter, "epoch": s.epoch, "drawn": -s.consumption, "label": s.label, "co2eq": grams,
+                "meterId": value.meter, "epoch": value.epoch, "drawn": -value.consumption, "label": value.label, "co2eq": grams,
             })
         };
         let mut totals: Vec<Value> = settles.iter().map(total).collect();
@@ -70,10 +60,11 @@ impl Client {
             1 => ("balancing.setSettlement", totals.remove(0)),
             _ => ("balancing.setSettlements", Value::Array(totals)),
         };
+
         if self.operate(action, body.clone(), settles).await == Outcome::Done {
-            self.history.lock().count("totals set");
+            self.count("totals set");
             if self.rng.chance(PerMillion::percent(40)) {
-                self.operate(action, body, Vec::new()).await;
+                self.write(action, body).await;
             }
         }
     }
@@ -85,6 +76,7 @@ impl Client {
         let others = &community.meters[1..];
         let share = *self.rng.pick(&[None, Some(0.333_333), Some(0.5), Some(0.25)]);
         let first = self.rng.below(1_000_000);
+
         for n in 0..self.rng.within(2..=3) {
             let mut body = json!({
                 "contractId": format!("share-{first}-{n}"), "assetId": owner.id, "partnerId": self.rng.pick(others).id,
@@ -93,7 +85,7 @@ impl Client {
             if let Some(share) = share {
                 body["share"] = json!(share);
             }
-            self.operate("contract.add", body, Vec::new()).await;
+            self.write("contract.add", body).await;
         }
     }
 
@@ -104,16 +96,17 @@ impl Client {
         if community.contracts.is_empty() {
             return;
         }
-        let ppa = self.rng.pick(&community.contracts)["contractId"]
-            .as_str()
-            .unwrap_or_default();
+
+        let contract = self.rng.pick(&community.contracts);
+        let ppa = contract["contractId"].as_str().unwrap_or_default();
         let mut body = json!({
             "contractId": ppa, "price": self.rng.within(50_000..=300_000), "energy": self.rng.within(50..=2_000),
             "valid_from": self.recent_epoch() + self.rng.below(2), "drop_later": true,
         });
+
         for version in 2..=4 {
             body["newId"] = json!(format!("{ppa}@{version}"));
-            if self.operate("contract.replace", body.clone(), Vec::new()).await == Outcome::Done {
+            if self.write("contract.replace", body.clone()).await == Outcome::Done {
                 return;
             }
             body["contractId"] = body["newId"].take();
@@ -140,11 +133,11 @@ impl Client {
             _ => {
                 let meter = self.rng.pick(&community.meters);
                 let street = *self.rng.pick(&GROUPS);
-                let rule = json!({"from": street, "to": street});
+                let rule = upstream_rule(street);
                 let body = json!({"assetId": meter.id, "balancerule": rule, "valid_from": valid_from});
                 ("asset.upsert", body)
             }
         };
-        self.operate(action, body, Vec::new()).await;
+        self.write(action, body).await;
     }
 }

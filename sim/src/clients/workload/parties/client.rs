@@ -6,36 +6,29 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::clients::exactly_once::nonce;
 use checkers::history::{History, Moment, Operation, Outcome, Repeat, Reported, write_response};
 use checkers::wording::or_none;
-use ed25519_dalek::SigningKey;
-use ledger::base::canonical::Canonical as _;
-use ledger::crypto::jws;
 use ledger::{Action, Timestamp};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use server::gateway::sign_envelope;
 
-use super::directory::{Directory, Holder, PARTIES};
-use crate::clients::workload::Options;
+use super::directory::{Directory, Holder, PARTIES, Signer};
 use crate::clients::workload::admin::describe;
-use crate::clients::workload::client::{check_response, outcome_of, record_attempt};
+use crate::clients::workload::client::{check_response, record_attempt};
 use crate::clients::workload::genesis::public;
-use crate::clients::workload::http::{Http, NoResponse, Response};
+use crate::clients::workload::http::{Http, NoResponse, Response, envelope_body, outcome_of};
+use crate::clients::workload::{LIFETIME_MS, Options};
 use crate::env::clock::Time;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 
 const SUBMIT: &str = "envelope.submit";
-/// An envelope's lifetime, in milliseconds.
-const LIFETIME_MS: u64 = 600_000;
 /// How long one response may take.
-const DEADLINE: Duration = Duration::from_millis(1_500);
+const TIMEOUT: Duration = Duration::from_millis(1_500);
 /// The maximum number of attempts at a write that need not succeed.
-const ATTEMPTS: u64 = 3;
-
-/// A current or revoked key, with its holder.
-pub(super) type Signer = (Holder, SigningKey);
+const MAX_ATTEMPTS: usize = 3;
 
 pub(super) struct Client {
     pub(super) name: String,
@@ -49,15 +42,11 @@ pub(super) struct Client {
     pub(super) operation_count: u64,
 }
 
-pub(super) fn code(response: &Response) -> &str {
-    response.body["error"]["code"].as_str().unwrap_or_default()
-}
-
 /// Whether a response is final, so that a retry is pointless. Expiry errors are not, because ledger time may
 /// have jumped. Nor is `no_genesis`, which comes from a node that lost its disk.
 pub(super) fn is_definite(response: &Response) -> bool {
     outcome_of(response) != Outcome::Unknown
-        && !matches!(code(response), "expired" | "not_after_too_far" | "no_genesis")
+        && !matches!(response.code(), "expired" | "not_after_too_far" | "no_genesis")
 }
 
 impl Client {
@@ -77,6 +66,16 @@ impl Client {
         self.load.roster.lock().members.iter().copied().collect()
     }
 
+    pub(super) fn any_member(&mut self) -> u64 {
+        let members = self.members();
+        *self.rng.pick(&members)
+    }
+
+    /// Picks the current epoch or one of the two before it.
+    pub(super) fn recent_epoch(&mut self) -> u64 {
+        self.directory.borrow().epoch() - self.rng.below(3)
+    }
+
     /// The name of the next operation.
     pub(super) fn next_name(&self) -> String {
         format!("{}-{}", self.name, self.operation_count + 1)
@@ -87,13 +86,14 @@ impl Client {
     }
 
     pub(super) fn signer(&self, holder: Holder) -> Signer {
-        (holder, self.directory.borrow().key(holder))
+        let key = self.directory.borrow().key(holder);
+        Signer { holder, key }
     }
 
     /// Usually returns the holder's key, and otherwise another holder's key or a revoked one.
     pub(super) fn usual_signer(&mut self, holder: Holder) -> Signer {
         let party = self.party();
-        let former = self.directory.borrow().former_keys();
+        let former = self.directory.borrow().former_signers();
         let others = [
             Holder::Admin(0),
             Holder::Operator(party),
@@ -102,6 +102,7 @@ impl Client {
             Holder::Stranger,
         ];
         let other = *self.rng.pick(&others);
+
         match self.rng.below(100) {
             0..4 if !former.is_empty() => self.rng.pick(&former).clone(),
             4..20 => self.signer(other),
@@ -116,9 +117,10 @@ impl Client {
         action: &str,
         body: &Value,
     ) -> Result<Response, NoResponse> {
-        let response = self.http.call(node, action, None, body, DEADLINE).await?;
+        let response = self.http.call(node, action, None, body, TIMEOUT).await?;
         trace::record(format_args!("{} receives {response} from n{node}", self.name));
         check_response(&self.history, self.time.now_ms(), action, node, &response);
+
         let mut directory = self.directory.borrow_mut();
         directory.now_ms = directory.now_ms.max(response.now.unwrap_or(0));
         Ok(response)
@@ -127,8 +129,8 @@ impl Client {
     /// Signs an action and submits it a few times at most. Returns the body of the response if it was
     /// accepted.
     pub(super) async fn submit(&mut self, signer: &Signer, action: &Action) -> Option<Value> {
-        let node = self.rng.index(self.members().len());
-        let response = self.submit_from(node, ATTEMPTS, signer, action).await?;
+        let position = self.rng.index(self.members().len());
+        let response = self.submit_from(position, MAX_ATTEMPTS, signer, action).await?;
         (response.status == 200).then_some(response.body)
     }
 
@@ -139,8 +141,8 @@ impl Client {
         holder: Holder,
         action: &Action,
     ) -> Result<Value, String> {
-        let node = self.rng.index(self.members().len());
-        self.submit_until_accepted_from(node, holder, action).await
+        let position = self.rng.index(self.members().len());
+        self.submit_until_accepted_from(position, holder, action).await
     }
 
     /// Like [`Self::submit_until_accepted`], but starts with the member at this position in the roster.
@@ -150,10 +152,8 @@ impl Client {
         holder: Holder,
         action: &Action,
     ) -> Result<Value, String> {
-        match self
-            .submit_from(position, u64::MAX, &self.signer(holder), action)
-            .await
-        {
+        let signer = self.signer(holder);
+        match self.submit_from(position, usize::MAX, &signer, action).await {
             Some(response) if response.status == 200 => Ok(response.body),
             other => Err(format!(
                 "{} was not accepted; the response: {}",
@@ -166,7 +166,8 @@ impl Client {
     /// Has up to two admins sign an action, which must then take effect.
     pub(super) async fn submit_as_admins(&mut self, action: &Action) -> Result<(), String> {
         for admin in 0..2 {
-            if self.submit_until_accepted(Holder::Admin(admin), action).await?["pending"].is_null() {
+            let body = self.submit_until_accepted(Holder::Admin(admin), action).await?;
+            if body["pending"].is_null() {
                 return Ok(());
             }
         }
@@ -180,8 +181,8 @@ impl Client {
     async fn submit_from(
         &mut self,
         position: usize,
-        attempts: u64,
-        (holder, key): &Signer,
+        max_attempts: usize,
+        signer: &Signer,
         action: &Action,
     ) -> Option<Response> {
         let name = self.next_name();
@@ -189,64 +190,81 @@ impl Client {
         if self.load.mute.contains(&name) {
             return None;
         }
-        trace::record(format_args!("{name}: {holder:?} signs {action:?}"));
-        let nonce = checkers::clients::exactly_once::nonce(&name);
+
+        trace::record(format_args!("{name}: {:?} signs {action:?}", signer.holder));
         let asked = self.moment();
         let mut response = None;
-        let mut in_doubt = false;
-        for (_, position) in (0..attempts).zip(position..) {
-            let not_after = Timestamp::ZERO.plus(self.directory.borrow().now_ms + LIFETIME_MS);
-            let envelope = sign_envelope(key, self.load.cluster, nonce, not_after, action.clone());
-            let body = json!({"envelope": jws::base64url(&envelope.to_bytes())});
-            let members = self.members();
-            let began_ms = self.time.now_ms();
-            let node = members[position % members.len()];
-            let result = self.call(node, SUBMIT, &body).await;
-            record_attempt(&name, node, SUBMIT, began_ms, &result);
-            let retry_after = result
-                .as_ref()
-                .ok()
-                .and_then(|response| response.body["error"]["retry_after"].as_u64());
-            response = result.ok().filter(is_definite);
-            if let Some(first) = &response {
-                if first.status == 200 && self.chance(5) {
-                    self.repeat(&name, &body, first).await;
-                }
+        let mut is_in_doubt = false;
+        for position in (position..).take(max_attempts) {
+            response = self.attempt(&name, position, signer, action).await;
+            if response.is_some() {
                 break;
             }
-            in_doubt = true;
-            let wait_ms = 1000 * retry_after.unwrap_or(0);
-            self.pause(wait_ms + 20..=wait_ms + 200).await;
+            is_in_doubt = true;
         }
+
         let mut operation = Operation {
             key: name,
             keyed: true,
             action: SUBMIT.to_owned(),
-            body: json!({"signer": hex::encode(public(key).0)}),
+            body: json!({"signer": hex::encode(public(&signer.key).0)}),
             settles: reported(action),
             asked,
             ended: self.moment(),
-            outcome: response.as_ref().map_or(Outcome::Unknown, outcome_of),
-            told: response
-                .as_ref()
-                .map(|response| write_response::parse(SUBMIT, &Value::Null, &response.body)),
+            ..Operation::default()
         };
+        let Some(response) = response else {
+            self.record(operation, false);
+            return None;
+        };
+
         // A key without the right is refused outside the log, so an earlier attempt can still be accepted
         // once it has a grant.
-        if in_doubt && operation.outcome != Outcome::Done {
-            operation.outcome = Outcome::Unknown;
+        if response.status == 200 || !is_in_doubt {
+            operation.outcome = outcome_of(&response);
         }
-        if response
-            .as_ref()
-            .is_some_and(|response| code(response) == "signer_revoked")
-        {
-            self.directory.borrow_mut().record_revoked(*holder, key);
+        operation.told = Some(write_response::parse(SUBMIT, &Value::Null, &response.body));
+        if response.code() == "signer_revoked" {
+            self.directory.borrow_mut().record_revoked(signer);
         }
-        let is_pending = response
-            .as_ref()
-            .is_some_and(|response| !response.body["pending"].is_null());
+
+        let is_pending = !response.body["pending"].is_null();
         self.record(operation, is_pending);
-        response
+        Some(response)
+    }
+
+    /// Submits an action to the member at `position`. Returns a definite response, or else backs off.
+    async fn attempt(
+        &mut self,
+        name: &str,
+        position: usize,
+        signer: &Signer,
+        action: &Action,
+    ) -> Option<Response> {
+        let cluster = self.load.cluster;
+        let not_after = Timestamp::ZERO.plus(self.directory.borrow().now_ms + LIFETIME_MS);
+        let envelope = sign_envelope(&signer.key, cluster, nonce(name), not_after, action.clone());
+        let body = envelope_body(&envelope);
+
+        let members = self.members();
+        let node = members[position % members.len()];
+        let began_ms = self.time.now_ms();
+        let result = self.call(node, SUBMIT, &body).await;
+        record_attempt(name, node, SUBMIT, began_ms, &result);
+
+        let retry_after_s = match result {
+            Ok(response) if is_definite(&response) => {
+                if response.status == 200 && self.chance(5) {
+                    self.repeat(name, &body, &response).await;
+                }
+                return Some(response);
+            }
+            Ok(response) => response.body["error"]["retry_after"].as_u64().unwrap_or(0),
+            Err(_) => 0,
+        };
+        let wait_ms = 1_000 * retry_after_s;
+        self.pause(wait_ms + 20..=wait_ms + 200).await;
+        None
     }
 
     fn record(&self, mut operation: Operation, is_pending: bool) {
@@ -270,20 +288,18 @@ impl Client {
 
     /// Sends an accepted envelope again, to any member.
     async fn repeat(&mut self, key: &str, body: &Value, first: &Response) {
-        let members = self.members();
-        let node = *self.rng.pick(&members);
+        let node = self.any_member();
         let Ok(again) = self.call(node, SUBMIT, body).await else {
             return;
         };
         if !is_definite(&again) {
             return;
         }
+
         // Compare only these fields, because the others are filtered by the signer's current read rights.
         let comparable = |response: &Response| {
-            (
-                response.status,
-                json!([response.body["index"], response.body["missing"]]),
-            )
+            let fields = json!([response.body["index"], response.body["missing"]]);
+            (response.status, fields)
         };
         self.history.lock().repeats.push(Repeat {
             key: key.to_owned(),

@@ -32,6 +32,13 @@ pub(super) enum Holder {
     Trader,
 }
 
+/// A current or revoked key, with its holder.
+#[derive(Clone)]
+pub(super) struct Signer {
+    pub(super) holder: Holder,
+    pub(super) key: SigningKey,
+}
+
 pub(super) struct Directory {
     seed: u64,
     /// How often each holder's key is known to have been replaced.
@@ -79,18 +86,19 @@ impl Directory {
     }
 
     /// Each holder whose key was replaced, with its first key.
-    pub(super) fn former_keys(&self) -> Vec<(Holder, SigningKey)> {
-        let holders = self.replaced.keys();
-        holders
-            .map(|holder| (*holder, self.nth_key(*holder, 0)))
-            .collect()
+    pub(super) fn former_signers(&self) -> Vec<Signer> {
+        let first = |&holder: &Holder| Signer {
+            holder,
+            key: self.nth_key(holder, 0),
+        };
+        self.replaced.keys().map(first).collect()
     }
 
     /// A node has refused this key as revoked. Holders learn of a replacement only this way, so every old key
     /// is tried again.
-    pub(super) fn record_revoked(&mut self, holder: Holder, revoked: &SigningKey) {
-        if self.key(holder) == *revoked {
-            *self.replaced.entry(holder).or_default() += 1;
+    pub(super) fn record_revoked(&mut self, revoked: &Signer) {
+        if self.key(revoked.holder) == revoked.key {
+            *self.replaced.entry(revoked.holder).or_default() += 1;
         }
     }
 

@@ -15,7 +15,6 @@ mod writes;
 use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
 use checkers::history::History;
 use checkers::history::services::Services;
@@ -29,6 +28,7 @@ use crate::clients::workload::admin::Admin;
 use crate::clients::workload::http::Http;
 use crate::clients::workload::rest::Rest;
 use crate::clients::workload::{Options, Trader};
+use crate::env::clock::Time;
 use crate::env::host::{Machine, Program};
 use crate::scenario::mix::Service;
 use crate::support::rng::Rng;
@@ -47,79 +47,108 @@ pub(crate) fn program_with(
     rest: Rest,
 ) -> Program {
     let load = Arc::new(options);
-    Rc::new(move |machine| {
-        Box::pin(run(
-            Arc::clone(&load),
-            machine,
-            Arc::clone(&history),
-            Arc::clone(&services),
-            rest.clone(),
-        ))
+    Rc::new(move |machine: Machine| {
+        let parties = Parties {
+            load: Arc::clone(&load),
+            history: Arc::clone(&history),
+            services: Arc::clone(&services),
+            rest: rest.clone(),
+            directory: Rc::new(RefCell::new(Directory::new(load.seed))),
+            time: machine.time,
+            network: Arc::new(machine.network),
+        };
+        Box::pin(parties.run())
     })
 }
 
-async fn run(
+/// The state that all clients of a run share.
+struct Parties {
     load: Arc<Options>,
-    machine: Machine,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,
     rest: Rest,
-) -> Result<(), String> {
-    let network: Arc<dyn raft::Network> = Arc::new(machine.network);
-    let time = machine.time;
-    let directory = Rc::new(RefCell::new(Directory::new(load.seed)));
-    let client = |name: &str| Client {
-        name: name.to_owned(),
-        rng: Rng::fork(load.seed, &format!("client {name}")),
-        http: Http::named(Arc::clone(&network), name),
-        time: time.clone(),
-        load: Arc::clone(&load),
-        history: Arc::clone(&history),
-        directory: Rc::clone(&directory),
-        operation_count: 0,
-    };
-    let mut admin = Admin {
-        rng: Rng::fork(load.seed, "admin"),
-        http: Http::named(Arc::clone(&network), "admin"),
-        time: time.clone(),
-        key: directory.borrow().key(Holder::Admin(0)),
-        cosigner: Some(directory.borrow().key(Holder::Admin(1))),
-        orders: load.orders.clone().unwrap_or_default(),
-        load: Arc::clone(&load),
-        history: Arc::clone(&history),
-    };
-    let trading = async {
-        history.lock().phase = "grant the roles and create the assets".to_owned();
-        let founders = (0..PARTIES.len()).map(|party| client(PARTIES[party]).set_up_party(party));
-        futures::try_join!(try_join_all(founders), client("founder").set_up_grid())?;
-        history.lock().phase = "work".to_owned();
-        let working = (1..=load.clients).map(|n| client(&format!("c{n}")).work());
-        let (_, metered) = futures::join!(join_all(working), client("grid").meter_steadily());
-        metered
-    };
-    let market = async {
-        if load.mix.has(Service::Market) {
-            client("fair").appoint_trader().await?;
-            let http = Http::named(Arc::clone(&network), "trader");
-            let key = directory.borrow().key(Holder::Trader);
-            let mut trader = Trader::new(
-                Arc::clone(&load),
-                http,
-                time.clone(),
-                Arc::clone(&history),
-                services,
-            )
-            .with_key(key);
-            let until = |at_ms: u64| Duration::from_millis(at_ms.saturating_sub(time.now_ms()));
-            // Its work never ends by itself.
-            let _ = tokio::time::timeout(until(load.busy_until_ms()), trader.work()).await;
-            tokio::time::sleep(until(load.until_ms)).await;
-            trader.finish().await;
+    directory: Rc<RefCell<Directory>>,
+    time: Time,
+    network: Arc<dyn raft::Network>,
+}
+
+impl Parties {
+    async fn run(self) -> Result<(), String> {
+        // The admin lives until the end, because dropping it would close its connections.
+        let mut admin = self.admin();
+        let administration = Box::pin(admin.work_with_early_mistakes());
+        let (traded, (), auctioned) =
+            futures::join!(self.trade(), administration, Box::pin(self.run_market()));
+        traded?;
+        auctioned?;
+
+        self.client("judge").final_checks(&self.rest).await
+    }
+
+    fn http(&self, name: &str) -> Http {
+        Http::named(Arc::clone(&self.network), name)
+    }
+
+    fn client(&self, name: &str) -> Client {
+        Client {
+            name: name.to_owned(),
+            rng: Rng::fork(self.load.seed, &format!("client {name}")),
+            http: self.http(name),
+            time: self.time.clone(),
+            load: Arc::clone(&self.load),
+            history: Arc::clone(&self.history),
+            directory: Rc::clone(&self.directory),
+            operation_count: 0,
         }
-        Ok::<(), String>(())
-    };
-    let administration = Box::pin(admin.work_with_early_mistakes());
-    let (traded, (), auctioned) = futures::join!(trading, administration, Box::pin(market));
-    traded.and(auctioned)?;
-    client("judge").final_checks(&rest).await
+    }
+
+    fn admin(&self) -> Admin {
+        let directory = self.directory.borrow();
+        Admin {
+            rng: Rng::fork(self.load.seed, "admin"),
+            http: self.http("admin"),
+            time: self.time.clone(),
+            key: directory.key(Holder::Admin(0)),
+            cosigner: Some(directory.key(Holder::Admin(1))),
+            orders: self.load.orders.clone().unwrap_or_default(),
+            load: Arc::clone(&self.load),
+            history: Arc::clone(&self.history),
+        }
+    }
+
+    /// Sets the parties up, and runs their clients until the faults end.
+    async fn trade(&self) -> Result<(), String> {
+        self.history.lock().phase = "grant the roles and create the assets".to_owned();
+        let founders = (0..PARTIES.len()).map(|party| self.client(PARTIES[party]).set_up_party(party));
+        futures::try_join!(try_join_all(founders), self.client("founder").set_up_grid())?;
+
+        self.history.lock().phase = "work".to_owned();
+        let working = (1..=self.load.clients).map(|n| self.client(&format!("c{n}")).work());
+        let (_, metered) = futures::join!(join_all(working), self.client("grid").meter_steadily());
+        metered
+    }
+
+    /// Runs the trader, if the mix has a market.
+    async fn run_market(&self) -> Result<(), String> {
+        if !self.load.mix.has(Service::Market) {
+            return Ok(());
+        }
+
+        self.client("fair").appoint_trader().await?;
+        let mut trader = Trader::new(
+            Arc::clone(&self.load),
+            self.http("trader"),
+            self.time.clone(),
+            Arc::clone(&self.history),
+            Arc::clone(&self.services),
+        )
+        .with_key(self.directory.borrow().key(Holder::Trader));
+
+        // Its work never ends by itself.
+        let remaining = self.time.until(self.load.busy_until_ms());
+        let _ = tokio::time::timeout(remaining, trader.work()).await;
+        tokio::time::sleep(self.time.until(self.load.until_ms)).await;
+        trader.finish().await;
+        Ok(())
+    }
 }

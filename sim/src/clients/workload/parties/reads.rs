@@ -1,13 +1,14 @@
 //! Reads with valid, expired, foreign and altered tokens, and with none.
 
 use checkers::history::{Credential, PrivateRead, Query};
-use ledger::{Digest, Timestamp};
+use ed25519_dalek::SigningKey;
+use ledger::Timestamp;
 use serde_json::json;
 use server::keys::reader_token;
 
-use super::client::{Client, code, is_definite};
+use super::client::{Client, is_definite};
 use super::directory::{ASSETS, Holder, asset};
-use crate::clients::workload::genesis::public;
+use crate::clients::workload::genesis::{OTHER_CLUSTER, public};
 
 /// The routes to read. A route that is listed several times is picked more often.
 const ROUTES: [&str; 9] = [
@@ -32,31 +33,10 @@ impl Client {
             Holder::Guest(party),
         ];
         let holder = *self.rng.pick(&holders);
-        let (holder, key) = self.usual_signer(holder);
-        let (now_s, epoch) = {
-            let directory = self.directory.borrow();
-            (directory.now_ms / 1_000, directory.epoch() - self.rng.below(3))
-        };
-        // Some tokens have expired, and some expire at about this moment.
-        let expires_ms =
-            1_000 * (now_s - 5 + *self.rng.pick(&[0, 6, 600, 600, 600, 600, 600, 600, 600, 600]));
-        let issue = |cluster| reader_token::issue(&key, cluster, Timestamp::ZERO.plus(expires_ms));
-        let own = issue(self.load.cluster);
-        let foreign = issue(Digest([0xee; 32]));
-        let (token, credential) = match self.rng.below(20) {
-            0 => (None, Credential::Missing),
-            1 => (Some(foreign), Credential::Invalid),
-            2 => {
-                // Combine valid claims with the signature of other claims.
-                let signed = |token: &str| token.rfind('.').unwrap_or(0);
-                let altered = [&own[..signed(&own)], &foreign[signed(&foreign)..]].concat();
-                (Some(altered), Credential::Invalid)
-            }
-            _ => {
-                let key = public(&key).0;
-                (Some(own), Credential::Token { key, expires_ms })
-            }
-        };
+        let reader = self.usual_signer(holder);
+        let epoch = self.recent_epoch();
+        let (token, credential) = self.draw_token(&reader.key);
+
         let action = *self.rng.pick(&ROUTES);
         let name = *self.rng.pick(&ASSETS);
         let params = match action {
@@ -64,19 +44,20 @@ impl Client {
             "asset.get" => json!({"assetId": asset(party, name)}),
             _ => json!({"assetId": asset(party, name), "epoch": epoch}),
         };
-        let members = self.members();
         let local = self.chance(10);
-        let node = *self.rng.pick(&members);
-        let asked = self.moment();
         let path = format!("{action}{}", if local { "?consistency=local" } else { "" });
+        let node = self.any_member();
+
+        let asked = self.moment();
         self.http.token = token;
         let response = self.call(node, &path, &params).await;
         self.http.token = None;
         let Some(response) = response.ok().filter(is_definite) else {
             return;
         };
-        if code(&response) == "reader_revoked" {
-            self.directory.borrow_mut().record_revoked(holder, &key);
+
+        if response.code() == "reader_revoked" {
+            self.directory.borrow_mut().record_revoked(&reader);
         }
         let read = PrivateRead {
             node,
@@ -92,5 +73,31 @@ impl Client {
             },
         };
         self.history.lock().private_reads.push(read);
+    }
+
+    /// Draws a token, which is usually valid, and its description for the checkers.
+    fn draw_token(&mut self, key: &SigningKey) -> (Option<String>, Credential) {
+        // Some tokens have expired, and some expire at about this moment.
+        let now_s = self.directory.borrow().now_ms / 1_000;
+        let lifetime_s = *self.rng.pick(&[0, 6, 600, 600, 600, 600, 600, 600, 600, 600]);
+        let expires_ms = 1_000 * (now_s - 5 + lifetime_s);
+        let issue = |cluster| reader_token::issue(key, cluster, Timestamp::ZERO.plus(expires_ms));
+        let own = issue(self.load.cluster);
+        let foreign = issue(OTHER_CLUSTER);
+
+        match self.rng.below(20) {
+            0 => (None, Credential::Missing),
+            1 => (Some(foreign), Credential::Invalid),
+            2 => {
+                // Combine valid claims with the signature of other claims.
+                let claims_end = |token: &str| token.rfind('.').unwrap_or(0);
+                let altered = [&own[..claims_end(&own)], &foreign[claims_end(&foreign)..]].concat();
+                (Some(altered), Credential::Invalid)
+            }
+            _ => {
+                let key = public(key).0;
+                (Some(own), Credential::Token { key, expires_ms })
+            }
+        }
     }
 }

@@ -6,11 +6,13 @@ use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::ppa::Replacement;
 use ledger::model::contract::{Change, Delivery, Direction, LAST_PRIORITY, Terms};
 use ledger::{Action, AssetId, Epoch, GramsCo2, Grant, MicroCurrency, Role, SealPolicy, Settlement, Wh};
+use serde_json::Value;
 
-use super::client::{Client, Signer};
-use super::directory::{ASSETS, Holder, PARTIES, asset, id};
+use super::client::Client;
+use super::directory::{ASSETS, Holder, PARTIES, Signer, asset, id};
 use crate::clients::workload::Trader;
 use crate::clients::workload::genesis::public;
+use crate::clients::workload::http::items;
 
 /// The correction window, in epochs.
 const CORRECTION_EPOCHS: u64 = 3;
@@ -36,7 +38,7 @@ pub(super) fn policy(auto: bool, grace_epochs: u64) -> Action {
 impl Client {
     fn grant(&self, holder: Holder, role: Role, scope: &str) -> Grant {
         Grant {
-            key: public(&self.signer(holder).1),
+            key: public(&self.signer(holder).key),
             role,
             scope: id(scope),
         }
@@ -53,6 +55,7 @@ impl Client {
             let grant = self.grant(holder, role, &scope);
             self.submit_as_admins(&Action::Grant { grant }).await?;
         }
+
         let group = Some(asset(party, ASSETS[0]));
         for (name, from, to) in [("roof", None, group.clone()), ("home", group, None)] {
             let upsert = Action::UpsertAsset {
@@ -72,6 +75,7 @@ impl Client {
             let grant = self.grant(Holder::Grid, role, scope);
             self.submit_as_admins(&Action::Grant { grant }).await?;
         }
+
         let grace_epochs = self.rng.below(3);
         self.submit_as_admins(&policy(true, grace_epochs)).await
     }
@@ -131,30 +135,31 @@ impl Client {
         let Some(body) = self.submit(signer, &action).await else {
             return;
         };
-        let missing = &body["missing"];
-        let operator = |asset: &serde_json::Value| {
-            let party = PARTIES
-                .iter()
-                .position(|party| asset.as_str().is_some_and(|id| id.starts_with(party)));
-            party.map(Holder::Operator)
-        };
-        let mut holders: Vec<Holder> = missing["parties"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .filter_map(operator)
-            .collect();
-        if missing["admins"].as_u64() > Some(0)
-            && (holders.is_empty() || signer.0 <= Holder::Admin(2) || self.chance(30))
-        {
-            holders = (0..3)
-                .map(Holder::Admin)
-                .filter(|admin| *admin != signer.0)
-                .collect();
-        }
+
+        let holders = self.draw_cosigners(&body["missing"], signer.holder);
         if !holders.is_empty() {
             self.directory.borrow_mut().waiting.push((action, holders));
         }
+    }
+
+    /// Those who are asked for the signatures that are `missing` after that of `signer`: either the operators
+    /// of the parties concerned, or the other admins.
+    fn draw_cosigners(&mut self, missing: &Value, signer: Holder) -> Vec<Holder> {
+        let operator = |asset: &Value| {
+            let asset = asset.as_str()?;
+            let party = PARTIES.iter().position(|party| asset.starts_with(party))?;
+            Some(Holder::Operator(party))
+        };
+        let operators: Vec<Holder> = items(&missing["parties"]).iter().filter_map(operator).collect();
+        if missing["admins"].as_u64().unwrap_or(0) == 0 {
+            return operators;
+        }
+
+        if operators.is_empty() || matches!(signer, Holder::Admin(_)) || self.chance(30) {
+            let admins = (0..3).map(Holder::Admin);
+            return admins.filter(|admin| *admin != signer).collect();
+        }
+        operators
     }
 
     async fn cosign(&mut self) {
@@ -162,27 +167,23 @@ impl Client {
         if waiting == 0 {
             return;
         }
-        let (action, holders) = self
-            .directory
-            .borrow_mut()
-            .waiting
-            .remove(self.rng.index(waiting));
+
+        let position = self.rng.index(waiting);
+        let (action, holders) = self.directory.borrow_mut().waiting.remove(position);
         let holder = *self.rng.pick(&holders);
         let signer = self.usual_signer(holder);
-        if signer.0 != holder {
-            self.directory
-                .borrow_mut()
-                .waiting
-                .push((action.clone(), holders));
+        if signer.holder != holder {
+            // The wrong key is unlikely to complete the action, so it keeps waiting.
+            let mut directory = self.directory.borrow_mut();
+            directory.waiting.push((action.clone(), holders));
         }
         self.submit_and_track(&signer, action).await;
     }
 
     async fn meter(&mut self, party: usize) {
         let meter = *self.rng.pick(&ASSETS[1..]);
-        let ago = *self
-            .rng
-            .pick(&[0, 0, 0, 0, 1, 2, CORRECTION_EPOCHS, CORRECTION_EPOCHS + 1]);
+        let ages = [0, 0, 0, 0, 1, 2, CORRECTION_EPOCHS, CORRECTION_EPOCHS + 1];
+        let ago = *self.rng.pick(&ages);
         let signer = self.usual_signer(Holder::Metering(party));
         let value = self.value(asset(party, meter), ago);
         self.submit_and_track(&signer, value).await;
@@ -191,28 +192,8 @@ impl Client {
     /// The party offers its roof's energy to another party, which may confirm later.
     async fn propose(&mut self, party: usize) {
         let other = (party + 1 + self.rng.index(PARTIES.len() - 1)) % PARTIES.len();
-        let current = self.directory.borrow().epoch();
         let notice = self.rng.below(3);
-        let mut terms = Terms {
-            id: id(&self.next_name()),
-            asset: asset(party, "roof"),
-            partner: asset(other, "home"),
-            direction: Direction::To,
-            delivery: *self
-                .rng
-                .pick(&[Delivery::Matched, Delivery::AsAvailable, Delivery::Firm]),
-            energy: wh(self.rng.within(50..=400)),
-            load_min: wh(0),
-            load_max: None,
-            energy_total: None,
-            valid_from: self.chance(40).then(|| epoch(current - 1)),
-            valid_until: self.chance(30).then(|| epoch(current + 8)),
-            price: MicroCurrency::new(120_000).unwrap_or_default(),
-        };
-        // After a clock jump, a firm contract without an end would be sealed in thousands of epochs.
-        if terms.delivery == Delivery::Firm {
-            terms.valid_until.get_or_insert(epoch(current + 60));
-        }
+        let mut terms = self.draw_terms(party, other);
         let proposal = Action::ProposeContract {
             terms: terms.clone(),
             priority: *self.rng.pick(&[1, LAST_PRIORITY]),
@@ -222,6 +203,7 @@ impl Client {
         let Some(stored) = self.submit(&signer, &proposal).await else {
             return;
         };
+
         terms.valid_from = stored["valid_from"].as_u64().map(epoch);
         let confirmation = Action::ConfirmContract {
             contract: terms.id.clone(),
@@ -234,42 +216,67 @@ impl Client {
             .push((confirmation, vec![Holder::Operator(other)]));
     }
 
+    fn draw_terms(&mut self, seller: usize, buyer: usize) -> Terms {
+        let current = self.directory.borrow().epoch();
+        let deliveries = [Delivery::Matched, Delivery::AsAvailable, Delivery::Firm];
+        let mut terms = Terms {
+            id: id(&self.next_name()),
+            asset: asset(seller, "roof"),
+            partner: asset(buyer, "home"),
+            direction: Direction::To,
+            delivery: *self.rng.pick(&deliveries),
+            energy: wh(self.rng.within(50..=400)),
+            load_min: wh(0),
+            load_max: None,
+            energy_total: None,
+            valid_from: self.chance(40).then(|| epoch(current - 1)),
+            valid_until: self.chance(30).then(|| epoch(current + 8)),
+            price: MicroCurrency::new(120_000).unwrap_or_default(),
+        };
+
+        // After a clock jump, a firm contract without an end would be sealed in thousands of epochs.
+        if terms.delivery == Delivery::Firm {
+            terms.valid_until.get_or_insert(epoch(current + 60));
+        }
+        terms
+    }
+
     async fn change_contract(&mut self) {
         let contracts = self.directory.borrow().contracts.clone();
         if contracts.is_empty() {
             return;
         }
+
         let (contract, parties) = self.rng.pick(&contracts).clone();
-        let suspend = Change::Suspend;
-        let activate = Change::Activate;
         let change = *self.rng.pick(&[
-            suspend,
-            suspend,
-            activate,
-            activate,
+            Change::Suspend,
+            Change::Suspend,
+            Change::Activate,
+            Change::Activate,
             Change::Cancel,
             Change::Confirm,
         ]);
-        let action = match self.chance(35) {
-            true => Action::ChangeContractFrom {
+        let action = if self.chance(35) {
+            Action::ChangeContractFrom {
                 contract,
                 change,
-                valid_from: epoch(self.directory.borrow().epoch() - self.rng.below(3)),
-            },
-            false if self.chance(40) => Action::ReplaceContract {
-                replacement: Replacement {
-                    new_id: id(&format!("{contract}@2")),
-                    contract,
-                    price: MicroCurrency::new(135_000).unwrap_or_default(),
-                    energy: wh(self.rng.within(50..=400)),
-                    valid_from: self
-                        .chance(50)
-                        .then(|| epoch(self.directory.borrow().epoch() - 1)),
-                    drop_later: false,
-                },
-            },
-            false => Action::ChangeContract { contract, change },
+                valid_from: epoch(self.recent_epoch()),
+            }
+        } else if self.chance(40) {
+            let previous = self.directory.borrow().epoch() - 1;
+            let replacement = Replacement {
+                new_id: id(&format!("{contract}@2")),
+                contract,
+                price: MicroCurrency::new(135_000).unwrap_or_default(),
+                energy: wh(self.rng.within(50..=400)),
+                valid_from: self.chance(50).then(|| epoch(previous)),
+                drop_later: false,
+            };
+            Action::ReplaceContract { replacement }
+        } else {
+            Action::ChangeContract { contract, change }
         };
+
         let party = *self.rng.pick(&parties);
         let signer = self.usual_signer(Holder::Operator(party));
         self.submit_and_track(&signer, action).await;
@@ -277,7 +284,7 @@ impl Client {
 
     async fn seal(&mut self, party: usize) {
         let seal = Action::SealEpoch {
-            epoch: epoch(self.directory.borrow().epoch() - self.rng.below(3)),
+            epoch: epoch(self.recent_epoch()),
             under: Some(asset(party, ASSETS[0])),
         };
         let signer = self.usual_signer(Holder::Operator(party));
@@ -299,11 +306,8 @@ impl Client {
 
     /// An admin proposes to replace a key, or to revoke or restore a party's metering role.
     async fn govern(&mut self, party: usize) {
-        let grant = self.grant(
-            Holder::Metering(party),
-            Role::Metering,
-            &format!("{}/", PARTIES[party]),
-        );
+        let scope = format!("{}/", PARTIES[party]);
+        let grant = self.grant(Holder::Metering(party), Role::Metering, &scope);
         let holders = [
             Holder::Admin(2),
             Holder::Operator(party),
@@ -311,6 +315,7 @@ impl Client {
             Holder::Guest(party),
         ];
         let holder = *self.rng.pick(&holders);
+
         let action = match self.rng.below(10) {
             0..2 => Action::Revoke { grant },
             2..5 => Action::Grant { grant },
@@ -322,6 +327,7 @@ impl Client {
                 }
             }
         };
+
         let admin = Holder::Admin(self.rng.below(3));
         let signer = self.usual_signer(admin);
         self.submit_and_track(&signer, action).await;

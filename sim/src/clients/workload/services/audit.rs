@@ -16,7 +16,7 @@ use server::audit::replay::Replay;
 use crate::clients::workload::client::Client;
 
 /// How many nodes the final checks ask for the log before they give up.
-const ATTEMPTS: usize = 3;
+const MAX_ATTEMPTS: usize = 3;
 
 /// Keeps all epochs in memory, so that a replay never uses its scratch file.
 const NEVER_EVICT: EvictionPolicy = EvictionPolicy {
@@ -35,16 +35,12 @@ impl Client {
     }
 
     pub(super) async fn audit_finally(&mut self) -> Result<(), String> {
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             if self.audit().await {
                 return Ok(());
             }
         }
-        if self.is_cluster_intact() {
-            Err(format!("{ATTEMPTS} requests to healthy nodes gave no log"))
-        } else {
-            Ok(())
-        }
+        self.give_up(format!("{MAX_ATTEMPTS} requests to healthy nodes gave no log"))
     }
 
     /// Audits a random node. Returns whether it gave its whole log.
@@ -57,8 +53,10 @@ impl Client {
                 None => return false,
             }
         }
+
         let mut log = Vec::new();
         let report = replay(&chunks, self.load.cluster, &mut log).map_err(|error| error.to_string());
+
         let mut history = self.history.lock();
         history.count("audits");
         let audit = Audit::new((self.time.now_ms(), node), log, report);
@@ -75,11 +73,12 @@ fn replay(chunks: &[Value], cluster: Digest, log: &mut Vec<(u64, Payload)>) -> R
         let content = chunk["content"].as_str().and_then(base64url_decode);
         records.extend(record::unpack(&content.ok_or("a chunk is not base64url")?)?);
     }
-    log.extend(
-        records
-            .iter()
-            .filter_map(|(index, record)| Some((*index, payload(record)?))),
-    );
+    for (index, record) in &records {
+        if let Some(payload) = payload(record) {
+            log.push((*index, payload));
+        }
+    }
+
     let genesis = log.iter().find_map(|(_, payload)| {
         let Payload::App(bytes) = payload else { return None };
         match Entry::decode(bytes).ok()?.body {
@@ -89,10 +88,12 @@ fn replay(chunks: &[Value], cluster: Digest, log: &mut Vec<(u64, Payload)>) -> R
     });
     let genesis = genesis.filter(|genesis| genesis.cluster() == cluster);
     let genesis = genesis.ok_or("the log lacks the cluster's genesis")?;
+
     let mut replay = Replay::new(genesis, File::open("/dev/null")?, NEVER_EVICT);
     for (index, record) in records {
         replay.apply(index, record)?;
     }
+
     let certified = chunks.last().map_or(&Value::Null, |chunk| &chunk["certified"]);
     let claimed = Vec::from_iter(Option::<(u64, Digest)>::deserialize(certified)?);
     Ok(json!(replay.finish(&claimed)?))

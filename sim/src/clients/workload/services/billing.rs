@@ -14,12 +14,12 @@ use billing::{
 use checkers::history::services::BillingRun;
 use ed25519_dalek::SigningKey;
 use ledger::Timestamp;
-use ledger::base::canonical::Canonical as _;
-use ledger::crypto::jws::{base64url, base64url_decode};
+use ledger::crypto::jws::base64url_decode;
 use serde_json::{Value, json};
 use server::gateway::sign_envelope;
 
 use crate::clients::workload::client::Client;
+use crate::clients::workload::http::envelope_body;
 
 const NAME: &str = "coop";
 const COMMUNITY: &str = "coop/community";
@@ -28,24 +28,35 @@ const MEMBERS: [&str; 3] = ["roof", "flat", "shop"];
 /// The membership: the last half hour of August 2023 and the first of September. No other client uses these
 /// epochs.
 const EPOCHS: Range<u64> = 1_881_694..1_881_698;
-/// The billed months, each with its last epoch.
-const MONTHS: [(&str, u64); 2] = [("2023-08", 1_881_695), ("2023-09", 1_884_575)];
+const AUGUST: Month = Month {
+    name: "2023-08",
+    last_epoch: 1_881_695,
+};
+const SEPTEMBER: Month = Month {
+    name: "2023-09",
+    last_epoch: 1_884_575,
+};
 
 const ENVELOPE_LIFETIME_MS: u64 = 300_000;
 /// How long the final checks try to complete the steps, in milliseconds.
 const FINISH_MS: u64 = 45_000;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy)]
+struct Month {
+    name: &'static str,
+    last_epoch: u64,
+}
+
+#[derive(Clone)]
 enum Step {
     ApplyTerms,
     /// Sets the totals of these epochs, and seals them.
     Book(Range<u64>),
-    /// Bills one of [`MONTHS`].
-    Bill((&'static str, u64)),
+    Bill(Month),
 }
 
 /// The operator, and its remaining steps.
-pub(in crate::clients::workload) struct Biller {
+pub(super) struct Biller {
     client: Client,
     /// The key that signs the layout.
     key: SigningKey,
@@ -60,11 +71,13 @@ fn terms() -> Terms {
     tariff.monthly_fee = Schedule::fixed(450_000_000);
     tariff.vat = Schedule::fixed(190_000);
     terms.tariffs = vec![tariff];
+
     for id in MEMBERS {
         let mut member = Member::new(id.to_owned(), 0, EPOCHS, vec![Meter::new(id.to_owned(), EPOCHS)]);
         member.shares = vec![Share::new(EPOCHS, 0, None)];
         terms.members.push(member);
     }
+
     let mut agreement = Agreement::new("ppa".to_owned(), 0, 1, EPOCHS, Schedule::fixed(213_700));
     agreement.has_vat = true;
     agreement.at_most = Some(2_000);
@@ -78,9 +91,9 @@ impl Biller {
         let steps = [
             Step::ApplyTerms,
             Step::Book(EPOCHS),
-            Step::Bill(MONTHS[0]),
+            Step::Bill(AUGUST),
             Step::Book(EPOCHS.start..EPOCHS.start + 1),
-            Step::Bill(MONTHS[1]),
+            Step::Bill(SEPTEMBER),
         ];
         Biller {
             client,
@@ -108,22 +121,20 @@ impl Biller {
                 self.client.pause(200..=1_500).await;
             }
         }
-        let client = &mut self.client;
-        for node in client.healthy_nodes() {
-            if let Some(list) = client
-                .ask(node, "community.runs", &json!({"community": COMMUNITY}))
-                .await
-            {
-                client.services.lock().run_lists.push((node, list.body));
+
+        let params = json!({"community": COMMUNITY});
+        for node in self.client.healthy_nodes() {
+            if let Some(list) = self.client.ask(node, "community.runs", &params).await {
+                self.client.services.lock().run_lists.push((node, list.body));
             }
         }
-        match self.steps.front().filter(|_| client.is_cluster_intact()) {
-            None => Ok(()),
-            Some(Step::Bill((month, _))) => Err(format!("{month} could not be billed within {FINISH_MS} ms")),
-            Some(_) => Err(format!(
-                "its terms and values could not be booked within {FINISH_MS} ms"
-            )),
-        }
+
+        let why = match self.steps.front() {
+            None => return Ok(()),
+            Some(Step::Bill(month)) => format!("{} could not be billed within {FINISH_MS} ms", month.name),
+            Some(_) => format!("its terms and values could not be booked within {FINISH_MS} ms"),
+        };
+        self.client.give_up(why)
     }
 
     /// Tries the next step through one node, and removes the step if it is complete.
@@ -134,23 +145,23 @@ impl Biller {
             Step::Book(epochs) => self.book(node, epochs).await?,
             Step::Bill(month) => self.bill(node, month).await?,
         }
-        self.steps.pop_front().map(drop)
+        self.steps.pop_front();
+        Some(())
     }
 
     /// Submits what the ledger lacks of the terms, as `gridseal community apply` does.
     async fn apply_terms(&mut self, node: u64) -> Option<()> {
         let client = &mut self.client;
-        let layout = client
-            .ask(node, "community.layout", &json!({"community": COMMUNITY}))
-            .await?;
+        let params = json!({"community": COMMUNITY});
+        let layout = client.ask(node, "community.layout", &params).await?;
         let observed = Observed::from_bytes(&base64url_decode(layout.body["state"].as_str()?)?).ok()?;
         let plan = Plan::new(&Ids::new(NAME).ok()?, &terms(), &SeriesSet::new(), &observed).ok()?;
+
         let not_after = Timestamp::ZERO.plus(layout.now? + ENVELOPE_LIFETIME_MS);
         for action in plan.stages().concat() {
-            let mut nonce = [0; 16];
-            client.rng.fill(&mut nonce);
+            let nonce = client.rng.bytes();
             let envelope = sign_envelope(&self.key, client.load.cluster, nonce, not_after, action);
-            let body = json!({"envelope": base64url(&envelope.to_bytes())});
+            let body = envelope_body(&envelope);
             client.ask(node, "envelope.submit", &body).await?;
         }
         Some(())
@@ -166,9 +177,9 @@ impl Biller {
                 totals.push(json!({"meterId": meter, "epoch": epoch, "drawn": drawn, "label": "meter"}));
             }
         }
-        self.client
-            .ask(node, "balancing.setSettlements", &totals.into())
-            .await?;
+
+        let body = Value::Array(totals);
+        self.client.ask(node, "balancing.setSettlements", &body).await?;
         self.seal(node, epochs).await
     }
 
@@ -181,33 +192,32 @@ impl Biller {
     }
 
     /// Submits two competing runs of a month. The step is complete once a node reports the month as billed.
-    async fn bill(&mut self, node: u64, month: (&str, u64)) -> Option<()> {
+    async fn bill(&mut self, node: u64, month: Month) -> Option<()> {
         let first = self.final_run(node, month).await?;
         if first.is_recorded {
-            self.client.history.lock().count("a month billed");
+            self.client.count("a month billed");
             return Some(());
         }
+
         let other = self.client.service_node();
         let second = self.final_run(other, month).await;
         for mut run in [first].into_iter().chain(second).filter(|run| !run.is_recorded) {
             let body = json!({"community": COMMUNITY, "record": run.body["record"]});
-            if self
-                .client
-                .ask(run.node, "community.record", &body)
-                .await
-                .is_some()
-            {
+            let answer = self.client.ask(run.node, "community.record", &body).await;
+            if answer.is_some() {
                 run.at_ms = self.client.time.now_ms();
                 run.is_recorded = true;
                 self.client.services.lock().billing_runs.push(run);
             }
         }
+
+        // The next attempt finds out whether one of them was recorded.
         None
     }
 
     /// Returns a month's recorded run, or else a new one that a quorum has signed.
-    async fn final_run(&mut self, node: u64, (month, last_epoch): (&str, u64)) -> Option<BillingRun> {
-        let params = json!({"community": COMMUNITY, "month": month, "final": true});
+    async fn final_run(&mut self, node: u64, month: Month) -> Option<BillingRun> {
+        let params = json!({"community": COMMUNITY, "month": month.name, "final": true});
         let mut body = Value::Null;
         // Each request waits two seconds for the result, and the node gives up on other voters in less than
         // half a minute.
@@ -217,10 +227,12 @@ impl Biller {
                 break;
             }
         }
+
         // Totals with an unknown outcome may have been booked after the seals.
         if body["obstacle"]["code"] == "unsealed" {
             self.seal(node, EPOCHS).await?;
         }
+
         let mut run = BillingRun::default();
         run.is_recorded = body["recorded"] == true;
         if !run.is_recorded && body["record"].is_null() {
@@ -230,8 +242,8 @@ impl Biller {
         run.node = node;
         run.body = body;
         run.community = NAME.to_owned();
-        run.month = month.to_owned();
-        run.last_epoch = last_epoch;
+        run.month = month.name.to_owned();
+        run.last_epoch = month.last_epoch;
         self.client.services.lock().billing_runs.push(run.clone());
         Some(run)
     }

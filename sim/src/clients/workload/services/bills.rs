@@ -10,7 +10,7 @@ use server::bill::{Bill, Proof};
 use crate::clients::workload::client::Client;
 use crate::clients::workload::{FIRST_EPOCH, LATE_EPOCHS};
 
-/// The most epochs in one bill.
+/// The maximum number of epochs in one bill.
 const MAX_EPOCHS: u64 = 8;
 /// How many bills the final checks request.
 const FINAL_BILLS: usize = 3;
@@ -33,11 +33,11 @@ impl Client {
         for _ in 0..FINAL_BILLS {
             issued |= self.request_bill(first..=first + MAX_EPOCHS - 1).await;
         }
-        if issued || !self.is_cluster_intact() {
-            Ok(())
-        } else {
-            Err(format!("{FINAL_BILLS} requests to healthy nodes gave no bill"))
+
+        if !issued {
+            return self.give_up(format!("{FINAL_BILLS} requests to healthy nodes gave no bill"));
         }
+        Ok(())
     }
 
     /// Requests the bill of a random asset, and returns whether it was issued.
@@ -45,22 +45,27 @@ impl Client {
         let node = self.service_node();
         let asset = self.rng.pick(&self.community.assets).clone();
         let params = json!({"assetId": asset, "from": epochs.start(), "to": epochs.end()});
-        let known_index = {
-            let history = self.history.lock();
-            let mut operations = history.operations.iter().rev();
-            operations.find_map(|operation| operation.told.as_ref()?.index)
-        };
+        let known_index = self.last_acknowledged_index();
         let Some(mut answer) = self.ask(node, "balancing.bill", &params).await else {
             return false;
         };
+
         let verified = verify(&answer.body["proof"], self.load.cluster);
         let bill = answer.body.get_mut("bill").map(Value::take).unwrap_or_default();
         let mut issued = IssuedBill::new((self.time.now_ms(), node), (&asset, epochs), bill, verified);
         issued.known_index = known_index.unwrap_or(0);
+
         let mut history = self.history.lock();
         history.count("bills");
         self.services.lock().bills.push(issued);
         true
+    }
+
+    /// The log index of the last acknowledged operation, by which the checker recognizes a stale bill.
+    fn last_acknowledged_index(&self) -> Option<u64> {
+        let history = self.history.lock();
+        let mut operations = history.operations.iter().rev();
+        operations.find_map(|operation| operation.told.as_ref()?.index)
     }
 }
 

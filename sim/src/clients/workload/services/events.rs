@@ -87,9 +87,11 @@ impl Client {
             let is_filtered = self.rng.chance(PerMillion::percent(50));
             let asset = is_filtered.then(|| self.rng.pick(&self.community.assets).clone());
             let mut parser = Parser::new(node, asset, last_id);
+
             let duration = Duration::from_millis(self.rng.within(50..=2_000));
             // The timeout disconnects, possibly in the middle of an entry.
             let _ = tokio::time::timeout(duration, self.listen(&mut parser)).await;
+
             last_id = parser.last_id;
             trace::record(format_args!("events leaves n{node} at id {last_id}"));
             self.pause(1..=300).await;
@@ -101,7 +103,8 @@ impl Client {
         let node = parser.batch.node;
         let asset = parser.batch.asset.as_deref();
         let mut body = self.http.events(node, asset, &parser.last_id).await?;
-        self.history.lock().count("an event stream resumed");
+        self.count("an event stream resumed");
+
         loop {
             let bytes = body.frame().await?.ok()?.into_data().ok()?;
             let mut history = self.history.lock();

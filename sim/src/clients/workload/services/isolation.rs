@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 
-use crate::clients::workload::operations::journal_within;
+use crate::clients::workload::journal_read::JournalRead;
 use crate::clients::workload::{FIRST_EPOCH, IN_FLIGHT_MS, Workload};
 use crate::faults::timeline;
 
@@ -27,6 +27,7 @@ impl Workload {
             for node in cut_off.difference(&self.load.distrusted_now()) {
                 reads.push(self.read_with_long_timeout(*node));
             }
+
             let next = tokio::time::Instant::now() + INTERVAL;
             while let Ok(Some(())) = tokio::time::timeout_at(next, reads.next()).await {}
             tokio::time::sleep_until(next).await;
@@ -34,12 +35,10 @@ impl Workload {
     }
 
     async fn read_with_long_timeout(&self, node: u64) {
-        let mut http = self.http("isolation");
-        let now = || self.time.now_ms();
-        let journal_id = (self.community.meters[0].id.as_str(), FIRST_EPOCH);
+        let meter = &self.community.meters[0].id;
+        let mut read = JournalRead::new(&self.history, &self.time, node, meter, FIRST_EPOCH);
         // A node may refuse a read over half a second after its own timeout.
-        let timeout = Duration::from_millis(self.load.request_ms + IN_FLIGHT_MS);
-        let read = journal_within(&self.history, now, &mut http, node, journal_id, false, timeout).await;
-        self.history.lock().reads.extend(read);
+        read.timeout = Duration::from_millis(self.load.request_ms + IN_FLIGHT_MS);
+        read.send_and_record(&mut self.http("isolation")).await;
     }
 }

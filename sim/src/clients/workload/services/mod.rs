@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-pub(super) use self::billing::Biller;
+use self::billing::Biller;
 use self::forward::Forwarder;
 pub(crate) use self::market::Trader;
 use super::Workload;
@@ -30,25 +30,30 @@ use crate::support::trace;
 /// The timeout of a request. A node may wait several seconds for other voters to confirm a bill.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The clients that continue in the final checks.
+pub(super) struct Unfinished {
+    biller: Option<Biller>,
+    trader: Option<Trader>,
+    forwarder: Option<Forwarder>,
+}
+
 impl Workload {
-    /// Runs the clients of the enabled services until the faults end. Returns those that continue in the
-    /// final checks.
-    pub(super) async fn use_services(&self) -> (Option<Biller>, Option<Trader>, Option<Forwarder>) {
+    /// Runs the clients of the enabled services until the faults end.
+    pub(super) async fn use_services(&self) -> Unfinished {
         let is_enabled = |service: Service| self.load.mix.has(service);
         let client = |service: Service| is_enabled(service).then(|| self.client(service.name()));
         let mut biller = client(Service::Billing).map(|client| Biller::new(client, self.gateway.clone()));
-        let load = Arc::clone(&self.load);
-        let history = Arc::clone(&self.history);
         let mut trader = is_enabled(Service::Market).then(|| {
             Trader::new(
-                load,
+                Arc::clone(&self.load),
                 self.http("trader"),
                 self.time.clone(),
-                history,
+                Arc::clone(&self.history),
                 Arc::clone(&self.services),
             )
         });
         let mut forwarder = client(Service::Forward).map(Forwarder::new);
+
         let all = async {
             futures::join!(
                 run(client(Service::Bills).map(Client::request_bills)),
@@ -61,18 +66,28 @@ impl Workload {
                 run(forwarder.as_mut().map(Forwarder::work)),
             )
         };
-        let remaining = Duration::from_millis(self.load.busy_until_ms().saturating_sub(self.time.now_ms()));
+        let remaining = self.time.until(self.load.busy_until_ms());
         // Most of the clients never end by themselves. An interrupted request has an unknown outcome.
         let _ = tokio::time::timeout(remaining, all).await;
-        (biller, trader, forwarder)
+
+        Unfinished {
+            biller,
+            trader,
+            forwarder,
+        }
     }
 
     /// Uses the services once more, after everything has been sealed and certified.
     pub(super) async fn check_services(
         &self,
         verifier: &mut Client,
-        (biller, trader, forwarder): (Option<Biller>, Option<Trader>, Option<Forwarder>),
+        clients: Unfinished,
     ) -> Result<(), String> {
+        let Unfinished {
+            biller,
+            trader,
+            forwarder,
+        } = clients;
         if self.load.mix.has(Service::Bills) {
             self.begin_phase("bills are issued");
             verifier.request_final_bills().await?;
@@ -114,10 +129,11 @@ impl Client {
         }
     }
 
-    /// Whether a service must work after the faults. With fewer sound voters or disks, it may lack a quorum
-    /// or a file.
-    fn is_cluster_intact(&self) -> bool {
-        self.load.unmoved && self.load.excused_now().is_empty()
+    /// Gives up on a service after the faults. That fails the run only if the cluster is intact, because with
+    /// fewer sound voters or disks the service may lack a quorum or a file.
+    fn give_up(&self, why: String) -> Result<(), String> {
+        let is_intact = self.load.unmoved && self.load.excused_now().is_empty();
+        if is_intact { Err(why) } else { Ok(()) }
     }
 
     /// Sends a request once, and returns the response if it is a success.

@@ -20,11 +20,14 @@ impl Client {
         while !self.send_reading(START_MS, reading).await {
             self.pause(50..=500).await;
         }
+
         loop {
             self.pause(50..=1_000).await;
             let time = START_MS + SPEEDUP * self.time.now_ms();
             reading += self.rng.below(3_000);
-            if self.send_reading(time, reading).await && self.rng.chance(PerMillion::percent(20)) {
+            let is_done = self.send_reading(time, reading).await;
+
+            if is_done && self.rng.chance(PerMillion::percent(20)) {
                 // An older reading must be ignored, even if it is higher.
                 self.send_reading(time - 1, reading + 5_000).await;
             }
@@ -34,9 +37,9 @@ impl Client {
     /// Returns whether the reading was acknowledged.
     async fn send_reading(&mut self, time: u64, reading: u64) -> bool {
         let body = json!({"meterId": METER, "time": time, "reading": reading});
-        let is_done = self.operate("metering.updateReading", body, Vec::new()).await == Outcome::Done;
+        let is_done = self.write("metering.updateReading", body).await == Outcome::Done;
         if is_done {
-            self.history.lock().count("meter readings");
+            self.count("meter readings");
         }
         is_done
     }

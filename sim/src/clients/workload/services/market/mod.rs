@@ -14,11 +14,12 @@ use checkers::history::services::{IssuedBill, Services};
 use checkers::history::{History, Outcome};
 use ed25519_dalek::SigningKey;
 use parking_lot::Mutex;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use self::session::Session;
 use super::bills::verify;
 use crate::clients::workload::Options;
+use crate::clients::workload::community::upstream_rule;
 use crate::clients::workload::http::Http;
 use crate::env::clock::Time;
 use crate::support::rng::Rng;
@@ -26,13 +27,16 @@ use crate::support::rng::Rng;
 const MARKET: &str = "fair/market";
 /// The asset above all others, so that one action seals them and no other client's.
 const STREET: &str = "fair/street";
-/// Each member, with its upstream and whether it usually buys.
-const MEMBERS: [(&str, &str, bool); 4] = [
-    ("fair/roof", STREET, false),
-    ("fair/shop", STREET, true),
-    ("fair/house", STREET, true),
-    ("fair/flat", "fair/house", false),
-];
+const ROOF: &str = "fair/roof";
+const SHOP: &str = "fair/shop";
+const HOUSE: &str = "fair/house";
+/// The only member whose upstream is another member, the house.
+const FLAT: &str = "fair/flat";
+const MEMBERS: [&str; 4] = [ROOF, SHOP, HOUSE, FLAT];
+/// The members that usually buy.
+const BUYERS: [&str; 2] = [SHOP, HOUSE];
+/// The maximum energy of an order, in watt-hours.
+const MAX_ORDER_WH: u64 = 1_000;
 /// How long a book takes orders, in milliseconds.
 const BIDDING_MS: u64 = 2_000;
 const FIRST_HORIZON: u64 = 4;
@@ -48,6 +52,13 @@ pub(crate) struct Trader {
     revision: u64,
     /// The epochs that it has sent orders for.
     epochs: Vec<u64>,
+}
+
+/// An auction that takes orders.
+struct Book {
+    epoch: u64,
+    /// When it closes, in the ledger's time.
+    gate_ms: u64,
 }
 
 async fn sleep(ms: u64) {
@@ -90,11 +101,12 @@ impl Trader {
                 continue;
             };
             self.settle(epoch).await;
+
             let earlier = *self.rng.pick(&self.epochs);
             self.settle(earlier).await;
             self.read_book(earlier).await;
             if self.rng.below(3) == 0 {
-                let (member, ..) = *self.rng.pick(&MEMBERS);
+                let member = *self.rng.pick(&MEMBERS);
                 self.request_bill(member, earlier).await;
             }
         }
@@ -107,10 +119,11 @@ impl Trader {
                 continue;
             };
             self.settle(epoch).await;
+
             // A party's epoch is sealed only after it has ended.
             sleep(2 * BIDDING_MS).await;
             self.read_book(epoch).await;
-            for asset in MEMBERS.map(|(member, ..)| member).into_iter().chain([MARKET]) {
+            for asset in MEMBERS.into_iter().chain([MARKET]) {
                 self.request_bill(asset, epoch).await;
             }
             return;
@@ -125,7 +138,7 @@ impl Trader {
     async fn open(&mut self, market: &str, horizon: u64, lead_ms: u64) -> Outcome {
         let gate = (lead_ms * 1_000_000 / self.session.epoch_ms()) as f64 / 1e6;
         let mut terms = json!({
-            "marketId": market, "gate": gate, "horizon": horizon, "max_energy": 1_000,
+            "marketId": market, "gate": gate, "horizon": horizon, "max_energy": MAX_ORDER_WH,
             "min_price": 0, "max_price": 400_000, "imbalance_sell": -10_000, "imbalance_buy": 450_000,
         });
         match self.rng.below(4) {
@@ -141,22 +154,29 @@ impl Trader {
     async fn prepare(&mut self) -> Option<()> {
         if self.prepared == 0 {
             let opened = self.open(MARKET, self.horizon, self.session.epoch_ms() / 2).await;
-            self.prepared = (opened == Outcome::Done).then_some(1)?;
+            if opened != Outcome::Done {
+                return None;
+            }
+            self.prepared = 1;
         }
-        let asset = |(id, upstream, _): (&str, &str, bool)| json!({"assetId": id, "balancerule": {"from": upstream, "to": upstream}});
-        let assets = MEMBERS.into_iter().chain([(MARKET, STREET, false)]).map(asset);
-        let members = MEMBERS.map(|(member, ..)| member);
+
+        let upsert = |id| {
+            let upstream = if id == FLAT { HOUSE } else { STREET };
+            json!({"assetId": id, "balancerule": upstream_rule(upstream)})
+        };
+        let assets = MEMBERS.into_iter().chain([MARKET]).map(upsert);
         // The last two can leave the shop a surplus to resell, and a firm one the roof a shortfall to buy.
         let delivery = ["matched", "as_available", "firm"][(self.session.load.seed % 3) as usize];
         let contract = json!({
-            "contractId": "fair/ppa", "assetId": members[0], "partnerId": members[1], "direction": "to", "delivery": delivery,
+            "contractId": "fair/ppa", "assetId": ROOF, "partnerId": SHOP, "direction": "to", "delivery": delivery,
             "energy": 150, "price": 110_000, "valid_from": self.current_epoch(),
         });
         let steps = [
             ("asset.upsertMany", assets.collect()),
-            ("market.admit", json!({"marketId": MARKET, "assets": members})),
+            ("market.admit", json!({"marketId": MARKET, "assets": MEMBERS})),
             ("contract.add", contract),
         ];
+
         for (action, body) in steps.into_iter().skip(self.prepared - 1) {
             match self.session.write(action, body).await {
                 Outcome::Unknown => return None,
@@ -172,7 +192,7 @@ impl Trader {
 
     /// Leaves orders in a second market, whose gate no run reaches, so that every snapshot has an open book.
     async fn place_standing_orders(&mut self) {
-        let mut list = self.draw_list(0, self.current_epoch() + MAX_HORIZON - 1);
+        let mut list = self.draw_list(ROOF, self.current_epoch() + MAX_HORIZON - 1);
         list.market = "fair/futures".to_owned();
         self.open(&list.market, MAX_HORIZON, 0).await;
         let admission = json!({"marketId": list.market, "assets": [list.asset]});
@@ -180,8 +200,8 @@ impl Trader {
         self.session.place(&[list]).await;
     }
 
-    /// Changes the terms, and returns the epoch and the gate of the next auction.
-    async fn next_book(&mut self) -> Option<(u64, u64)> {
+    /// Changes the terms so that the next auction has its gate soon.
+    async fn next_book(&mut self) -> Option<Book> {
         let epoch_ms = self.session.epoch_ms();
         let now = self.session.now();
         let (epoch, lead_ms) = if epoch_ms > BIDDING_MS {
@@ -191,47 +211,64 @@ impl Trader {
         } else {
             (now / epoch_ms + 2, epoch_ms / 2)
         };
+
         let opened = self.open(MARKET, self.horizon, lead_ms).await;
-        (opened == Outcome::Done).then_some((epoch, epoch * epoch_ms - lead_ms))
+        let gate_ms = epoch * epoch_ms - lead_ms;
+        (opened == Outcome::Done).then_some(Book { epoch, gate_ms })
     }
 
-    /// Places, replaces, cancels and repeats orders until just after a gate. Returns their epoch.
+    /// Places orders for every member, and changes them until just after the gate. Returns their epoch.
     async fn auction(&mut self) -> Option<u64> {
         self.prepare().await?;
         if self.revision == 0 && self.session.key.is_none() {
             self.place_standing_orders().await;
         }
-        let (epoch, gate) = self.next_book().await?;
-        let mut sent = Vec::from_iter((0..MEMBERS.len()).map(|member| self.draw_list(member, epoch)));
-        if let Outcome::Refused(_, code) = self.session.place(&sent).await {
+        let book = self.next_book().await?;
+
+        let mut lists = Vec::new();
+        for member in MEMBERS {
+            lists.push(self.draw_list(member, book.epoch));
+        }
+        if let Outcome::Refused(_, code) = self.session.place(&lists).await {
             // A recovery may have undone the setup.
             if code == "not_admitted" {
                 self.prepared = 0;
             }
             return None;
         }
-        self.epochs.push(epoch);
+        self.epochs.push(book.epoch);
+
+        self.revise_orders(&book, lists).await?;
+        Some(book.epoch)
+    }
+
+    /// Replaces, cancels and repeats orders, ever more often as the gate comes near. `sent` has the lists so
+    /// far.
+    async fn revise_orders(&mut self, book: &Book, mut sent: Vec<Placed>) -> Option<()> {
         // The ledger's time may stand still, so the schedule is in virtual time.
-        let open_ms = gate.saturating_sub(self.session.now()).min(2 * BIDDING_MS);
+        let open_ms = book
+            .gate_ms
+            .saturating_sub(self.session.now())
+            .min(2 * BIDDING_MS);
         let end_ms = self.session.time.now_ms() + open_ms + 200;
         for before_end_ms in [1_400, 800, 400, self.rng.within(180..=240), 0] {
             sleep(end_ms.saturating_sub(before_end_ms + self.session.time.now_ms())).await;
-            let member = self.rng.index(MEMBERS.len());
-            let mut list = self.draw_list(member, epoch);
+
+            let member = *self.rng.pick(&MEMBERS);
+            let mut list = self.draw_list(member, book.epoch);
             match self.rng.below(10) {
                 // Only the gate may refuse the last one.
                 _ if before_end_ms == 0 => {}
                 0 => list.orders.clear(),
-                1 => list.orders[0].energy = 1_001,
+                1 => list.orders[0].energy = (MAX_ORDER_WH + 1).into(),
                 // A delayed duplicate of the previous member's first request.
                 2..5 => {
-                    list = sent
-                        .iter()
-                        .find(|old| old.asset == sent[sent.len() - 1].asset)?
-                        .clone()
+                    let previous = &sent.last()?.asset;
+                    list = sent.iter().find(|old| old.asset == *previous)?.clone();
                 }
                 _ => {}
             }
+
             let outcome = self.session.place(std::slice::from_ref(&list)).await;
             if outcome == Outcome::Unknown || self.rng.below(5) == 0 {
                 self.look_up(&list).await;
@@ -241,55 +278,66 @@ impl Trader {
                 break;
             }
         }
-        Some(epoch)
+        Some(())
     }
 
     /// Draws a member's next revision. Most bids are above most offers, and some prices tie.
-    fn draw_list(&mut self, member: usize, epoch: u64) -> Placed {
-        let (asset, _, buys) = MEMBERS[member];
-        let rng = &mut self.rng;
-        let is_bid = buys != (rng.below(6) == 0);
-        let orders = (0..=rng.below(2)).map(|_| Order {
-            is_bid,
-            energy: rng.within(1..=500).into(),
-            price: 61_237 * (i128::from(rng.below(4)) + 2 * i128::from(is_bid)),
-        });
+    fn draw_list(&mut self, member: &str, epoch: u64) -> Placed {
+        let changes_side = self.rng.below(6) == 0;
+        let is_bid = BUYERS.contains(&member) != changes_side;
+        let mut orders = Vec::new();
+        for _ in 0..=self.rng.below(2) {
+            orders.push(Order {
+                is_bid,
+                energy: self.rng.within(1..=500).into(),
+                price: 61_237 * (i128::from(self.rng.below(4)) + 2 * i128::from(is_bid)),
+            });
+        }
+
         self.revision += 1;
         Placed {
             market: MARKET.to_owned(),
-            asset: asset.to_owned(),
+            asset: member.to_owned(),
             epoch,
             revision: self.revision,
-            orders: orders.collect(),
+            orders,
         }
     }
 
     /// Sets or corrects the members' values, and seals them.
     async fn settle(&mut self, epoch: u64) {
-        let totals = MEMBERS.map(|(meter, _, buys)| {
+        let mut totals = Vec::new();
+        for meter in MEMBERS {
             let energy = self.rng.below(800).cast_signed() - 100;
-            let drawn = if buys { energy } else { -energy };
-            json!({"meterId": meter, "epoch": epoch, "drawn": drawn, "label": "meter", "co2eq": self.rng.below(300)})
-        });
-        self.session
-            .write("balancing.setSettlements", json!(totals))
-            .await;
+            let drawn = if BUYERS.contains(&meter) { energy } else { -energy };
+            let grams = self.rng.below(300);
+            totals.push(
+                json!({"meterId": meter, "epoch": epoch, "drawn": drawn, "label": "meter", "co2eq": grams}),
+            );
+        }
+        let body = Value::Array(totals);
+        self.session.write("balancing.setSettlements", body).await;
+
         let scope = json!({"epoch": epoch, "under": STREET});
         self.session.write("balancing.sealEpoch", scope).await;
     }
 
+    /// The newest acknowledged revision of a list, which a later read must not fall behind.
+    fn acknowledged_revision(&self, list: &Placed) -> u64 {
+        let mut newest = 0;
+        for request in &self.session.services.lock().orders {
+            let old = &request.placed;
+            let is_same_list =
+                old.market == list.market && old.asset == list.asset && old.epoch == list.epoch;
+            if is_same_list && request.outcome == Outcome::Done {
+                newest = newest.max(old.revision);
+            }
+        }
+        newest
+    }
+
     async fn look_up(&mut self, list: &Placed) {
-        let acknowledged = {
-            let services = self.session.services.lock();
-            let done = services
-                .orders
-                .iter()
-                .filter(|request| request.outcome == Outcome::Done);
-            let own = done.map(|request| &request.placed).filter(|old| {
-                (&old.market, &old.asset, old.epoch) == (&list.market, &list.asset, list.epoch)
-            });
-            own.map(|old| old.revision).max().unwrap_or(0)
-        };
+        let acknowledged = self.acknowledged_revision(list);
         let params = json!({"marketId": MARKET, "assetId": list.asset, "epoch": list.epoch});
         if let Some(body) = self.session.read("market.orders", params).await {
             self.record(MarketRead::Orders(body, acknowledged));
@@ -298,8 +346,9 @@ impl Trader {
 
     async fn read_book(&mut self, epoch: u64) {
         let params = json!({"marketId": MARKET, "epoch": epoch});
-        let body = self.session.read("market.book", params).await;
-        if let Some(body) = body.filter(|body| body["state"] == "cleared") {
+        if let Some(body) = self.session.read("market.book", params).await
+            && body["state"] == "cleared"
+        {
             self.record(MarketRead::Book(body));
         }
     }
@@ -307,11 +356,8 @@ impl Trader {
     fn record(&self, read: MarketRead) {
         let mut history = self.session.history.lock();
         history.count("reads of a market");
-        self.session
-            .services
-            .lock()
-            .market_reads
-            .push((self.session.node, read));
+        let mut services = self.session.services.lock();
+        services.market_reads.push((self.session.node, read));
     }
 
     /// Requests the bill of a few epochs up to `last`.
@@ -322,9 +368,11 @@ impl Trader {
         let Some(body) = session.read("balancing.bill", params).await else {
             return;
         };
+
         let verified = verify(&body["proof"], session.load.cluster);
         let answered = (session.time.now_ms(), session.node);
         let bill = IssuedBill::new(answered, (asset, first..=last), body["bill"].clone(), verified);
+
         let mut history = session.history.lock();
         if bill.bill["period"]["markets"].is_array() {
             history.count("bills with fills");

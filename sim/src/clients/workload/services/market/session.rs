@@ -9,24 +9,20 @@ use checkers::history::services::Services;
 use checkers::history::{History, Outcome};
 use ed25519_dalek::SigningKey;
 use ledger::Timestamp;
-use ledger::base::canonical::Canonical as _;
-use ledger::crypto::jws::base64url;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use server::gateway::sign_envelope;
 use server::keys::reader_token;
 
-use crate::clients::workload::Options;
 use crate::clients::workload::client::{check_response, record_attempt};
 use crate::clients::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};
-use crate::clients::workload::http::{Http, NoResponse, Response, outcome_of};
+use crate::clients::workload::http::{Http, NoResponse, Response, envelope_body, outcome_of};
+use crate::clients::workload::{LIFETIME_MS, Options};
 use crate::env::clock::{EPOCH_MS, Time};
 use crate::support::rng::Rng;
 use crate::support::trace;
 
-const ATTEMPTS: usize = 3;
-/// The lifetime of envelopes and tokens, in milliseconds.
-const LIFETIME_MS: u64 = 600_000;
+const MAX_ATTEMPTS: usize = 3;
 
 pub(super) struct Session {
     pub(super) load: Arc<Options>,
@@ -42,8 +38,10 @@ pub(super) struct Session {
     http: Http,
     rng: Rng,
     writes: u64,
-    /// The newest ledger time in a response, and the virtual time at which it was current.
-    clock: (u64, u64),
+    /// The newest ledger time in a response.
+    ledger_ms: u64,
+    /// The virtual time at which that was current.
+    ledger_seen_ms: u64,
 }
 
 impl Session {
@@ -65,13 +63,14 @@ impl Session {
             is_served: false,
             http,
             writes: 0,
-            clock: (EPOCH_MS, 0),
+            ledger_ms: EPOCH_MS,
+            ledger_seen_ms: 0,
         }
     }
 
     /// An estimate of the ledger's time.
     pub(super) fn now(&self) -> u64 {
-        self.clock.0 + self.time.now_ms() - self.clock.1
+        self.ledger_ms + self.time.now_ms() - self.ledger_seen_ms
     }
 
     pub(super) fn epoch_ms(&self) -> u64 {
@@ -88,7 +87,9 @@ impl Session {
         self.http.token = self.key.as_ref().map(token);
         let response = self.call(action, None, &params, 1_000).await;
         self.http.token = None;
-        Some(response.ok().filter(|response| response.status == 200)?.body)
+
+        let response = response.ok()?;
+        (response.status == 200).then_some(response.body)
     }
 
     pub(super) async fn write(&mut self, action: &str, body: Value) -> Outcome {
@@ -114,13 +115,15 @@ impl Session {
         if self.load.mute.contains(&name) {
             return Outcome::Unknown;
         }
+
         trace::record(format_args!("{name} sends {action} {body}"));
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             // Recorded first, because the trader may be stopped while it waits.
             let asked_ms = self.time.now_ms();
             let first = self.services.lock().orders.len();
             let requests = lists.iter().map(|list| OrderRequest::new(list.clone(), asked_ms));
             self.services.lock().orders.extend(requests);
+
             // An abandoned request may arrive after later ones.
             let timeout_ms = *self.rng.pick(&[20, 300, 700, 1_500]);
             let result = match self.envelope(&name, action, body) {
@@ -128,6 +131,7 @@ impl Session {
                 None => self.call(action, Some(&name), body, timeout_ms).await,
             };
             record_attempt(&name, self.node, action, asked_ms, &result);
+
             if let Ok(response) = result
                 && self.is_served
             {
@@ -136,7 +140,7 @@ impl Session {
                     request.index = response.body["index"].as_u64();
                 }
                 if response.status == 200 {
-                    self.clock.1 = self.time.now_ms();
+                    self.ledger_seen_ms = self.time.now_ms();
                 }
                 return outcome_of(&response);
             }
@@ -147,14 +151,10 @@ impl Session {
     fn envelope(&self, name: &str, action: &str, body: &Value) -> Option<Value> {
         let key = self.key.as_ref()?;
         let not_after = Timestamp::ZERO.plus(self.now() + LIFETIME_MS);
-        let action = server::api::requested_action(
-            action,
-            "application/json",
-            body.to_string().into(),
-            self.epoch_ms(),
-        )?;
+        let content = body.to_string().into();
+        let action = server::api::requested_action(action, "application/json", content, self.epoch_ms())?;
         let envelope = sign_envelope(key, self.load.cluster, nonce(name), not_after, action);
-        Some(json!({"envelope": base64url(&envelope.to_bytes())}))
+        Some(envelope_body(&envelope))
     }
 
     async fn call(
@@ -164,12 +164,14 @@ impl Session {
         body: &Value,
         timeout_ms: u64,
     ) -> Result<Response, NoResponse> {
-        if !self.is_served || self.load.distrusted_now().contains(&self.node) || self.rng.below(4) == 0 {
-            let trusted = &self.load.roster.lock().members - &self.load.distrusted_now();
+        let must_move = !self.is_served || self.load.distrusted_now().contains(&self.node);
+        if must_move || self.rng.below(4) == 0 {
+            let trusted = Vec::from_iter(self.load.trusted_members());
             if !trusted.is_empty() {
-                self.node = *self.rng.pick(&Vec::from_iter(trusted));
+                self.node = *self.rng.pick(&trusted);
             }
         }
+
         self.is_served = false;
         let node = self.node;
         let timeout = Duration::from_millis(timeout_ms);
@@ -178,9 +180,13 @@ impl Session {
             "the trader receives from n{node} for {action}: {response}"
         ));
         check_response(&self.history, self.time.now_ms(), action, node, &response);
+
         self.is_served = outcome_of(&response) != Outcome::Unknown;
-        if let Some(now) = response.now.filter(|now| *now > self.clock.0) {
-            self.clock = (now, self.time.now_ms());
+        if let Some(now) = response.now
+            && now > self.ledger_ms
+        {
+            self.ledger_ms = now;
+            self.ledger_seen_ms = self.time.now_ms();
         }
         Ok(response)
     }
