@@ -185,6 +185,12 @@ fn the_guide_to_lines_shows_what_its_studies_print() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn the_guide_to_markets_shows_what_its_auctions_save() {
+    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/markets.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn the_guide_to_merit_order_shows_what_its_study_delivers() {
     Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/merit-order.md"));
 }

@@ -32,6 +32,10 @@ def test_the_examples_run_and_print_what_the_page_shows(tmp_path):
     run((DOCS / "python.md").read_text(encoding="utf-8"), tmp_path)
     assert (tmp_path / "savings.png").read_bytes().startswith(b"\x89PNG")
     assert (tmp_path / "prices.png").read_bytes().startswith(b"\x89PNG")
+
+
+def test_both_environments_are_stepped_through_and_an_episode_is_replayed(tmp_path):
+    run((DOCS / "training.md").read_text(encoding="utf-8"), tmp_path)
     assert (tmp_path / "episode/results/report.html").exists()
 
 
@@ -46,7 +50,7 @@ def test_a_function_leads_to_a_certified_comparison(tmp_path, command):
     with subprocess.Popen(["gridseal", "node", "--id", "1", *place]) as node:
         try:
             gridseal.Client(api, patience=60).call("asset.find")
-            run((DOCS / "markets.md").read_text(encoding="utf-8").replace("127.0.0.1:3000", api), tmp_path)
+            run((DOCS / "mechanisms.md").read_text(encoding="utf-8").replace("127.0.0.1:3000", api), tmp_path)
         finally:
             node.kill()
     assert "<strong>Certified." in (tmp_path / "paper/results/report.html").read_text(encoding="utf-8")
