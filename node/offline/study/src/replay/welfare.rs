@@ -1,4 +1,5 @@
-//! What a market is worth to a community, compared with the same period without one (docs/guides/agents.md).
+//! What a market is worth to a community, compared with the same period without one
+//! (docs/reference/agent-results.md).
 
 use serde::{Deserialize, Serialize};
 

@@ -196,7 +196,7 @@ impl Agreements {
             deal.deliver(delivered.energy, quarter, totals);
         }
 
-        // These deliver nothing, and pay on the seller's production (docs/reference/community-file.md,
+        // These deliver nothing, and pay on the seller's production (docs/reference/community-ppas.md,
         // "Contracts for difference").
         for (deal, index) in &self.financial {
             let energy = deal.cap(quarter).min(quarter.members[deal.seller].made);

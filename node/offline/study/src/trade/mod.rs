@@ -94,7 +94,7 @@ impl<'a> Inputs<'a> {
         };
 
         // A joint plan can be worse than the owners' own if their trading is restricted, so both are traded
-        // and compared (docs/reference/community-file.md, "Planning").
+        // and compared (docs/reference/battery-planning.md).
         let own = self.with_plan(market.clone(), fallback, community)?;
         let joint = self.with_plan(market, plan, community)?;
         // Unserved energy comes first, because it lowers the bills.

@@ -1,4 +1,4 @@
-//! The `[trades]` block: bilateral trades that a table or a mechanism supplies (docs/guides/markets.md).
+//! The `[trades]` block: bilateral trades that a table or a mechanism supplies (docs/guides/mechanisms.md).
 
 use std::path::PathBuf;
 use std::sync::Arc;

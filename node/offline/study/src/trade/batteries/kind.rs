@@ -1,4 +1,5 @@
-//! What a battery wishes to do in a step, before the lines act (docs/guides/lines.md, "Other features").
+//! What a battery wishes to do in a step, before the lines act
+//! (docs/reference/line-limits.md, "Other features").
 
 use market::battery::Battery;
 
@@ -83,7 +84,7 @@ impl Kind {
     }
 
     /// Like [`Self::follow`], but a battery that is behind its `target` aims at that. The target takes the
-    /// step too (docs/guides/lines.md, "Planned batteries").
+    /// step too (docs/reference/line-limits.md, "Planned batteries").
     pub(super) fn make_up(&self, step: usize, state: i64, planned: i64, target: &mut i64) -> Step {
         let scheduled = self.follow(step, state, planned);
         *target = if *target == state {

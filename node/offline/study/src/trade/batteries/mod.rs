@@ -1,5 +1,5 @@
 //! The stage after metering: batteries, cars and flexible loads change their owners' need and surplus
-//! (docs/reference/community-file.md).
+//! (docs/reference/batteries.md).
 //!
 //! All schedules are planned before trading begins, so quarter-hours stay independent and can be traded in
 //! parallel. With lines, `dispatch` then goes through the whole period once, and the plan also has what they

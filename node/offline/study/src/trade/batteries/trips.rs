@@ -14,7 +14,7 @@ use crate::input::timeline::Timeline;
 pub(super) enum EndCharge {
     Any,
     /// What `on-arrival` would leave it. It has then stored as much as in the baseline, which keeps the bills
-    /// comparable (docs/reference/community-file.md, "Cars").
+    /// comparable (docs/reference/batteries.md, "Cars").
     AsInBaseline,
 }
 
