@@ -47,9 +47,10 @@ const POLL: Duration = Duration::from_secs(1);
 /// It shows the metered energy, for each contract the counterparty, energy, price and amount, and for each
 /// market the fills and imbalance. It names the epochs that it doesn't cover, and says so if it isn't final.
 ///
-/// With --out NAME, send NAME.invoice.html and NAME.proof.json. The recipient checks them with
-/// `gridseal verify NAME.proof.json NAME.invoice.html --genesis genesis.json`. Both show all of the asset's
-/// contracts, so a seller with several buyers sends each a page of `gridseal invoice` instead.
+/// With --out NAME, send the bill's printable page NAME.invoice.html, and NAME.proof.json. The recipient
+/// checks both with `gridseal verify NAME.proof.json NAME.invoice.html --genesis genesis.json`. Both files
+/// show all of the asset's PPAs, so a seller with several buyers sends each buyer an invoice of
+/// `gridseal invoice` instead.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -64,19 +65,26 @@ pub(super) struct Command {
     /// Fails like --strict after --timeout.
     #[arg(long)]
     wait: bool,
-    /// How long --wait waits. A node may also work this long on the bill or its diagnosis, but always for 30
-    /// seconds.
+    /// How long --wait waits for a final bill.
+    ///
+    /// With or without --wait, this also limits how long a node may take to compute the bill, or to diagnose
+    /// the PPAs. A node gets at least 30 seconds for each.
     #[arg(long, value_name = "SECONDS", default_value_t = 600)]
     timeout: u32,
     /// If the bill isn't final, or `gridseal verify` would refuse it, print and write nothing, and exit
     /// with 1.
     #[arg(long)]
     strict: bool,
-    /// Like --strict, but also fail if a meter value is missing or cleared, the period hasn't ended, a PPA or
-    /// a change awaits approval, or this couldn't be checked. That includes a period whose change --since
-    /// adds. Other estimates pass, and so do offers that you haven't signed, and PPAs that your key may not
-    /// read. The bill also passes despite a waiting change that your key can't see: only admins, its signers
-    /// and those who must still approve it can.
+    /// Like --strict, but also fail if the bill is incomplete.
+    ///
+    /// That is so if a meter value is missing or cleared, the period hasn't ended, or a PPA or a change
+    /// awaits approval. The command also fails if it can't check this. With --since, a corrected earlier
+    /// period is checked too.
+    ///
+    /// Estimated values pass, and so do offers that you haven't signed.
+    ///
+    /// Use the key of the asset's operator. The check leaves out the PPAs that your key may not read, and
+    /// sees a waiting change only if your key is an admin's, has signed the change, or must still approve it.
     #[arg(long)]
     complete: bool,
     /// The folder of the bills that you have sent, or the proof of one. Adds what has changed in the previous

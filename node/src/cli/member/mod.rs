@@ -72,14 +72,18 @@ pub(super) struct Member {
 
 #[derive(Debug, Subcommand)]
 enum Action {
-    /// Add a node. With a card, this signs its registration and its promotion, and updates your cluster file
-    /// and certificates; it also takes a member's new card, even if no leader answers. With --peer and --key,
-    /// the node becomes a learner, which replicates but doesn't vote.
+    /// Add a node, or accept a node's renewed card.
+    ///
+    /// With a card, this signs the node's registration and promotion, and updates your cluster file and
+    /// certificates. If no leader answers, a known node's renewed card still updates your files.
+    ///
+    /// With --peer and --key, the node becomes a learner, which replicates but doesn't vote.
     Add {
         /// The card of the node's party.
         #[arg(value_name = "CARD", required_unless_present_any = ["peer", "key"], conflicts_with_all = ["peer", "key"])]
         card: Option<PathBuf>,
-        /// Its id, never used before.
+        /// The node's id. A new node needs an id that was never used. A renewed card takes the id that the
+        /// node already has, also if the node has moved.
         #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(1..))]
         id: u64,
         /// host:port where the other nodes reach it.

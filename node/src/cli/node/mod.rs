@@ -49,8 +49,9 @@ const LAST_LINES: Duration = Duration::from_secs(2);
 /// Run one node. On SIGINT or SIGTERM it transfers leadership, flushes its data and exits. On SIGHUP it
 /// reloads its HTTPS certificate.
 ///
-/// It logs to standard error; the environment variable GRIDSEAL_LOG sets the filter, for example
-/// info,raft=debug.
+/// The node logs to standard error. The environment variable GRIDSEAL_LOG sets the filter, for example
+/// info,gridseal=debug,openraft=error. Keep openraft=error in any filter, or every failed attempt to reach
+/// another node is logged.
 #[derive(Debug, Args)]
 pub(super) struct Node {
     #[command(flatten)]
