@@ -82,7 +82,7 @@ pub(super) fn translate(page: &Page, setup: &str, address: impl Fn(&str, usize) 
                     .replace("DIGEST", "$(digest)")
                     .replace("rm -r data/node-2/disk/copy", END_THE_WAIT)
                     .replace("SAFE_COPY", "../grid/data")
-                    .replace("FROM_MEMBER", "../factory")
+                    .replace("FROM_PARTY", "../factory")
                     .replace("BACKUP", &format!("../{party}-backup"))
                     .replace("KEYS", &format!("../{party}-keys.tar"));
                 script += &match command.starts_with("gridseal node") {

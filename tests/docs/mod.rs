@@ -18,6 +18,7 @@
 
 mod cluster_file;
 mod command;
+mod command_reference;
 mod expected;
 mod hosts;
 mod page;
@@ -46,9 +47,9 @@ const SIMULATOR_PAGES: [&str; 3] = [
 /// The step of `docs/start.md` at which the reader stops the README's cluster, and starts a larger one.
 const FIVE_NODES: &str = "## 5. Cut off two of five nodes";
 
-/// The part of `docs/guides/backup.md` that needs several hosts.
+/// The part of `docs/guides/hosts.md` that follows the founding.
 #[cfg(target_os = "linux")]
-const TWO_LOST_HOSTS: &str = "## Drill: two of three hosts are lost";
+const CUSTOMERS: &str = "## Customers";
 
 /// Archives early, in groups of two epochs, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
@@ -61,7 +62,7 @@ fn external_every_example_runs_and_prints_what_the_page_shows() {
     for name in [
         "concepts",
         "reference/api",
-        "guides/operating",
+        "guides/nodes",
         "guides/latency",
         "guides/outages",
     ] {
@@ -118,17 +119,16 @@ fn gate_the_fault_tutorial_runs_on_the_simulator_and_a_real_cluster() {
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_drill_of_backup_and_recovery_runs() {
-    let (local, _) = Page::read("docs/guides/backup.md").split_at(TWO_LOST_HOSTS);
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&local);
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/backup.md"));
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_two_lost_hosts_are_restored_and_an_earlier_bill_verifies() {
-    let (founding, _) = Page::read("docs/guides/hosts.md").split_at("## A party joins");
+    let (founding, _) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
     let (_, trade) = Page::read("docs/guides/parties.md").split_at("## 2. Grant roles");
-    let (_, drill) = Page::read("docs/guides/backup.md").split_at(TWO_LOST_HOSTS);
+    let drill = Page::read("docs/guides/lost-hosts.md");
 
     let guides = hosts::on_one_machine(&founding.followed_by(&drill));
     let (mut before, mut after) = guides.split_at("```sh drill\non coop; gridseal backup");
@@ -150,8 +150,12 @@ fn three_parties_get_from_nothing_to_a_verified_bill() {
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
-    let (reachable, _) = Page::read("docs/guides/hosts.md").split_at(routers::HEADING);
-    let mut guide = hosts::on_one_machine(&reachable);
+    let (founding, customers) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
+    let pages = founding
+        .followed_by(&Page::read("docs/guides/joining.md"))
+        .followed_by(&customers)
+        .followed_by(&Page::read("docs/guides/renewing.md"));
+    let mut guide = hosts::on_one_machine(&pages);
     // The other guide continues with one folder for each party, in which the grid operator has its new host.
     guide.text += "```sh drill\ncd $top && mv grid lost && ln -s grid2 grid\n```\n";
     let parties = Page::read("docs/guides/parties.md")

@@ -5,8 +5,7 @@ use super::page::Page;
 use super::shell::Shell;
 use crate::common::Plan;
 
-pub(super) const HEADING: &str = "## One server and two homes";
-const WALK: &str = "### From meter files to invoices";
+const WALK: &str = "## From meter files to invoices";
 
 /// Builds the network, and makes `gridseal` run on the host that `on` has entered. Each namespace ends with
 /// the job that holds it, and none is connected to this machine's network.
@@ -177,8 +176,7 @@ healthy
 #[test]
 #[ignore = "needs root: run by `.ci/release sim`"]
 fn root_two_homes_behind_nat_trade_after_a_new_address_and_a_kill() {
-    let (_, section) = Page::read("docs/guides/hosts.md").split_at(HEADING);
-    let (founding, _) = section.split_at(WALK);
+    let (founding, _) = Page::read("docs/guides/homes.md").split_at(WALK);
     let mut guide = hosts::translate(&founding, NETWORK, |host, _| format!("{host}.example"));
     for step in [TRADE, NEW_ADDRESS, KILLED_NODE] {
         guide.text += &format!("```sh drill\n{step}```\n");
@@ -190,10 +188,10 @@ fn root_two_homes_behind_nat_trade_after_a_new_address_and_a_kill() {
 #[test]
 #[ignore = "needs root: run by `.ci/release sim`"]
 fn root_the_guides_homes_verify_two_invoices_move_their_server_and_recover() {
-    let (_, section) = Page::read("docs/guides/hosts.md").split_at(HEADING);
-    assert!(!section.text.contains("gridseal call"));
+    let pages = Page::read("docs/guides/homes.md").followed_by(&Page::read("docs/guides/moving.md"));
+    assert!(!pages.text.contains("gridseal call"));
 
-    let guide = hosts::translate(&section, NETWORK, |host, _| format!("{host}.example"));
+    let guide = hosts::translate(&pages, NETWORK, |host, _| format!("{host}.example"));
     let (mut walk, mut moves) = guide.split_at("```sh drill\nlose coop;");
     walk.text += &format!("```sh drill\n{INVOICES}```\n");
     moves.text += &format!("```sh drill\n{RECOVERED}```\n");
