@@ -2,8 +2,8 @@
 //! has sealed.
 //!
 //! A [`Run`] bills each member what is due to date less what was [`Billed`] to date, and gives it an
-//! [`Invoice`] with a [`Proof`]. `docs/guides/communities.md` has the rules. Studies use the same arithmetic,
-//! in [`money`].
+//! [`Invoice`] with a [`Proof`]. `docs/reference/community-invoices.md` has the rules. Studies use the same
+//! arithmetic, in [`money`].
 //! [`Proof::verify`] says what a member can check offline.
 //!
 //! ```text

@@ -65,7 +65,7 @@ pub(super) struct Layout {
     /// also need --step-minutes.
     #[arg(long, value_name = "DAY")]
     first_day: Option<String>,
-    /// A TOML file with these options and the role of each column: see docs/reference/meter-files.md.
+    /// A TOML file with these options and the role of each column: see docs/reference/layouts.md.
     #[arg(long, value_name = "FILE")]
     layout: Option<PathBuf>,
     /// Read only by a saved or known layout, or a standard format.

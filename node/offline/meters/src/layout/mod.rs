@@ -15,7 +15,7 @@
 //!
 //! Every numeric column ends up as a series or in [`Notes::skipped`], and every guess in [`Notes::assumed`].
 //! Where the sample only suggests that a column repeats others, [`containment`] checks that in every row.
-//! Quoted section titles are those of the manual, `docs/reference/meter-files.md`.
+//! Quoted section titles are those of the manual, on the pages that `docs/reference/meter-files.md` lists.
 
 mod candidate;
 mod columns;

@@ -1,6 +1,7 @@
 //! Stops at the end of a file if reading it took an assumption that the user must accept first.
 //!
-//! See "What a file states wins" and "Saved layouts and strict reading" in `docs/reference/meter-files.md`.
+//! See "What a file states wins" in `docs/reference/meter-tables.md`, and "Saved layouts and strict reading"
+//! in `docs/reference/layouts.md`.
 
 use crate::base::decision::{Assumption, Reason, Strict};
 use crate::base::error::Error;

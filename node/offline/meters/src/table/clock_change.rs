@@ -1,6 +1,7 @@
 //! Finds the values in the hours that a clock change skips or repeats.
 //!
-//! They show whether a file has summer time ("Years without summer time" in `docs/reference/meter-files.md`).
+//! They show whether a file has summer time ("Years without summer time" in
+//! `docs/reference/meter-questions.md`).
 
 use std::collections::BTreeSet;
 
