@@ -318,13 +318,17 @@ fn energy_of(columns: &[PlantColumn]) -> i64 {
     columns.iter().flat_map(|column| &column.wh).sum()
 }
 
-fn read_plant(columns: &[PlantColumn], listed: &[PlantColumn]) -> Result<Read, Error> {
+fn text_of(columns: &[PlantColumn]) -> String {
     let cells = |row: usize| Vec::from_iter(columns.iter().map(|column| kwh(column.wh[row]))).join(";");
-    let text = format!(
+    format!(
         "Time;{}\n{}",
         headings_of(columns).join(";"),
         quarters(ROWS, cells)
-    );
+    )
+}
+
+fn read_plant(columns: &[PlantColumn], listed: &[PlantColumn]) -> Result<Read, Error> {
+    let text = text_of(columns);
     try_read("plant.csv", text.as_bytes(), &layout(&headings_of(listed)))
 }
 
@@ -363,4 +367,114 @@ fn one_inverters_total_does_not_contain_anothers_parts() {
         let unlisted = read_plant(&columns, &[]);
         assert!(matches!(unlisted, Err(Error::Ask { .. })), "{}", plant.part);
     }
+}
+
+/// A meter's two tariffs, and its three phases.
+const DIVISIONS: [([&str; 2], [&str; 3]); 4] = [
+    (["T1", "T2"], ["L1", "L2", "L3"]),
+    (["HT", "NT"], ["L1", "L2", "L3"]),
+    (["HT", "NT"], ["Phase 1", "Phase 2", "Phase 3"]),
+    (["Tariff 1", "Tariff 2"], ["Phase A", "Phase B", "Phase C"]),
+];
+
+fn phases_of(device: &str, marks: [&str; 3]) -> Vec<PlantColumn> {
+    let column = |phase: usize| PlantColumn {
+        heading: format!("{device} {} (kWh)", marks[phase]),
+        wh: (0..ROWS).map(|row| Plant::part_wh(0, phase, row)).collect(),
+    };
+    (0..3).map(column).collect()
+}
+
+/// Each tariff has the energy of all `phases` in one half of the rows.
+fn tariffs_of(phases: &[PlantColumn], marks: [&str; 2]) -> Vec<PlantColumn> {
+    let tariff_wh = |tariff: usize, row: usize| {
+        if row * 2 / ROWS != tariff {
+            return 0;
+        }
+        phases.iter().map(|phase| phase.wh[row]).sum::<i64>()
+    };
+    let column = |tariff: usize| PlantColumn {
+        heading: format!("Yield {} (kWh)", marks[tariff]),
+        wh: (0..ROWS).map(|row| tariff_wh(tariff, row)).collect(),
+    };
+    (0..2).map(column).collect()
+}
+
+#[test]
+fn a_meters_tariffs_are_never_added_to_its_phases() {
+    for (tariff_marks, phase_marks) in DIVISIONS {
+        let phases = phases_of("Yield", phase_marks);
+        let tariffs = tariffs_of(&phases, tariff_marks);
+        let all = [tariffs.clone(), phases.clone()].concat();
+        let context = headings_of(&all);
+
+        let Err(Error::Ask { question, .. }) = read_plant(&all, &all) else {
+            panic!("no question about {context:?}");
+        };
+        assert!(
+            question.contains(&headings_of(&tariffs).join(" + ")),
+            "{question}"
+        );
+
+        for answer in [&tariffs, &phases] {
+            let read = read_plant(&all, answer).expect("it is read");
+            assert_eq!(read.totals(), (0, energy_of(&phases)), "{context:?}");
+        }
+    }
+}
+
+#[test]
+fn tariff_counters_are_not_added_to_phase_counters_even_if_one_stands_still() {
+    let (tariff_marks, phase_marks) = DIVISIONS[0];
+    let phases = phases_of("Yield", phase_marks);
+    let mut tariffs = tariffs_of(&phases, tariff_marks);
+    tariffs[0].wh = (0..ROWS)
+        .map(|row| tariffs[0].wh[row] + tariffs[1].wh[row])
+        .collect();
+    tariffs[1].wh.fill(0);
+
+    let mut counters = [tariffs, phases].concat();
+    for counter in &mut counters {
+        let mut reading_wh = 9_000_000;
+        for wh in &mut counter.wh {
+            reading_wh += *wh;
+            *wh = reading_wh;
+        }
+    }
+
+    let Err(Error::Ask { question, .. }) = read_plant(&counters, &counters) else {
+        panic!("no question");
+    };
+    assert!(question.contains("Yield T1 (kWh) + Yield T2 (kWh)"), "{question}");
+}
+
+#[test]
+fn the_phases_of_like_devices_add_up() {
+    let marks = ["L1", "L2", "L3"];
+    for devices in [
+        ["Inverter 1 yield", "Inverter 2 yield"],
+        ["East yield", "West yield"],
+    ] {
+        let all = devices.map(|device| phases_of(device, marks)).concat();
+        let read = read_plant(&all, &all).expect("it is read");
+        assert_eq!(read.totals(), (0, energy_of(&all)), "{devices:?}");
+    }
+}
+
+#[test]
+fn a_saved_layout_that_adds_tariffs_to_phases_keeps_its_result_with_a_warning() {
+    let (tariff_marks, phase_marks) = DIVISIONS[0];
+    let phases = phases_of("Yield", phase_marks);
+    let tariffs = tariffs_of(&phases, tariff_marks);
+    let all = [tariffs.clone(), phases.clone()].concat();
+
+    // With other numbers, the tariffs are further energy.
+    let other = [tariffs_of(&phases[..1], tariff_marks), phases.clone()].concat();
+    let listed = layout(&headings_of(&all));
+    let saved = save("plant.csv", text_of(&other).as_bytes(), &listed).expect("a layout");
+
+    let found = try_read("plant.csv", text_of(&all).as_bytes(), &saved).expect("it is read");
+    assert_eq!(found.totals(), (0, 2 * energy_of(&phases)));
+    let sum = headings_of(&tariffs).join(" + ");
+    assert!(warns_of(&found, &sum), "{:?}", found.summary.notes());
 }

@@ -30,10 +30,34 @@ fn is_number(word: &str) -> bool {
     word.len() == 1 || word.ends_with(|c: char| c.is_ascii_digit())
 }
 
+/// What a word numbers, if it is a number, a phase or a tariff. `before` are the words that precede it.
+fn kind_of<'a>(word: &'a str, before: &'a [String]) -> Option<&'a str> {
+    if quantity::is_tariff(word) {
+        return Some("tariff");
+    }
+    if !is_number(word) {
+        return None;
+    }
+
+    let letters = word.trim_end_matches(|c: char| c.is_ascii_digit());
+    let is_bare = letters.is_empty() || word.len() == 1;
+    let previous = before.last().map_or("", String::as_str);
+    Some(if is_bare { previous } else { letters })
+}
+
 /// A thing that a heading numbers: `inverter` and `2` of `Inverter 2`, or `wr` and `2` of `WR2`.
 struct Numbered<'a> {
     kind: &'a str,
     number: &'a str,
+}
+
+/// What the headings of a family have in common, such as those of one inverter's phases.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Pattern<'a> {
+    /// Their words, with `#` where they differ.
+    words: Vec<&'a str>,
+    /// What they number there: `l` for `L1`, `phase` for `Phase A`, and `tariff` for `HT`.
+    pub(crate) kind: &'a str,
 }
 
 impl Heading {
@@ -126,15 +150,15 @@ impl Heading {
             && !self.has_words_of(other)
     }
 
-    /// Its words, once for each number, phase or tariff, with `#` in that place. Headings that have such a
-    /// pattern in common may divide one sum among them.
-    pub(crate) fn patterns(&self) -> Vec<Vec<&str>> {
+    /// A pattern for each of its numbers, phases and tariffs. Headings that have a pattern in common may divide
+    /// one sum among them.
+    pub(crate) fn patterns(&self) -> Vec<Pattern<'_>> {
         let mut patterns = Vec::new();
         for (place, word) in self.words.iter().enumerate() {
-            if is_number(word) || quantity::is_tariff(word) {
-                let mut pattern = Vec::from_iter(self.words.iter().map(String::as_str));
-                pattern[place] = "#";
-                patterns.push(pattern);
+            if let Some(kind) = kind_of(word, &self.words[..place]) {
+                let mut words = Vec::from_iter(self.words.iter().map(String::as_str));
+                words[place] = "#";
+                patterns.push(Pattern { words, kind });
             }
         }
         patterns

@@ -40,6 +40,8 @@ pub(in crate::layout) struct Curve {
     amounts: Vec<Option<f64>>,
     /// The value of their last digit.
     digit: f64,
+    /// The amounts are the steps between readings.
+    is_counter: bool,
 }
 
 impl Curve {
@@ -52,7 +54,8 @@ impl Curve {
         }
 
         // Counters are compared by what they add.
-        if trend.falls == 0 && trend.rises > 1 && trend.starts_above(LIKELY_COUNTER) {
+        let is_counter = trend.falls == 0 && trend.rises > 1 && trend.starts_above(LIKELY_COUNTER);
+        if is_counter {
             let steps = amounts.windows(2).map(|pair| Some(pair[1]? - pair[0]?));
             amounts = steps.chain([None]).collect();
         }
@@ -61,7 +64,31 @@ impl Curve {
             name,
             amounts,
             digit,
+            is_counter,
         }
+    }
+
+    /// The sum of `parts`, which have the same rows, as a curve without a name.
+    fn total(parts: &[&Self]) -> Self {
+        let rows = parts.first().map_or(0, |part| part.amounts.len());
+
+        // The counter of an unused tariff stands still, so it wasn't recognised and still has its readings.
+        let is_counter = parts.iter().any(|part| part.is_counter);
+        let mut parts = parts.to_vec();
+        parts.retain(|part| part.is_counter == is_counter);
+
+        Self {
+            name: String::new(),
+            heading: Heading::default(),
+            amounts: (0..rows).map(|row| Self::sum_in_row(&parts, row)).collect(),
+            digit: parts.iter().map(|part| part.digit).sum(),
+            is_counter,
+        }
+    }
+
+    fn sum_in_row(parts: &[&Self], row: usize) -> Option<f64> {
+        let amounts = parts.iter().filter_map(|part| part.amounts[row]);
+        amounts.reduce(|sum, amount| sum + amount)
     }
 
     fn sum(&self) -> f64 {
@@ -71,8 +98,7 @@ impl Curve {
     /// Whether it varies, and is the sum of `parts` in at least `min_rows` rows.
     fn is_sum_of(&self, parts: &[&Self], min_rows: usize) -> bool {
         let pair = |(row, own): (usize, &Option<f64>)| {
-            let amounts = parts.iter().filter_map(|part| part.amounts[row]);
-            let other = amounts.reduce(|sum, amount| sum + amount)?;
+            let other = Self::sum_in_row(parts, row)?;
             Some(Pair { own: (*own)?, other })
         };
         let pairs = self.amounts.iter().enumerate().filter_map(pair);
@@ -167,28 +193,70 @@ impl Curve {
     }
 }
 
-/// Returns the indices of the curves that are the sum of all others, or of a family such as one inverter's
-/// phases. Other subsets aren't tried, because some of them would agree by chance.
-pub(super) fn sums_among(curves: &[Curve], min_rows: usize) -> BTreeSet<usize> {
-    let mut families = BTreeMap::<_, Vec<usize>>::new();
-    for (index, curve) in curves.iter().enumerate() {
-        for pattern in curve.heading.patterns() {
-            families.entry(pattern).or_default().push(index);
+/// Curves whose headings differ only in one number, phase or tariff.
+struct Family<'a> {
+    /// What their headings number.
+    kind: &'a str,
+    indices: Vec<usize>,
+    curves: Vec<&'a Curve>,
+    total: Curve,
+}
+
+impl<'a> Family<'a> {
+    fn all_among(curves: &'a [Curve]) -> Vec<Self> {
+        let mut by_pattern = BTreeMap::<_, Vec<usize>>::new();
+        for (index, curve) in curves.iter().enumerate() {
+            for pattern in curve.heading.patterns() {
+                by_pattern.entry(pattern).or_default().push(index);
+            }
         }
+        by_pattern.retain(|_, indices| indices.len() > 1);
+
+        let mut families = Vec::new();
+        for (pattern, indices) in by_pattern {
+            let members = Vec::from_iter(indices.iter().map(|index| &curves[*index]));
+            families.push(Self {
+                kind: pattern.kind,
+                indices,
+                total: Curve::total(&members),
+                curves: members,
+            });
+        }
+        families.sort_by_key(|family| family.indices[0]);
+        families
     }
 
+    /// Whether both divide the same energy, as a meter's tariffs and its phases do. Families of one kind may
+    /// agree because they belong to like devices.
+    fn repeats(&self, other: &Self, min_rows: usize) -> bool {
+        let are_apart = self.indices.iter().all(|index| !other.indices.contains(index));
+        self.kind != other.kind && are_apart && self.total.is_sum_of(&[&other.total], min_rows)
+    }
+}
+
+/// Finds the curves and the families that are the sum of other curves, and returns the indices of each. The
+/// parts are all other curves, or a family such as one inverter's phases. Other subsets aren't tried, because
+/// some of them would agree by chance.
+pub(super) fn sums_among(curves: &[Curve], min_rows: usize) -> BTreeSet<Vec<usize>> {
+    let families = Family::all_among(curves);
+
     let mut sums = BTreeSet::new();
-    for family in families.values().filter(|family| family.len() > 1) {
-        let parts = Vec::from_iter(family.iter().map(|index| &curves[*index]));
-        let outsiders = (0..curves.len()).filter(|index| !family.contains(index));
-        sums.extend(outsiders.filter(|index| curves[*index].repeats_parts(&parts, min_rows)));
+    for (at, family) in families.iter().enumerate() {
+        let outsiders = (0..curves.len()).filter(|index| !family.indices.contains(index));
+        let totals = outsiders.filter(|index| curves[*index].repeats_parts(&family.curves, min_rows));
+        sums.extend(totals.map(|index| vec![index]));
+
+        let mut later = families[at + 1..].iter();
+        if later.any(|other| family.repeats(other, min_rows)) {
+            sums.insert(family.indices.clone());
+        }
     }
 
     let energies = curves.iter().map(Curve::sum).enumerate();
     if let Some((largest, _)) = energies.max_by(|(_, one), (_, other)| one.total_cmp(other)) {
         let others = Vec::from_iter(curves[..largest].iter().chain(&curves[largest + 1..]));
         if curves[largest].repeats_parts(&others, min_rows) {
-            sums.insert(largest);
+            sums.insert(vec![largest]);
         }
     }
     sums

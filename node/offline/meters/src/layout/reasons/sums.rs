@@ -211,10 +211,15 @@ impl<'a> Review<'a> {
         }
 
         let curves: Vec<Curve> = added.iter().map(|one| self.curve(one)).collect();
-        let sums = relations::sums_among(&curves, MIN_ROWS);
-        let columns = Vec::from_iter(sums.into_iter().map(|index| added[index].column));
-        if table.saved.is_none() && !columns.is_empty() {
-            let names = Vec::from_iter(columns.iter().map(|column| table.name(*column)));
+        let mut sums = Vec::new();
+        for indices in relations::sums_among(&curves, MIN_ROWS) {
+            sums.push(Vec::from_iter(indices.iter().map(|index| added[*index].column)));
+        }
+        let name_of =
+            |columns: &[usize]| Vec::from_iter(columns.iter().map(|column| table.name(*column))).join(" + ");
+
+        if table.saved.is_none() && !sums.is_empty() {
+            let names = Vec::from_iter(sums.iter().map(|columns| name_of(columns)));
             let finding = format!(
                 "other columns add up to {}. Ignore either a sum or its parts, or give it a `meter` of its own if it is further energy",
                 names.join(", and to ")
@@ -222,13 +227,13 @@ impl<'a> Review<'a> {
             return Err(self.ask(&added, &finding));
         }
 
-        for column in columns {
+        for columns in sums {
             let what = format!(
                 "{} is further energy, as when the layout was saved, although it is the sum of other columns",
-                table.name(column)
+                name_of(&columns)
             );
-            let advice = Advice::words("a new layout, saved without that column");
-            notes.decide(Assumption::warning(table.point([column]), what, advice));
+            let advice = Advice::words("a new layout, saved without that sum");
+            notes.decide(Assumption::warning(table.point(columns), what, advice));
         }
         Ok(())
     }
