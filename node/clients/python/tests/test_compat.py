@@ -349,8 +349,61 @@ def islands(_folder):
     }
 
 
+SCENARIO = {
+    "nodes": 3,
+    "parameters": {"cut": "12:05 to 12:35"},
+    "fault": [{"at": "{cut}", "do": "partition", "node": 1}],
+    "expect": ["the nodes agree"],
+}
+RUN_TABLES = ("members", "quarters", "fills", "batteries", "orders", "fault_free_orders")
+
+
+def scenario():
+    community = {"file": gridseal.Study(MARKET, METER_VALUES), "market": "cluster", "hours": "12:00 to 13:00"}
+    return SCENARIO | {"community": community}
+
+
+def names(result, tables):
+    """A seed's run may differ between releases, so most columns are recorded without their values."""
+    return {table: dict.fromkeys(getattr(result, table), True) for table in tables}
+
+
+def headings(folder):
+    """Columns may be appended to a file, but not moved."""
+    tables = {path.name: pd.read_csv(path) for path in sorted(folder.glob("*.csv"))}
+    return {file: {name: place for place, name in enumerate(table)} for file, table in tables.items()}
+
+
+def simulations(folder):
+    options = {"seed": 2, "nodes": 3, "day": "2024-06-01", "grace": "15m", "gate": "0m", "fault_length": "30m"}
+    parameters = {"cut": "12:10 to 12:20"}
+    result = gridseal.simulate(scenario(), **options, parameters=parameters, folder=folder, out=folder / "out")
+    assert result.verdict and result.notes
+    return names(result, ("expectations", "guarantees", *RUN_TABLES)) | {
+        "ok": result.ok,
+        "details": {key: key in result.details for key in ("ok", "warnings", "summary", "caveats")},
+        "statuses": dict(zip(result.expectations["what"], result.expectations["status"], strict=True)),
+        "bills": columns(result.members[["member", "fault_free_bill"]]),
+        "times": columns(result.quarters[["time", "fault_free_traded_wh"]]),
+        "files": headings(folder / "out"),
+        "page": (folder / "out/report.html").exists(),
+    }
+
+
+def swept_scenarios(folder):
+    options = {"seeds": range(2), "nodes": 3, "gate": "0m", "fault_length": ["0m", "30m"], "jobs": 1, "limit_s": 600}
+    result = gridseal.sweep(scenario(), **options, out=folder / "out")
+    assert result.report
+    return names(result, ("failures", "runs", "summary", "members", "quarters", "differences")) | {
+        "ok": result.ok,
+        "settings": columns(result.runs[["fault_minutes", "seed", "fault_free_traded_wh"]]),
+        "times": columns(result.quarters[["time"]]),
+        "files": headings(folder / "out"),
+    }
+
+
 PROGRAMS = [interface, studies, agents, client, frames, mechanisms, sweeps, episodes]
-PROGRAMS += [trading, backtests, policies, contracts, islands]
+PROGRAMS += [trading, backtests, policies, contracts, islands, simulations, swept_scenarios]
 
 
 def add_unbacked_sale(table: dict[str, list[int]], place: int, energy_wh: int) -> None:
