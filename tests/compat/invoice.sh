@@ -2,6 +2,7 @@
 # invoice.sh BINARY FIXTURE: has a build write FIXTURE/invoice.tar.gz, with a seller's invoices. Needs faketime.
 #
 # `roof` sells to `shop`. The second invoice has a new epoch, and a correction of the first one's. The buyer bills both for itself.
+# The third invoice is for a fixed share of `carport`, and its proofs have an offset as their zone.
 source "$(dirname "$0")/common.sh"
 
 book() {
@@ -31,6 +32,13 @@ book $((may + 1)) 700Wh
 # The correction keeps its rate, so the page has two.
 sed -i 's/19 %/7 %/' roof.toml
 invoice $((may + 1)) 2
+
+at node ppa add part --seller carport --buyer shop --delivery shared --share 60% --energy 5kWh --price 10ct --from "$first"
+at node book carport --fed-in 1kWh --at "$first"
+book "$first" 4kWh
+at node bill carport --at "$first" --zone UTC+1 --wait --complete --out ../sent/3
+at node invoice ../sent/3.proof.json --letterhead ../roof.toml --number 2024-3 --out ../invoice/3.html
+at node bill shop --at "$first" --zone UTC+1 --wait --gzip --out ../received/own-3
 
 cp sent/*.proof.json received/*.proof.json.gz node/data/genesis.json invoice/
 pack invoice.tar.gz -C invoice .
