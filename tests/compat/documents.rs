@@ -128,6 +128,20 @@ fn a_sellers_invoices_verify_with_either_partys_proof() {
 }
 
 #[test]
+fn an_invoice_for_a_share_verifies_with_proofs_whose_zone_is_an_offset() {
+    with_archives(&fixtures_since([0, 12, 0], "invoice.tar.gz"), |user| {
+        assert!(read(user, "3.proof.json").contains("Etc/GMT-1"));
+        for proof in ["3.proof.json", "own-3.proof.json.gz"] {
+            verify(
+                user,
+                &format!("{proof} 3.html --strict --genesis genesis.json"),
+                0,
+            );
+        }
+    });
+}
+
+#[test]
 fn bills_verify_with_their_documents() {
     with_documents(|user| {
         for files in [
