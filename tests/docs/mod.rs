@@ -18,6 +18,7 @@
 
 mod cluster_file;
 mod command;
+mod command_reference;
 mod expected;
 mod hosts;
 mod page;
@@ -46,9 +47,9 @@ const SIMULATOR_PAGES: [&str; 3] = [
 /// The step of `docs/start.md` at which the reader stops the README's cluster, and starts a larger one.
 const FIVE_NODES: &str = "## 5. Cut off two of five nodes";
 
-/// The part of `docs/guides/backup.md` that needs several hosts.
+/// The part of `docs/guides/hosts.md` that follows the founding.
 #[cfg(target_os = "linux")]
-const TWO_LOST_HOSTS: &str = "## Drill: two of three hosts are lost";
+const CUSTOMERS: &str = "## Customers";
 
 /// Archives early, in groups of two epochs, for the notebooks.
 const OPTIONS: &str = "[archive]\nafter_epochs = 2\n";
@@ -61,7 +62,7 @@ fn external_every_example_runs_and_prints_what_the_page_shows() {
     for name in [
         "concepts",
         "reference/api",
-        "guides/operating",
+        "guides/nodes",
         "guides/latency",
         "guides/outages",
     ] {
@@ -87,8 +88,44 @@ fn a_ppa_is_corrected_repriced_reordered_and_ended() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
-fn two_meter_files_become_an_invoice_despite_a_wrong_import() {
+fn two_meter_files_become_a_bill_despite_a_wrong_import() {
     Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/own-files.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn a_spot_price_with_a_floor_and_a_cap_is_invoiced() {
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/other-ppas.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn three_neighbours_are_billed_for_two_months_with_a_correction() {
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/bills.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn a_seller_invoices_two_buyers_and_corrects_a_price() {
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/seller-invoices.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn a_bill_is_verified_and_the_log_audited() {
+    Shell::new(&Plan::nodes(1).prepare()).run_beside_up(&Page::read("docs/guides/verifying.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn a_period_is_sealed_by_hand_and_automatically() {
+    Shell::new(&Plan::nodes(1).start()).run(&Page::read("docs/guides/sealing.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn old_files_are_imported_with_consent_and_sealed_once() {
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/yearly-bills.md"));
 }
 
 #[test]
@@ -118,17 +155,16 @@ fn gate_the_fault_tutorial_runs_on_the_simulator_and_a_real_cluster() {
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_drill_of_backup_and_recovery_runs() {
-    let (local, _) = Page::read("docs/guides/backup.md").split_at(TWO_LOST_HOSTS);
-    Shell::new(&Plan::nodes(3).prepare()).run_drill(&local);
+    Shell::new(&Plan::nodes(3).prepare()).run_drill(&Page::read("docs/guides/backup.md"));
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_two_lost_hosts_are_restored_and_an_earlier_bill_verifies() {
-    let (founding, _) = Page::read("docs/guides/hosts.md").split_at("## A party joins");
+    let (founding, _) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
     let (_, trade) = Page::read("docs/guides/parties.md").split_at("## 2. Grant roles");
-    let (_, drill) = Page::read("docs/guides/backup.md").split_at(TWO_LOST_HOSTS);
+    let drill = Page::read("docs/guides/lost-hosts.md");
 
     let guides = hosts::on_one_machine(&founding.followed_by(&drill));
     let (mut before, mut after) = guides.split_at("```sh drill\non coop; gridseal backup");
@@ -150,8 +186,12 @@ fn three_parties_get_from_nothing_to_a_verified_bill() {
 #[cfg(target_os = "linux")]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_hosts_found_join_replace_and_renew_and_then_verify_a_bill() {
-    let (reachable, _) = Page::read("docs/guides/hosts.md").split_at(routers::HEADING);
-    let mut guide = hosts::on_one_machine(&reachable);
+    let (founding, customers) = Page::read("docs/guides/hosts.md").split_at(CUSTOMERS);
+    let pages = founding
+        .followed_by(&Page::read("docs/guides/joining.md"))
+        .followed_by(&customers)
+        .followed_by(&Page::read("docs/guides/renewing.md"));
+    let mut guide = hosts::on_one_machine(&pages);
     // The other guide continues with one folder for each party, in which the grid operator has its new host.
     guide.text += "```sh drill\ncd $top && mv grid lost && ln -s grid2 grid\n```\n";
     let parties = Page::read("docs/guides/parties.md")
@@ -185,6 +225,12 @@ fn the_guide_to_lines_shows_what_its_studies_print() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
+fn the_guide_to_markets_shows_what_its_auctions_save() {
+    Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/markets.md"));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's GNU tools")]
 fn the_guide_to_merit_order_shows_what_its_study_delivers() {
     Shell::new(&Plan::nodes(1).prepare()).run_offline(&Page::read("docs/guides/merit-order.md"));
 }
@@ -197,6 +243,7 @@ fn the_readme_and_the_tutorials_work_in_a_row_in_one_directory() {
     for name in [
         "concepts",
         "ppas",
+        "guides/other-ppas",
         "own-files",
         "simulator",
         "study",
