@@ -42,17 +42,27 @@ impl Retention {
         }
         let newest = *covered.last()?;
         let files = disk_view.list("archive");
-        let known = self.newest.get(&node).is_some_and(|(index, _)| *index == newest);
-        if !known && let Some(snapshot) = wal::snapshot(disk_view, newest) {
+
+        // A newer snapshot may refer to a deliberately removed file before a peer has supplied it again.
+        let removed = self.removed.entry(node).or_default();
+        removed.retain(|name| !files.contains(name));
+        let is_missing = |name: &String| !files.contains(name) && !removed.contains(name);
+
+        // The remembered names only show that nothing is missing. A node may have got another's disk, whose
+        // snapshot has the same index but refers to other files.
+        if let Some((index, referenced)) = self.newest.get(&node)
+            && *index == newest
+            && !referenced.iter().any(is_missing)
+        {
+            return None;
+        }
+
+        if let Some(snapshot) = wal::snapshot(disk_view, newest) {
             self.newest
                 .insert(node, (newest, referenced_files(&snapshot.body)));
         }
-        let removed = self.removed.entry(node).or_default();
-        removed.retain(|name| !files.contains(name));
         let (index, referenced) = self.newest.get(&node)?;
-        // A newer snapshot may refer to a deliberately removed file before a peer has supplied it again.
-        let is_missing = |name: &&String| !files.contains(name) && !removed.contains(*name);
-        let missing = referenced.iter().find(is_missing)?;
+        let missing = referenced.iter().find(|name| is_missing(name))?;
         Some(format!(
             "n{node} is missing {missing}, which its newest snapshot, of {index} entries, refers to"
         ))

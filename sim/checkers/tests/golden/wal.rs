@@ -450,6 +450,9 @@ fn files_that_the_newest_snapshot_refers_to_must_be_kept() {
     let mut look = |disk: Files| look_with(&mut checker, disk);
     // A file that only an older snapshot referred to may be deleted.
     assert_eq!(look(disk(7, first.as_bytes(), &whole[..1])), None);
+    // Another node's disk has a snapshot at the same index, which refers to other files.
+    assert_eq!(look(disk(7, second.as_bytes(), &whole[1..])), None);
+    assert!(look(disk(7, second.as_bytes(), &whole[..1])).is_some());
     assert_eq!(look(Files::default()), None);
 }
 
