@@ -2,7 +2,7 @@
 //! (docs/guides/outages.md).
 //!
 //! - The input: `read` parses the file, `programs` its programs, and `expect` its expectations. A
-//!   [sweep](crate::search::sweep) repeats it with other `settings`.
+//!   [sweep] repeats it with other `settings`.
 //! - The run: `simulation` drives the cluster, while `clients` report the members' values and `cluster`
 //!   follows changes of its nodes. `market` is the auction that the cluster clears, and `sites` lets the
 //!   agents that bid in it read their meters and operate their batteries.

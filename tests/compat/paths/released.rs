@@ -1,10 +1,13 @@
 //! The public Rust items of all releases. `../paths.py` adds to this list; a line that no longer compiles is a break.
 
-use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::Correction, billing::Day, billing::Details, billing::Difference,
-    billing::Energy, billing::Gap, billing::Head, billing::Invoice, billing::Invoicing, billing::Item, billing::Line, billing::Meter, billing::Month,
-    billing::MonthRun, billing::Quantities, billing::Rate, billing::RunResult, billing::Schedule, billing::Series, billing::SeriesSet, billing::Span,
-    billing::Stored, billing::Trade, billing::Vat, billing::When, billing::layout::Ids, billing::layout::Observed, billing::layout::Plan,
-    billing::layout::PriceChange, billing::layout::Reader, checkers::clients::rights::LogGrowth, checkers::clients::waiters::Waiters,
+use {super::any, allocation::Components, allocation::Contract, allocation::Delivered, allocation::Delivery, allocation::Direction, allocation::Flow,
+    allocation::IncrementalAllocation, allocation::InputError, allocation::Reason, allocation::Rules, allocation::Values, allocation::auction::Auction,
+    allocation::auction::Clearing, allocation::auction::Order, allocation::auction::Pricing, allocation::auction::Side, allocation::flows::AssetFlows,
+    allocation::flows::EnergyCo2, allocation::flows::Residual, billing::Amounts, billing::Billed, billing::Calendar, billing::Correction, billing::Day,
+    billing::Details, billing::Difference, billing::Energy, billing::Gap, billing::Head, billing::Invoice, billing::Invoicing, billing::Item, billing::Line,
+    billing::Meter, billing::Month, billing::MonthRun, billing::Quantities, billing::Rate, billing::RunResult, billing::Schedule, billing::Series,
+    billing::SeriesSet, billing::Span, billing::Stored, billing::Trade, billing::Vat, billing::When, billing::layout::Ids, billing::layout::Observed,
+    billing::layout::Plan, billing::layout::PriceChange, billing::layout::Reader, checkers::clients::rights::LogGrowth, checkers::clients::waiters::Waiters,
     checkers::consensus::isolation::IncompatibleNodes, checkers::consensus::isolation::Isolation, checkers::consensus::progress::Ceiling,
     checkers::consensus::progress::Leading, checkers::consensus::progress::Pace, checkers::consensus::progress::Stability, checkers::consensus::raft::Finding,
     checkers::consensus::raft::Raft, checkers::consensus::recovery::View, checkers::consensus::replay::Membership, checkers::consensus::states::States,
@@ -19,38 +22,35 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     checkers::oracle::orders::MarketAction, checkers::oracle::parties::Parties, checkers::oracle::proof::Proven, checkers::services::Findings,
     checkers::signatures::attestation::Attestations, checkers::signatures::chains::Chains, checkers::storage::failstop::Damaged,
     checkers::storage::failstop::FailStop, checkers::storage::retention::Retention, checkers::wal::Changes, checkers::wal::Directory, checkers::wal::DiskView,
-    checkers::wal::LogId, checkers::wal::SnapshotFile, checkers::wal::Tail, checkers::wal::Vote, allocation::Components, allocation::Contract, allocation::Delivered,
-    allocation::Delivery, allocation::Direction, allocation::Flow, allocation::IncrementalAllocation, allocation::InputError, allocation::Reason, allocation::Rules, allocation::Values, allocation::auction::Auction,
-    allocation::auction::Clearing, allocation::auction::Order, allocation::auction::Pricing, allocation::auction::Side, allocation::flows::AssetFlows, allocation::flows::EnergyCo2,
-    allocation::flows::Residual, ed25519_dalek::SigningKey, futures::future::BoxFuture, gridseal::archive::ArchiveStatus, gridseal::audit::kept_log::Contents,
-    gridseal::audit::kept_log::Part, gridseal::audit::record::Record, gridseal::audit::replay::AuditError, gridseal::audit::replay::Replay,
-    gridseal::audit::replay::Report, gridseal::backend::Backend, gridseal::backend::ChangeRefusal, gridseal::backend::Health, gridseal::backend::NodeStatus,
-    gridseal::backend::Receipt, gridseal::backend::Registry, gridseal::backend::RequestError, gridseal::base::config::Actors, gridseal::base::config::Archiving,
-    gridseal::base::config::Cluster, gridseal::base::config::ConfigError, gridseal::base::config::HttpsFiles, gridseal::base::config::Limits,
-    gridseal::base::config::Log, gridseal::base::config::Member, gridseal::base::config::PeerTlsMode, gridseal::base::config::Sealing,
-    gridseal::base::config::Timing, gridseal::base::config::Tls, gridseal::base::seams::Clock, gridseal::base::seams::Entropy, gridseal::base::seams::Seams,
-    gridseal::base::seams::SystemClock, gridseal::base::seams::SystemEntropy, gridseal::byzantine::ByzantineConfig, gridseal::byzantine::Misbehaviour,
-    gridseal::cluster::recovery::RecoveryError, gridseal::cluster::recovery::Source, gridseal::cluster::restored::State,
-    gridseal::fault_injection::ActiveFaults, gridseal::fault_injection::CutNetwork, gridseal::fault_injection::Delays, gridseal::fault_injection::FaultCommand,
-    gridseal::fault_injection::FaultKind, gridseal::fault_injection::FaultState, gridseal::fault_injection::LiveCommand, gridseal::fault_injection::LiveState,
-    gridseal::fault_injection::LiveStatus, gridseal::fault_injection::ParentChannel, gridseal::fault_injection::ParentMessage,
-    gridseal::fault_injection::ParentRequest, gridseal::fault_injection::SlowDisk, gridseal::gateway::Gateway, gridseal::keys::https::HttpsIdentity,
-    gridseal::keys::identity::Fill, gridseal::keys::identity::Identity, gridseal::keys::identity::IdentityError, gridseal::keys::identity::card::Card,
-    gridseal::keys::identity::card::Founders, gridseal::metrics::Metrics, gridseal::runtime::admin_command::AdminCommand,
-    gridseal::runtime::admin_command::AdminError, gridseal::runtime::admin_command::AdminOutcome, gridseal::runtime::admin_command::AdminTask,
-    gridseal::runtime::alarm::Alarm, gridseal::runtime::alarm::Alarms, gridseal::runtime::events::Events, gridseal::runtime::events::NodeEvent,
-    gridseal::runtime::events::Subscription, gridseal::runtime::events::SubscriptionItem, gridseal::runtime::host::HostStatus,
-    gridseal::runtime::host::Resource, gridseal::runtime::status::BlockSummary, gridseal::runtime::status::LedgerStatus, gridseal::start::Encryption,
-    gridseal::start::Home, gridseal::start::Node, gridseal::start::NodeConfig, gridseal::start::StartError, gridseal_client::ApiRequest,
-    gridseal_client::ApiResponse, gridseal_client::Client, gridseal_client::RawResponse, gridseal_client::key_file::KeyFileError,
-    gridseal_client::reader_token::TokenError, gridseal_client::stream::StreamClient, gridseal_table::Concatenation, gridseal_table::Table,
-    gridseal_table::Text, gridseal_table::Writer, hyper::body::Bytes, ledger::Action, ledger::Applied, ledger::AssetId, ledger::AssetUpsert,
-    ledger::AttestationResult, ledger::Body, ledger::ClusterId, ledger::ContractId, ledger::Digest, ledger::Disclosure, ledger::DryRun, ledger::Entry,
-    ledger::Envelope, ledger::EnvelopeRef, ledger::EnvelopeResult, ledger::Epoch, ledger::Event, ledger::Genesis, ledger::GramsCo2, ledger::Grant,
-    ledger::Label, ledger::Ledger, ledger::Limit, ledger::MicroCurrency, ledger::NewContract, ledger::NodeId, ledger::Nonce, ledger::Outcome,
-    ledger::Outstanding, ledger::PublicKey, ledger::Refusal, ledger::Revision, ledger::Role, ledger::RosterBatch, ledger::RosterId, ledger::Scope,
-    ledger::SealPolicy, ledger::Settlement, ledger::Signature, ledger::Statement, ledger::StatementId, ledger::Timestamp, ledger::Usage, ledger::Wh,
-    ledger::base::canonical::Canonical, ledger::base::canonical::DecodeError, ledger::base::canonical::Decoder, ledger::base::canonical::Encoder,
+    checkers::wal::LogId, checkers::wal::SnapshotFile, checkers::wal::Tail, checkers::wal::Vote, ed25519_dalek::SigningKey, futures::future::BoxFuture,
+    gridseal::archive::ArchiveStatus, gridseal::audit::kept_log::Contents, gridseal::audit::kept_log::Part, gridseal::audit::record::Record,
+    gridseal::audit::replay::AuditError, gridseal::audit::replay::Replay, gridseal::audit::replay::Report, gridseal::backend::Backend,
+    gridseal::backend::ChangeRefusal, gridseal::backend::Health, gridseal::backend::NodeStatus, gridseal::backend::Receipt, gridseal::backend::Registry,
+    gridseal::backend::RequestError, gridseal::base::config::Actors, gridseal::base::config::Archiving, gridseal::base::config::Cluster,
+    gridseal::base::config::ConfigError, gridseal::base::config::HttpsFiles, gridseal::base::config::Limits, gridseal::base::config::Log,
+    gridseal::base::config::Member, gridseal::base::config::PeerTlsMode, gridseal::base::config::Sealing, gridseal::base::config::Timing,
+    gridseal::base::config::Tls, gridseal::base::seams::Clock, gridseal::base::seams::Entropy, gridseal::base::seams::Seams, gridseal::base::seams::SystemClock,
+    gridseal::base::seams::SystemEntropy, gridseal::byzantine::ByzantineConfig, gridseal::byzantine::Misbehaviour, gridseal::cluster::recovery::RecoveryError,
+    gridseal::cluster::recovery::Source, gridseal::cluster::restored::State, gridseal::fault_injection::ActiveFaults, gridseal::fault_injection::CutNetwork,
+    gridseal::fault_injection::Delays, gridseal::fault_injection::FaultCommand, gridseal::fault_injection::FaultKind, gridseal::fault_injection::FaultState,
+    gridseal::fault_injection::LiveCommand, gridseal::fault_injection::LiveState, gridseal::fault_injection::LiveStatus,
+    gridseal::fault_injection::ParentChannel, gridseal::fault_injection::ParentMessage, gridseal::fault_injection::ParentRequest,
+    gridseal::fault_injection::SlowDisk, gridseal::gateway::Gateway, gridseal::keys::https::HttpsIdentity, gridseal::keys::identity::Fill,
+    gridseal::keys::identity::Identity, gridseal::keys::identity::IdentityError, gridseal::keys::identity::card::Card, gridseal::keys::identity::card::Founders,
+    gridseal::metrics::Metrics, gridseal::runtime::admin_command::AdminCommand, gridseal::runtime::admin_command::AdminError,
+    gridseal::runtime::admin_command::AdminOutcome, gridseal::runtime::admin_command::AdminTask, gridseal::runtime::alarm::Alarm,
+    gridseal::runtime::alarm::Alarms, gridseal::runtime::events::Events, gridseal::runtime::events::NodeEvent, gridseal::runtime::events::Subscription,
+    gridseal::runtime::events::SubscriptionItem, gridseal::runtime::host::HostStatus, gridseal::runtime::host::Resource,
+    gridseal::runtime::status::BlockSummary, gridseal::runtime::status::LedgerStatus, gridseal::start::Encryption, gridseal::start::Home, gridseal::start::Node,
+    gridseal::start::NodeConfig, gridseal::start::StartError, gridseal_client::ApiRequest, gridseal_client::ApiResponse, gridseal_client::Client,
+    gridseal_client::RawResponse, gridseal_client::key_file::KeyFileError, gridseal_client::reader_token::TokenError, gridseal_client::stream::StreamClient,
+    gridseal_table::Concatenation, gridseal_table::Table, gridseal_table::Text, gridseal_table::Writer, hyper::body::Bytes, ledger::Action, ledger::Applied,
+    ledger::AssetId, ledger::AssetUpsert, ledger::AttestationResult, ledger::Body, ledger::ClusterId, ledger::ContractId, ledger::Digest, ledger::Disclosure,
+    ledger::DryRun, ledger::Entry, ledger::Envelope, ledger::EnvelopeRef, ledger::EnvelopeResult, ledger::Epoch, ledger::Event, ledger::Genesis,
+    ledger::GramsCo2, ledger::Grant, ledger::Label, ledger::Ledger, ledger::Limit, ledger::MicroCurrency, ledger::NewContract, ledger::NodeId, ledger::Nonce,
+    ledger::Outcome, ledger::Outstanding, ledger::PublicKey, ledger::Refusal, ledger::Revision, ledger::Role, ledger::RosterBatch, ledger::RosterId,
+    ledger::Scope, ledger::SealPolicy, ledger::Settlement, ledger::Signature, ledger::Statement, ledger::StatementId, ledger::Timestamp, ledger::Usage,
+    ledger::Wh, ledger::base::canonical::Canonical, ledger::base::canonical::DecodeError, ledger::base::canonical::Decoder, ledger::base::canonical::Encoder,
     ledger::base::chunks::Chunks, ledger::base::epoch_map::EpochMap, ledger::base::multimap::List, ledger::base::multimap::MultiMap,
     ledger::base::radix_map::RadixMap, ledger::base::small_list::SmallList, ledger::base::small_list::Spilled, ledger::base::units::DecimalError,
     ledger::base::units::OutOfRange, ledger::checkpoint::Anchor, ledger::checkpoint::Certificate, ledger::checkpoint::CertificateError,
@@ -139,45 +139,124 @@ use {super::any, billing::Amounts, billing::Billed, billing::Calendar, billing::
     protocol::response::node::keys::KeyId, protocol::response::node::keys::Keys, protocol::response::node::keys::VoterKey,
     protocol::response::node::pending::PendingValues, protocol::response::node::pending::Waiting, protocol::response::node::pending::WaitingAction,
     protocol::response::node::pending::WaitingSeal, protocol::response::node::status::Checkpoints, protocol::response::node::status::Generation,
-    protocol::response::node::status::Host, protocol::response::node::status::KeyStatus, protocol::response::node::status::PresentedKey,
-    protocol::response::node::status::RulesStatus, protocol::response::node::status::SealSettings, protocol::response::node::status::TimeStatus,
-    protocol::response::node::status::TimingSettings, protocol::spec::Param, protocol::spec::Spec, protocol::stream::FrameError,
-    protocol::stream::StreamRequest, protocol::stream::StreamResponse, raft::Attachment, raft::AttachmentError, raft::AttachmentGuard, raft::AttachmentReader,
-    raft::Attachments, raft::BoxStream, raft::CallError, raft::Capture, raft::ChangeError, raft::Committed, raft::Config, raft::Disk, raft::DiskFile,
-    raft::DiskLock, raft::DiskWork, raft::Encode, raft::FatalError, raft::FatalErrorKind, raft::FileDisk, raft::KeyRegistry, raft::LeaderLink, raft::Listener,
-    raft::LogPolicy, raft::MonitoredDisk, raft::Network, raft::NoService, raft::NodeKey, raft::Offer, raft::Payload, raft::PeerAddr, raft::PeerTls,
-    raft::Priority, raft::ProposeError, raft::Quarantine, raft::ReadError, raft::Rejection, raft::Replica, raft::RestoreError, raft::Secret, raft::Service,
-    raft::SnapshotPolicy, raft::SnapshotVerifier, raft::StartOptions, raft::StateMachine, raft::Stream, raft::TcpNetwork, raft::WaitError, raft::offline::Image,
-    raft::offline::Owner, serde::Serialize, serde::de::DeserializeOwned, sim::case::Case, sim::case::CaseError, sim::case::Expect,
-    sim::case::expect::CommunityExpectation, sim::commands::DisasterArgs, sim::commands::ReplayArgs, sim::commands::RunArgs, sim::commands::ScenarioArgs,
-    sim::commands::SeedArgs, sim::community::Output, sim::community::Overrides, sim::community::Scenario, sim::community::sweep::SweepArgs,
-    sim::env::clock::Time, sim::env::clock::WallClock, sim::env::disk::Damage, sim::env::disk::DiskFaults, sim::env::disk::FaultStats, sim::env::disk::Mount,
-    sim::env::disk::SimDisk, sim::env::entropy::SimEntropy, sim::env::host::Machine, sim::env::host::Program, sim::env::network::NetHandle,
-    sim::env::network::Quality, sim::env::network::SimNet, sim::env::world::Corruption, sim::env::world::Setup, sim::env::world::Stop, sim::env::world::World,
-    sim::faults::Fault, sim::faults::FileKind, sim::faults::LineProperty, sim::faults::LinkKind, sim::faults::Loss, sim::faults::duration::DurationText,
-    sim::faults::syntax::Step, sim::faults::syntax::TimedFault, sim::faults::timeline::Attempt, sim::faults::timeline::AttemptResult,
-    sim::faults::timeline::Cut, sim::faults::timeline::EventKind, sim::faults::timeline::NodePhase, sim::faults::timeline::Timeline,
-    sim::faults::timeline::Topology, sim::harness::cluster::ClusterSetup, sim::harness::cluster::ClusterView, sim::harness::cluster::Shared,
-    sim::harness::observer::Observer, sim::harness::run::OutputArgs, sim::mutants::Control, sim::mutants::Mutant, sim::program::OutputLine,
-    sim::program::ProgramReport, sim::program::ProgramSpec, sim::support::rng::PerMillion, sim::support::rng::Rng, sim::support::trace::Layer,
-    sim::support::trace::Origin, sim::support::watchdog::Watchdog, sim::tools::bench::BenchArgs, sim::tools::bench::Speed, sim::tools::explore::Exploration,
-    sim::tools::explore::ExploreArgs, sim::tools::explore::FailedSeed, sim::tools::shrink::ShrinkArgs, sim::workload::Mix, sim::workload::admin::Admin,
-    sim::workload::adversary::Adversary, sim::workload::http::Http, sim::workload::http::NoResponse, sim::workload::http::Response, std::borrow::Borrow,
-    std::borrow::Cow, std::boxed::Box, std::clone::Clone, std::cmp::Eq, std::cmp::Ord, std::cmp::PartialEq, std::cmp::PartialOrd, std::collections::BTreeMap,
-    std::collections::BTreeSet, std::convert::AsRef, std::convert::From, std::convert::Into, std::convert::TryFrom, std::default::Default, std::ffi::OsString,
-    std::fmt::Arguments, std::fmt::Debug, std::fmt::Display, std::fs::File, std::hash::Hash, std::io::Error, std::io::Read, std::io::Write,
-    std::iter::FromIterator, std::iter::IntoIterator, std::iter::Iterator, std::marker::Copy, std::marker::Send, std::marker::Sized, std::marker::Sync,
-    std::marker::Unpin, std::net::IpAddr, std::ops::Add, std::ops::AddAssign, std::ops::Deref, std::ops::DerefMut, std::ops::Fn, std::ops::FnMut,
-    std::ops::FnOnce, std::ops::Index, std::ops::IndexMut, std::ops::Neg, std::ops::Range, std::ops::RangeInclusive, std::ops::Sub, std::ops::SubAssign,
-    std::option::Option, std::path::Path, std::path::PathBuf, std::process::ExitCode, std::rc::Rc, std::result::Result, std::str::FromStr, std::string::String,
-    std::string::ToString, std::sync::Arc, std::time::Duration, std::vec::Vec, study::Account, study::Agent, study::Assessment, study::Bills,
-    study::Certification, study::Community, study::CommunityError, study::EpochAllocation, study::Frame, study::FrameColumn, study::Group, study::Indicators,
-    study::InputsFound, study::Intensity, study::LedgerSetup, study::ManifestEntry, study::MemberBill, study::MemberQuantities, study::MeterFiles,
-    study::MeterReading, study::MeterTable, study::MeterValues, study::Observation, study::ObservationRanges, study::Operation, study::PreparedStudy,
-    study::Price, study::QuarterHour, study::RandomAgreements, study::Results, study::SealFigures, study::Seals, study::Share, study::Sharing,
-    study::SharingKey, study::SharingPrice, study::SteppedMarket, study::Study, study::Supplied, study::Tariff, study::TimeOfUse, study::Traded,
+    protocol::response::node::status::Host, protocol::response::node::status::KeyStatus, protocol::response::node::status::LastEntry,
+    protocol::response::node::status::PresentedKey, protocol::response::node::status::RulesStatus, protocol::response::node::status::SealSettings,
+    protocol::response::node::status::TimeStatus, protocol::response::node::status::TimingSettings, protocol::spec::Param, protocol::spec::Spec,
+    protocol::stream::FrameError, protocol::stream::StreamRequest, protocol::stream::StreamResponse, raft::Attachment, raft::AttachmentError,
+    raft::AttachmentGuard, raft::AttachmentReader, raft::Attachments, raft::BoxStream, raft::CallError, raft::Capture, raft::ChangeError, raft::Committed,
+    raft::Config, raft::Disk, raft::DiskFile, raft::DiskLock, raft::DiskWork, raft::Encode, raft::FatalError, raft::FatalErrorKind, raft::FileDisk,
+    raft::KeyRegistry, raft::LeaderLink, raft::Listener, raft::LogPolicy, raft::MonitoredDisk, raft::Network, raft::NoService, raft::NodeKey, raft::Offer,
+    raft::Payload, raft::PeerAddr, raft::PeerTls, raft::Priority, raft::ProposeError, raft::Quarantine, raft::ReadError, raft::Rejection, raft::Replica,
+    raft::RestoreError, raft::Secret, raft::Service, raft::SnapshotPolicy, raft::SnapshotVerifier, raft::StartOptions, raft::StateMachine, raft::Stream,
+    raft::TcpNetwork, raft::WaitError, raft::offline::Image, raft::offline::Owner, serde::Serialize, serde::de::DeserializeOwned, sim::case::Case,
+    sim::case::CaseError, sim::case::Expect, sim::case::expect::CommunityExpectation, sim::commands::DisasterArgs, sim::commands::ReplayArgs,
+    sim::commands::RunArgs, sim::commands::ScenarioArgs, sim::commands::SeedArgs, sim::community::Output, sim::community::Overrides, sim::community::Scenario,
+    sim::community::sweep::SweepArgs, sim::env::clock::Time, sim::env::clock::WallClock, sim::env::disk::Damage, sim::env::disk::DiskFaults,
+    sim::env::disk::FaultStats, sim::env::disk::Mount, sim::env::disk::SimDisk, sim::env::entropy::SimEntropy, sim::env::host::Machine, sim::env::host::Program,
+    sim::env::network::NetHandle, sim::env::network::Quality, sim::env::network::SimNet, sim::env::world::Corruption, sim::env::world::Setup,
+    sim::env::world::Stop, sim::env::world::World, sim::faults::Fault, sim::faults::FileKind, sim::faults::LineProperty, sim::faults::LinkKind,
+    sim::faults::Loss, sim::faults::duration::DurationText, sim::faults::syntax::Step, sim::faults::syntax::TimedFault, sim::faults::timeline::Attempt,
+    sim::faults::timeline::AttemptResult, sim::faults::timeline::Cut, sim::faults::timeline::EventKind, sim::faults::timeline::NodePhase,
+    sim::faults::timeline::Timeline, sim::faults::timeline::Topology, sim::harness::cluster::ClusterSetup, sim::harness::cluster::ClusterView,
+    sim::harness::cluster::Shared, sim::harness::observer::Observer, sim::harness::run::OutputArgs, sim::mutants::Control, sim::mutants::Mutant,
+    sim::program::OutputLine, sim::program::ProgramReport, sim::program::ProgramSpec, sim::support::rng::PerMillion, sim::support::rng::Rng,
+    sim::support::trace::Layer, sim::support::trace::Origin, sim::support::watchdog::Watchdog, sim::tools::bench::BenchArgs, sim::tools::bench::Speed,
+    sim::tools::explore::Exploration, sim::tools::explore::ExploreArgs, sim::tools::explore::FailedSeed, sim::tools::shrink::ShrinkArgs, sim::workload::Mix,
+    sim::workload::admin::Admin, sim::workload::adversary::Adversary, sim::workload::http::Http, sim::workload::http::NoResponse, sim::workload::http::Response,
+    std::borrow::Borrow, std::borrow::Cow, std::boxed::Box, std::clone::Clone, std::cmp::Eq, std::cmp::Ord, std::cmp::PartialEq, std::cmp::PartialOrd,
+    std::collections::BTreeMap, std::collections::BTreeSet, std::convert::AsRef, std::convert::From, std::convert::Into, std::convert::TryFrom,
+    std::default::Default, std::ffi::OsString, std::fmt::Arguments, std::fmt::Debug, std::fmt::Display, std::fs::File, std::hash::Hash, std::io::Error,
+    std::io::Read, std::io::Write, std::iter::FromIterator, std::iter::IntoIterator, std::iter::Iterator, std::marker::Copy, std::marker::Send,
+    std::marker::Sized, std::marker::Sync, std::marker::Unpin, std::net::IpAddr, std::ops::Add, std::ops::AddAssign, std::ops::Deref, std::ops::DerefMut,
+    std::ops::Fn, std::ops::FnMut, std::ops::FnOnce, std::ops::Index, std::ops::IndexMut, std::ops::Neg, std::ops::Range, std::ops::RangeInclusive,
+    std::ops::Sub, std::ops::SubAssign, std::option::Option, std::path::Path, std::path::PathBuf, std::process::ExitCode, std::rc::Rc, std::result::Result,
+    std::str::FromStr, std::string::String, std::string::ToString, std::sync::Arc, std::time::Duration, std::vec::Vec, study::Account, study::Agent,
+    study::Assessment, study::Bills, study::Certification, study::Community, study::CommunityError, study::EpochAllocation, study::Frame, study::FrameColumn,
+    study::Group, study::Indicators, study::InputsFound, study::Intensity, study::LedgerSetup, study::ManifestEntry, study::MemberBill, study::MemberQuantities,
+    study::MeterFiles, study::MeterReading, study::MeterTable, study::MeterValues, study::Observation, study::ObservationRanges, study::Operation,
+    study::PreparedStudy, study::Price, study::QuarterHour, study::RandomAgreements, study::Results, study::SealFigures, study::Seals, study::Share,
+    study::Sharing, study::SharingKey, study::SharingPrice, study::SteppedMarket, study::Study, study::Supplied, study::Tariff, study::TimeOfUse, study::Traded,
     study::TradingRound, study::Variant, study::WattHours, tokio::sync::watch::Receiver};
 
+calls!(allocation: apportion(i64, &[i64], u64, &mut Vec<i64>) -> (), splitmix64(u64) -> u64, allocate(&allocation::Network, &Values) -> Result<Vec<Delivered>,
+    InputError>, allocate_under(Rules, &allocation::Network, &Values) -> Result<Vec<Delivered>, InputError>);
+constants!(allocation: ROOT: u32);
+items!(allocation: Components Contract Delivered Delivery Direction Fill Flow IncrementalAllocation InputError Network ROOT Reason Rules Terms Values allocate
+    allocate_under apportion auction flows splitmix64 Fault Parts deal figures);
+calls!(Components: new(allocation::Terms) -> Result<Components, InputError>, terms(&Components) -> &allocation::Terms);
+implements!(Components: Debug, Default, Send, Sync);
+builds!(Contract: owner: u32, partner: u32, direction: Direction, delivery: Delivery, priority: i64, age: u64, load_min: i64, price: i64);
+implements!(Contract: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+literal!(allocation::Contract: owner partner direction delivery priority age load_min price);
+builds!(Delivered: energy: i64, co2: i64, counter_co2: i64, reason: Option<Reason>);
+implements!(Delivered: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
+literal!(allocation::Delivered: energy co2 counter_co2 reason);
+implements!(Delivery: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+items!(allocation::Delivery: AsAvailable Matched Firm SharedByNeed SharedByKey);
+variants!(Delivery: AsAvailable {} Matched {} Firm {} SharedByNeed {} SharedByKey {0: u32});
+implements!(Direction: Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
+items!(allocation::Direction: From To);
+variants!(Direction: From {} To {});
+items!(allocation::Fault: Length Upstream Circle Party);
+builds!(allocation::Fill: asset: u32, market: u32, energy: i64);
+implements!(allocation::Fill: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+builds!(Flow: energy: i64, co2: i64);
+implements!(Flow: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
+literal!(allocation::Flow: energy co2);
+calls!(IncrementalAllocation: new(&allocation::Terms, &Values) -> Result<IncrementalAllocation, InputError>, cached(&mut Arc<Components>, allocation::Terms,
+    &Values) -> Result<IncrementalAllocation, InputError>, under(IncrementalAllocation, Rules) -> IncrementalAllocation, with_fills(IncrementalAllocation,
+    Vec<allocation::Fill>) -> Result<IncrementalAllocation, InputError>, backed(&IncrementalAllocation) -> &[Flow], add_metered(&mut IncrementalAllocation, u32,
+    Flow, Flow) -> (), is_current(&IncrementalAllocation) -> bool, refresh(&mut IncrementalAllocation) -> (), release_all(&mut IncrementalAllocation) -> (),
+    next_ready(&IncrementalAllocation) -> Option<usize>, refresh_next_ready(&mut IncrementalAllocation) -> (), delivered(&IncrementalAllocation) ->
+    &[Delivered]);
+implements!(IncrementalAllocation: Clone, Debug, Default, Send, Sync);
+implements!(InputError: Clone, Copy, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
+variants!(InputError: Length {} Upstream {0: u32} Circle {0: u32} Party {0: usize});
+calls!(allocation::Network: new(&allocation::Terms) -> Result<allocation::Network, InputError>);
+implements!(allocation::Network: Clone, Debug, Send, Sync);
+methods!(allocation::Network: new);
+methods!(allocation::Parts: delivered is_settled meter new settle);
+implements!(Reason: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+items!(allocation::Reason: Fulfilled Exhausted BelowLoadMin);
+variants!(Reason: Fulfilled {} Exhausted {} BelowLoadMin {});
+implements!(Rules: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
+variants!(Rules: Two {} Three {});
+builds!(allocation::Terms: upstream_from: Vec<u32>, upstream_to: Vec<u32>, contracts: Vec<Contract>);
+implements!(allocation::Terms: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+literal!(allocation::Terms: upstream_from upstream_to contracts);
+builds!(Values: epoch: u64, made: Vec<Flow>, used: Vec<Flow>, caps: Vec<i64>);
+implements!(Values: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
+literal!(allocation::Values: epoch made used caps);
+constants!(allocation::auction: MAX_ORDERS: usize, MAX_ENERGY: i64, MAX_PRICE: i64);
+items!(allocation::auction: Auction Clearing Error MAX_ENERGY MAX_ORDERS MAX_PRICE Order Pricing Side);
+calls!(Auction: clear(&mut Auction, &[Order], Pricing, u64) -> Result<Clearing<'_>, allocation::auction::Error>);
+implements!(Auction: Clone, Debug, Default, Send, Sync);
+builds!(Clearing: volume: i64, price: Option<i64>, surplus: i64, fills: &'_ [i64], payments: &'_ [i64]);
+implements!(Clearing: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+implements!(allocation::auction::Error: Clone, Copy, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
+variants!(allocation::auction::Error: SelfCrossing {bid: usize, offer: usize} Energy {0: usize} Price {0: usize} Member {0: usize} TooManyOrders {} TooMuchMoney
+    {} K {});
+builds!(Order: member: u32, side: Side, energy: i64, price: i64);
+implements!(Order: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+implements!(Pricing: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+variants!(Pricing: Uniform {k: u32} PayAsBid {} LastPair {k: u32});
+implements!(Side: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
+variants!(Side: Bid {} Offer {});
+items!(allocation::figures: Figures Mix Residual);
+literal!(allocation::figures::Figures: made used got gave);
+methods!(allocation::figures::Figures: close residual standing);
+literal!(allocation::figures::Mix: energy co2);
+methods!(allocation::figures::Mix: of part);
+literal!(allocation::figures::Residual: net_out end_out net_in end_in);
+items!(allocation::flows: AssetFlows EnergyCo2 Residual);
+builds!(AssetFlows: made: EnergyCo2, used: EnergyCo2, got: EnergyCo2, gave: EnergyCo2);
+calls!(AssetFlows: residual(&AssetFlows) -> i128, standing(&AssetFlows) -> i128, close(&AssetFlows) -> Residual);
+implements!(AssetFlows: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
+builds!(EnergyCo2: energy: i128, co2: i128);
+calls!(EnergyCo2: new(i128, i128) -> EnergyCo2, of(EnergyCo2, i128) -> i128, part(EnergyCo2, i128) -> EnergyCo2);
+implements!(EnergyCo2: Add, AddAssign, Clone, Copy, Debug, Default, Eq, Neg, PartialEq, Send, Sub, SubAssign, Sync);
+builds!(Residual: net_out: EnergyCo2, end_out: EnergyCo2, net_in: EnergyCo2, end_in: EnergyCo2);
+implements!(Residual: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
 constants!(billing: ALWAYS: Span, PROOF_FORMAT: &str);
 items!(billing: ALWAYS Account Agreement Amounts Billed Calendar Certificate Correction Day Delivery Details Difference Direction Energy Entry Error Gap Head
     Invoice Invoicing Item Line Member MemberQuantities Meter Month MonthRun PROOF_FORMAT PriceRule Proof Quantities Rate Row Run RunResult Schedule Series
@@ -371,7 +450,16 @@ calls!(Waiters: look(&mut Waiters, u64, u64, u64, &[(u64, bool)]) -> Option<Stri
 implements!(Waiters: Clone, Debug, Default, Send, Sync);
 items!(checkers::consensus: agreement isolation progress raft recovery replay states);
 calls!(checkers::consensus::agreement: check(&checkers::history::History) -> Vec<(u64, String)>);
-items!(checkers::consensus::agreement: check);
+items!(checkers::consensus::agreement: check Chains States);
+calls!(checkers::consensus::agreement::Chains: add(&mut checkers::consensus::agreement::Chains, u64, checkers::oracle::digest::Hash,
+    checkers::oracle::digest::Hash) -> (), signed(&mut checkers::consensus::agreement::Chains, u64, checkers::oracle::digest::Hash) -> Option<Finding>,
+    certified(&mut checkers::consensus::agreement::Chains, checkers::oracle::digest::Hash) -> Option<Finding>,
+    has_signed(&checkers::consensus::agreement::Chains, u64, checkers::oracle::digest::Hash) -> bool, signatures(&checkers::consensus::agreement::Chains) ->
+    u64);
+implements!(checkers::consensus::agreement::Chains: Debug, Default, Send, Sync);
+calls!(checkers::consensus::agreement::States: look(&mut checkers::consensus::agreement::States, u64, u64, u64, Option<checkers::oracle::digest::Hash>) ->
+    Vec<Finding>, check(&checkers::consensus::agreement::States, &BTreeMap<u64, String>) -> Vec<Finding>);
+implements!(checkers::consensus::agreement::States: Clone, Debug, Default, Send, Sync);
 items!(checkers::consensus::isolation: IncompatibleNodes Isolation);
 calls!(IncompatibleNodes: look(&mut IncompatibleNodes, &BTreeMap<u64, u64>, u64, u64) -> (u64, Option<String>));
 implements!(IncompatibleNodes: Clone, Debug, Default, Send, Sync);
@@ -789,85 +877,6 @@ calls!(checkers::wording: counted(u64, &str) -> String, nodes(Vec<&'_ u64>) -> S
 items!(checkers::wording: counted difference json list nodes or_none seal short voters);
 constants!(data: WEEK: &str);
 items!(data: WEEK);
-calls!(allocation: apportion(i64, &[i64], u64, &mut Vec<i64>) -> (), splitmix64(u64) -> u64, allocate(&allocation::Network, &Values) -> Result<Vec<Delivered>, InputError>,
-    allocate_under(Rules, &allocation::Network, &Values) -> Result<Vec<Delivered>, InputError>);
-constants!(allocation: ROOT: u32);
-items!(allocation: Components Contract Delivered Delivery Direction Fill Flow IncrementalAllocation InputError Network ROOT Reason Rules Terms Values allocate
-    allocate_under apportion auction flows splitmix64 Fault Parts deal figures);
-calls!(Components: new(allocation::Terms) -> Result<Components, InputError>, terms(&Components) -> &allocation::Terms);
-implements!(Components: Debug, Default, Send, Sync);
-builds!(Contract: owner: u32, partner: u32, direction: Direction, delivery: Delivery, priority: i64, age: u64, load_min: i64, price: i64);
-implements!(Contract: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-literal!(allocation::Contract: owner partner direction delivery priority age load_min price);
-builds!(Delivered: energy: i64, co2: i64, counter_co2: i64, reason: Option<Reason>);
-implements!(Delivered: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
-literal!(allocation::Delivered: energy co2 counter_co2 reason);
-implements!(Delivery: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-items!(allocation::Delivery: AsAvailable Matched Firm SharedByNeed SharedByKey);
-variants!(Delivery: AsAvailable {} Matched {} Firm {} SharedByNeed {} SharedByKey {0: u32});
-implements!(Direction: Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
-items!(allocation::Direction: From To);
-variants!(Direction: From {} To {});
-items!(allocation::Fault: Length Upstream Circle Party);
-builds!(allocation::Fill: asset: u32, market: u32, energy: i64);
-implements!(allocation::Fill: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-builds!(Flow: energy: i64, co2: i64);
-implements!(Flow: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
-literal!(allocation::Flow: energy co2);
-calls!(IncrementalAllocation: new(&allocation::Terms, &Values) -> Result<IncrementalAllocation, InputError>, cached(&mut Arc<Components>, allocation::Terms, &Values) ->
-    Result<IncrementalAllocation, InputError>, under(IncrementalAllocation, Rules) -> IncrementalAllocation, with_fills(IncrementalAllocation, Vec<allocation::Fill>)
-    -> Result<IncrementalAllocation, InputError>, backed(&IncrementalAllocation) -> &[Flow], add_metered(&mut IncrementalAllocation, u32, Flow, Flow) -> (),
-    is_current(&IncrementalAllocation) -> bool, refresh(&mut IncrementalAllocation) -> (), release_all(&mut IncrementalAllocation) -> (),
-    next_ready(&IncrementalAllocation) -> Option<usize>, refresh_next_ready(&mut IncrementalAllocation) -> (), delivered(&IncrementalAllocation) ->
-    &[Delivered]);
-implements!(IncrementalAllocation: Clone, Debug, Default, Send, Sync);
-implements!(InputError: Clone, Copy, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
-variants!(InputError: Length {} Upstream {0: u32} Circle {0: u32} Party {0: usize});
-calls!(allocation::Network: new(&allocation::Terms) -> Result<allocation::Network, InputError>);
-implements!(allocation::Network: Clone, Debug, Send, Sync);
-methods!(allocation::Network: new);
-methods!(allocation::Parts: delivered is_settled meter new settle);
-implements!(Reason: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-items!(allocation::Reason: Fulfilled Exhausted BelowLoadMin);
-variants!(Reason: Fulfilled {} Exhausted {} BelowLoadMin {});
-implements!(Rules: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
-variants!(Rules: Two {} Three {});
-builds!(allocation::Terms: upstream_from: Vec<u32>, upstream_to: Vec<u32>, contracts: Vec<Contract>);
-implements!(allocation::Terms: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
-literal!(allocation::Terms: upstream_from upstream_to contracts);
-builds!(Values: epoch: u64, made: Vec<Flow>, used: Vec<Flow>, caps: Vec<i64>);
-implements!(Values: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
-literal!(allocation::Values: epoch made used caps);
-constants!(allocation::auction: MAX_ORDERS: usize, MAX_ENERGY: i64, MAX_PRICE: i64);
-items!(allocation::auction: Auction Clearing Error MAX_ENERGY MAX_ORDERS MAX_PRICE Order Pricing Side);
-calls!(Auction: clear(&mut Auction, &[Order], Pricing, u64) -> Result<Clearing<'_>, allocation::auction::Error>);
-implements!(Auction: Clone, Debug, Default, Send, Sync);
-builds!(Clearing: volume: i64, price: Option<i64>, surplus: i64, fills: &'_ [i64], payments: &'_ [i64]);
-implements!(Clearing: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-implements!(allocation::auction::Error: Clone, Copy, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
-variants!(allocation::auction::Error: SelfCrossing {bid: usize, offer: usize} Energy {0: usize} Price {0: usize} Member {0: usize} TooManyOrders {} TooMuchMoney {} K
-    {});
-builds!(Order: member: u32, side: Side, energy: i64, price: i64);
-implements!(Order: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-implements!(Pricing: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-variants!(Pricing: Uniform {k: u32} PayAsBid {} LastPair {k: u32});
-implements!(Side: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-variants!(Side: Bid {} Offer {});
-items!(allocation::figures: Figures Mix Residual);
-literal!(allocation::figures::Figures: made used got gave);
-methods!(allocation::figures::Figures: close residual standing);
-literal!(allocation::figures::Mix: energy co2);
-methods!(allocation::figures::Mix: of part);
-literal!(allocation::figures::Residual: net_out end_out net_in end_in);
-items!(allocation::flows: AssetFlows EnergyCo2 Residual);
-builds!(AssetFlows: made: EnergyCo2, used: EnergyCo2, got: EnergyCo2, gave: EnergyCo2);
-calls!(AssetFlows: residual(&AssetFlows) -> i128, standing(&AssetFlows) -> i128, close(&AssetFlows) -> Residual);
-implements!(AssetFlows: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
-builds!(EnergyCo2: energy: i128, co2: i128);
-calls!(EnergyCo2: new(i128, i128) -> EnergyCo2, of(EnergyCo2, i128) -> i128, part(EnergyCo2, i128) -> EnergyCo2);
-implements!(EnergyCo2: Add, AddAssign, Clone, Copy, Debug, Default, Eq, Neg, PartialEq, Send, Sub, SubAssign, Sync);
-builds!(Residual: net_out: EnergyCo2, end_out: EnergyCo2, net_in: EnergyCo2, end_in: EnergyCo2);
-implements!(Residual: Clone, Copy, Debug, Default, Eq, PartialEq, Send, Sync);
 items!(gridseal: api archive audit backend base bill byzantine client cluster errln fault_injection gateway keys metrics outln runtime start cli alarm breaking
     config events falsify glance identity jwks jwt note order say seams stream);
 items!(gridseal::alarm: Alarm Alarms);
@@ -3152,7 +3161,7 @@ reads!(WaitingAction: digest: Hex, action: Option<String>, summary: String, epoc
 implements!(WaitingSeal: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(WaitingSeal: asset_id: String, epoch: u64);
 items!(protocol::response::node::status: Actors Checkpoints Generation Host KeyStatus Member PresentedKey RulesStatus SealSettings Status TimeStatus
-    TimingSettings);
+    TimingSettings LastEntry);
 implements!(protocol::response::node::status::Actors: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(protocol::response::node::status::Actors: seals: u64, clearings: u64, lag: u64, matched: bool, mismatch_at: Option<u64>);
 implements!(Checkpoints: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
@@ -3163,6 +3172,8 @@ implements!(Host: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize
 reads!(Host: disk_free_bytes: Option<u64>, memory_free_bytes: Option<u64>, low_on: Option<String>, certificate_expires: Option<u64>, dropped_log_lines: u64);
 implements!(KeyStatus: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(KeyStatus: x: String, revoked: bool);
+implements!(LastEntry: Clone, Copy, Debug, Default, DeserializeOwned, Eq, Ord, PartialEq, PartialOrd, Send, Serialize, Sync);
+reads!(LastEntry: term: u64, index: u64);
 implements!(protocol::response::node::status::Member: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(protocol::response::node::status::Member: node: NodeId, key: String, peer: Option<String>, unreachable: Option<String>, round_trip_ms: Option<u64>,
     clock_ahead_ms: Option<i64>);
@@ -3183,7 +3194,8 @@ reads!(protocol::response::node::status::Status: cluster: Hex, generation: Optio
     Option<TimeStatus>, recent_elections: Option<usize>, timing: Option<TimingSettings>, refusing_values: Option<String>, host: Option<Host>, disk_wait_ms:
     Option<u64>, disk_hung: bool, unendorsed: Option<usize>, actors: Option<protocol::response::node::status::Actors>, checkpoints: Option<Checkpoints>,
     overdue_epoch: Option<u64>, needs_gateway_key: Option<bool>, certification_blocked: Option<String>, unknown_keys: Option<Vec<PresentedKey>>,
-    awaited_certificate: Option<AwaitedCertificate>, configured_cluster: Option<Hex>, quarantine: Option<String>, damaged_files: Option<u64>);
+    awaited_certificate: Option<AwaitedCertificate>, configured_cluster: Option<Hex>, quarantine: Option<String>, damaged_files: Option<u64>, last_entry:
+    Option<LastEntry>);
 implements!(TimeStatus: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(TimeStatus: lag_ms: Option<i64>, skew_ms: Option<i64>, jump_blocked_by: Vec<NodeId>);
 implements!(TimingSettings: Clone, Copy, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
@@ -3379,7 +3391,7 @@ implements!(Image: Send, Sync);
 awaits!(Owner: of(Arc<(dyn Disk)>) -> std::io::Result<Option<Owner>>);
 builds!(Owner: group: [u8; 32], node: u64, disk: Option<u128>);
 implements!(Owner: Clone, Copy, Debug, Eq, PartialEq, Send, Sync);
-items!(sim: case chaos commands community env examples faults harness mutants program support tools workload);
+items!(sim: case chaos commands community env examples faults harness mutants program support tools workload cli clients outcome report scenario search);
 calls!(sim::case: load(&Path) -> Result<Case, CaseError>, parse(&str, &str) -> Result<Case, CaseError>);
 items!(sim::case: Case CaseError Expect expect load parse report);
 builds!(Case: title: String, about: String, seed: u64, nodes: u64, clients: u64, duration_ms: u64, rough: bool, drawn: bool, lying_disks: bool, parties: bool,
@@ -3411,6 +3423,79 @@ implements!(sim::case::report::Report: Clone, Debug, Send, Serialize, Sync);
 calls!(sim::chaos: main(&sim::chaos::Options) -> std::io::Result<bool>);
 items!(sim::chaos: Options main);
 implements!(sim::chaos::Options: Clone, Debug, Send, Sync);
+items!(sim::cli: bench commands);
+calls!(sim::cli::bench: run(&sim::cli::bench::BenchArgs, u64) -> std::io::Result<sim::cli::bench::Speed>);
+constants!(sim::cli::bench: TARGET: f64);
+items!(sim::cli::bench: BenchArgs Speed TARGET run);
+builds!(sim::cli::bench::BenchArgs: virtual_s: u64, nodes: u64, clients: Vec<u64>, seed: u64, faults: bool, json: bool);
+implements!(sim::cli::bench::BenchArgs: Clone, Debug, Send, Sync);
+builds!(sim::cli::bench::Speed: clients: u64, speed: f64, virtual_s: f64, wall_s: f64, cpu_s: Option<f64>, cpu_speed: Option<f64>, events_per_s: f64,
+    segments_per_s: f64, syncs_per_s: f64, operations_per_s: f64, ok: bool);
+implements!(sim::cli::bench::Speed: Clone, Debug, Display, Send, Serialize, Sync);
+calls!(sim::cli::commands: can_write(Option<&Path>) -> std::io::Result<()>, run(&sim::cli::commands::RunArgs) -> std::io::Result<bool>,
+    raft(&sim::cli::commands::SeedArgs) -> std::io::Result<bool>, disaster(&sim::cli::commands::DisasterArgs) -> std::io::Result<bool>,
+    mutants(&sim::search::mutants::Options) -> std::io::Result<bool>, explore(&sim::search::explore::ExploreArgs) -> std::io::Result<bool>,
+    shrink(&sim::search::shrink::ShrinkArgs) -> std::io::Result<bool>, replay(&sim::cli::commands::ReplayArgs) -> std::io::Result<bool>,
+    scenario(&sim::cli::commands::ScenarioArgs) -> std::io::Result<bool>, bench(&sim::cli::bench::BenchArgs) -> std::io::Result<bool>);
+items!(sim::cli::commands: DisasterArgs ReplayArgs RunArgs ScenarioArgs SeedArgs bench can_write disaster explore mutants raft replay run scenario shrink);
+builds!(sim::cli::commands::DisasterArgs: seed: u64, nodes: Option<u64>, virtual_s: u64, output: OutputArgs);
+implements!(sim::cli::commands::DisasterArgs: Clone, Debug, Send, Sync);
+builds!(sim::cli::commands::ReplayArgs: file: PathBuf, plant: Option<String>, html: Option<PathBuf>, output: OutputArgs, community: sim::community::Options);
+implements!(sim::cli::commands::ReplayArgs: Clone, Debug, Send, Sync);
+builds!(sim::cli::commands::RunArgs: seed: sim::cli::commands::SeedArgs, joiner: bool, parties: bool, plant: Option<String>, html: Option<PathBuf>);
+implements!(sim::cli::commands::RunArgs: Clone, Debug, Send, Sync);
+builds!(sim::cli::commands::ScenarioArgs: files: Vec<PathBuf>, json: bool, html: Option<PathBuf>, community: sim::community::Options);
+implements!(sim::cli::commands::ScenarioArgs: Clone, Debug, Send, Sync);
+builds!(sim::cli::commands::SeedArgs: seed: u64, nodes: Option<u64>, virtual_s: u64, calm: bool, lying_disks: bool, output: OutputArgs);
+implements!(sim::cli::commands::SeedArgs: Clone, Debug, Send, Sync);
+items!(sim::clients: program workload);
+items!(sim::clients::program: OutputLine ProgramReport);
+implements!(sim::clients::program::OutputLine: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
+reads!(sim::clients::program::OutputLine: at_ms: u64, text: String);
+implements!(sim::clients::program::ProgramReport: Clone, Debug, Display, Eq, PartialEq, Send, Serialize, Sync);
+reads!(sim::clients::program::ProgramReport: name: String, command: Vec<String>, exit_code: Option<i32>, failure: Option<&'static str>, ended_ms: u64, requests:
+    u64, output: Vec<sim::clients::program::OutputLine>);
+awaits!(sim::clients::workload: run(Arc<sim::clients::workload::Options>, SigningKey, Arc<(dyn Network)>, Time, Arc<_>) -> Result<(), String>);
+calls!(sim::clients::workload: program(sim::clients::workload::Options, Arc<_>) -> Program);
+constants!(sim::clients::workload: AT_REST: &str, IDLE: Duration);
+items!(sim::clients::workload: AT_REST IDLE Options admin adversary http parties program roster run);
+builds!(sim::clients::workload::Options: seed: u64, cluster: Digest, nodes: u64, clients: u64, until_ms: u64, mix: sim::scenario::Mix, mute: BTreeSet<String>,
+    excused: BTreeSet<u64>, distrusted: BTreeSet<u64>, request_ms: u64, seals_after: Option<u64>, unmoved: bool, whole: bool, idle: bool, orders:
+    Option<Vec<(u64, Fault)>>, roster: sim::clients::workload::roster::Shared);
+implements!(sim::clients::workload::Options: Clone, Debug, Default, Send, Sync);
+items!(sim::clients::workload::admin: Admin);
+awaits!(sim::clients::workload::admin::Admin: work(&mut sim::clients::workload::admin::Admin) -> (), remove_the_wrong_node(&mut
+    sim::clients::workload::admin::Admin) -> (), expect_guest(&mut sim::clients::workload::admin::Admin) -> (), forget_guest(&mut
+    sim::clients::workload::admin::Admin) -> (), tidy(&mut sim::clients::workload::admin::Admin, Vec<u64>) -> Result<(), String>);
+builds!(sim::clients::workload::admin::Admin: rng: Rng, http: sim::clients::workload::http::Http, time: Time, key: SigningKey, cosigner: Option<SigningKey>,
+    orders: Vec<(u64, Fault)>, load: Arc<sim::clients::workload::Options>, history: Arc<_>);
+implements!(sim::clients::workload::admin::Admin: Send, Sync);
+items!(sim::clients::workload::adversary: Adversary);
+awaits!(sim::clients::workload::adversary::Adversary: work(sim::clients::workload::adversary::Adversary, u64) -> ());
+builds!(sim::clients::workload::adversary::Adversary: rng: Rng, http: sim::clients::workload::http::Http, time: Time, meter: AssetId, gateway: SigningKey, load:
+    Arc<sim::clients::workload::Options>, history: Arc<_>);
+implements!(sim::clients::workload::adversary::Adversary: Send, Sync);
+constants!(sim::clients::workload::http: API_PORT: u16);
+items!(sim::clients::workload::http: API_PORT Http NoResponse Response);
+awaits!(sim::clients::workload::http::Http: call(&mut sim::clients::workload::http::Http, u64, &str, Option<&str>, &serde_json::Value, Duration) ->
+    Result<sim::clients::workload::http::Response, sim::clients::workload::http::NoResponse>, is_ready(&mut sim::clients::workload::http::Http, u64, Duration)
+    -> Result<bool, sim::clients::workload::http::NoResponse>, metrics(&mut sim::clients::workload::http::Http, u64, Duration) -> Result<BTreeMap<String, u64>,
+    sim::clients::workload::http::NoResponse>, stream(&sim::clients::workload::http::Http, u64, Duration) -> Result<StreamClient,
+    sim::clients::workload::http::NoResponse>);
+calls!(sim::clients::workload::http::Http: new(Arc<(dyn Network)>) -> sim::clients::workload::http::Http);
+implements!(sim::clients::workload::http::Http: Send, Sync);
+reads!(sim::clients::workload::http::Http: token: Option<String>);
+implements!(sim::clients::workload::http::NoResponse: Clone, Debug, Display, Eq, PartialEq, Send, Sync);
+variants!(sim::clients::workload::http::NoResponse: NotSent {0: String} Deadline {} Broken {0: String});
+builds!(sim::clients::workload::http::Response: status: u16, body: serde_json::Value, bytes: Bytes, now: Option<u64>, lacks: Option<&'static str>);
+implements!(sim::clients::workload::http::Response: Clone, Debug, Display, PartialEq, Send, Sync);
+calls!(sim::clients::workload::parties: program(sim::clients::workload::Options, Arc<_>) -> Program);
+items!(sim::clients::workload::parties: program);
+items!(sim::clients::workload::roster: Roster Shared);
+builds!(sim::clients::workload::roster::Roster: members: BTreeSet<u64>, left: BTreeSet<u64>, open: usize, away: Option<u64>, doomed: bool, halted:
+    BTreeSet<u64>);
+calls!(sim::clients::workload::roster::Roster: new(u64, usize) -> sim::clients::workload::roster::Shared);
+implements!(sim::clients::workload::roster::Roster: Clone, Debug, Default, Send, Sync);
 calls!(sim::commands: can_write(Option<&Path>) -> std::io::Result<()>, run(&RunArgs) -> std::io::Result<bool>, raft(&SeedArgs) -> std::io::Result<bool>,
     disaster(&DisasterArgs) -> std::io::Result<bool>, mutants(&sim::mutants::Options) -> std::io::Result<bool>, explore(&ExploreArgs) -> std::io::Result<bool>,
     shrink(&ShrinkArgs) -> std::io::Result<bool>, replay(&ReplayArgs) -> std::io::Result<bool>, scenario(&ScenarioArgs) -> std::io::Result<bool>,
@@ -3427,7 +3512,7 @@ implements!(ScenarioArgs: Clone, Debug, Send, Sync);
 builds!(SeedArgs: seed: u64, nodes: Option<u64>, virtual_s: u64, calm: bool, lying_disks: bool, output: OutputArgs);
 implements!(SeedArgs: Clone, Debug, Send, Sync);
 calls!(sim::community: execute(&Path, &sim::community::Options, &Output<'_>) -> std::io::Result<bool>, is_scenario(&Path) -> bool, load(&Path, Overrides) ->
-    Result<Scenario, CaseError>);
+    Result<Scenario, CaseError>, load(&Path, Overrides) -> Result<Scenario, sim::scenario::CaseError>);
 items!(sim::community: Options Output Overrides Scenario execute is_scenario load sweep);
 builds!(sim::community::Options: overrides: Overrides, out: Option<PathBuf>);
 implements!(sim::community::Options: Clone, Debug, Default, Eq, PartialEq, Send, Sync);
@@ -3557,7 +3642,7 @@ variants!(EventKind: Fault {0: Fault} Aimed {0: u64} Removes {0: u64} Resolved {
     Role {role: sim::faults::timeline::Role, term: u64} Sync {ms: u64, failed: bool} Certified {0: u64, 1: u64} Alarm {0: String} Attempt {0: Attempt} Sealed
     {asset: String, epoch: u64, version: u64, block: Option<u64>} NewestBlock {index: u64, digest: String, new_seals: u64} CutOff {0: bool} Missed {due_ms: u64,
     fault: Fault, why: &'static str} Measured {sentence: String, value: i64, evidence: String} Checked {0: Box<Evidence>} Program {0: Box<ProgramReport>}
-    Refuses {sender: u64, notice: String} Topology {0: Box<Topology>} ProgramCall {0: Attempt});
+    Refuses {sender: u64, notice: String} Topology {0: Box<Topology>} ProgramCall {0: Attempt} Program {0: Box<sim::clients::program::ProgramReport>});
 implements!(NodePhase: Clone, Debug, Eq, PartialEq, Send, Sync);
 variants!(NodePhase: Off {0: String} Is {0: sim::faults::timeline::Role, 1: u64});
 implements!(sim::faults::timeline::Role: Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Send, Sync);
@@ -3572,29 +3657,33 @@ calls!(sim::harness::cluster: key(u64, &str, u64) -> SigningKey, node_key(u64, N
     PublicKey);
 items!(sim::harness::cluster: ClusterSetup ClusterView Shared key node_key peer public);
 calls!(ClusterSetup: new(&Case, &BTreeSet<u64>, Shared) -> Result<ClusterSetup, String>, seals_after(&ClusterSetup) -> Option<u64>, id(&ClusterSetup) -> Digest,
-    renew_key(&ClusterSetup, NodeId) -> (), program(&ClusterSetup) -> Program);
+    renew_key(&ClusterSetup, NodeId) -> (), program(&ClusterSetup) -> Program, new(&sim::scenario::Case, &BTreeSet<u64>, Shared) -> Result<ClusterSetup,
+    String>);
 implements!(ClusterSetup: Clone, Send, Sync);
 reads!(ClusterSetup: cluster: Cluster);
 calls!(ClusterView: noticed(&ClusterView) -> usize, gateway(&ClusterView, u64) -> Option<&Gateway>, life(&ClusterView, u64) -> u64, leader(&ClusterView) ->
     Option<u64>, leader_of_change(&ClusterView) -> Option<u64>, leader_of_signed(&ClusterView) -> Option<u64>);
 implements!(ClusterView: Default, Send, Sync);
 reads!(ClusterView: violations: Vec<checkers::Violation>);
-calls!(sim::harness::disaster: run(u64, Option<u64>, u64) -> std::io::Result<sim::case::report::Report>);
+calls!(sim::harness::disaster: run(u64, Option<u64>, u64) -> std::io::Result<sim::case::report::Report>, run(u64, Option<u64>, u64) ->
+    std::io::Result<sim::outcome::Report>);
 constants!(sim::harness::disaster: STATES: &[&str]);
 items!(sim::harness::disaster: STATES run);
 items!(sim::harness::observer: Observer);
 calls!(Observer: look_left_alone(&mut Observer, &World, &Log) -> (), look_at_rest(&mut Observer, &World, &Cluster) -> (), new(BTreeSet<u64>, BTreeSet<u64>,
-    Shared, sim::workload::roster::Shared) -> Observer, look(&mut Observer, &World) -> (), conclude(Observer, u64, &checkers::history::History) -> Conclusion);
+    Shared, sim::workload::roster::Shared) -> Observer, look(&mut Observer, &World) -> (), conclude(Observer, u64, &checkers::history::History) -> Conclusion,
+    new(BTreeSet<u64>, BTreeSet<u64>, Shared, sim::clients::workload::roster::Shared) -> Observer);
 implements!(Observer: Send, Sync);
 reads!(Observer: watch: Monitor, origin_ms: u64);
-calls!(sim::harness::raft_only: run(&Case) -> std::io::Result<sim::case::report::Report>);
+calls!(sim::harness::raft_only: run(&Case) -> std::io::Result<sim::case::report::Report>, run(&sim::scenario::Case) -> std::io::Result<sim::outcome::Report>);
 items!(sim::harness::raft_only: run);
 items!(sim::harness::run: OutputArgs);
 builds!(OutputArgs: json: bool, log: Option<PathBuf>, traced: Option<String>);
 calls!(OutputArgs: with_json(bool) -> OutputArgs, run(&OutputArgs, u64, fn() -> std::io::Result<sim::case::report::Report>) ->
-    std::io::Result<sim::case::report::Report>);
+    std::io::Result<sim::case::report::Report>, run(&OutputArgs, u64, fn() -> std::io::Result<sim::outcome::Report>) -> std::io::Result<sim::outcome::Report>);
 implements!(OutputArgs: Clone, Debug, Default, Send, Sync);
-calls!(sim::harness::scenario: run(&Case, &[&str]) -> std::io::Result<sim::case::report::Report>);
+calls!(sim::harness::scenario: run(&Case, &[&str]) -> std::io::Result<sim::case::report::Report>, run(&sim::scenario::Case, &[&str]) ->
+    std::io::Result<sim::outcome::Report>);
 items!(sim::harness::scenario: run);
 calls!(sim::mutants: run(&sim::mutants::Options, fn(&sim::mutants::Verdict) -> ()) -> std::io::Result<sim::mutants::Outcome>, plant(&str) -> Result<&'static
     Mutant, String>, checkers() -> BTreeSet<&'static str>, reached() -> BTreeMap<&'static str, u64>);
@@ -3612,6 +3701,13 @@ implements!(sim::mutants::Outcome: Clone, Debug, Display, Send, Sync);
 builds!(sim::mutants::Verdict: name: &'static str, caught: bool, seed: u64, aimed: bool, virtual_s: f64, checker: Option<String>, expected_checker: &'static
     str, expected: &'static [&'static str], others: BTreeSet<String>, joiner: bool, reached: u64);
 implements!(sim::mutants::Verdict: Clone, Debug, Display, Send, Serialize, Sync);
+items!(sim::outcome: Report);
+builds!(sim::outcome::Report: seed: u64, ok: bool, trace: String, events: u64, virtual_s: f64, wall_s: f64, violations: Vec<checkers::Violation>, counts:
+    BTreeMap<&'static str, u64>, story: Vec<(u64, String)>, reached: BTreeMap<&'static str, u64>, faults: BTreeMap<&'static str, u64>, bugs: BTreeMap<&'static
+    str, u64>, timeline: Timeline, recent: Vec<String>);
+calls!(sim::outcome::Report: new(u64, &World) -> sim::outcome::Report, count(&mut sim::outcome::Report, &'static str, u64) -> (),
+    programs(&sim::outcome::Report) -> _, finish(&mut sim::outcome::Report, sim::support::trace::Summary, f64) -> (), to_text(&sim::outcome::Report) -> String);
+implements!(sim::outcome::Report: Clone, Debug, Send, Serialize, Sync);
 items!(sim::program: OutputLine ProgramReport ProgramSpec);
 implements!(OutputLine: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Serialize, Sync);
 reads!(OutputLine: at_ms: u64, text: String);
@@ -3619,6 +3715,86 @@ implements!(ProgramReport: Clone, Debug, Display, Eq, PartialEq, Send, Serialize
 reads!(ProgramReport: name: String, command: Vec<String>, exit_code: Option<i32>, failure: Option<&'static str>, ended_ms: u64, requests: u64, output:
     Vec<OutputLine>);
 implements!(ProgramSpec: Clone, Debug, Eq, PartialEq, Send, Sync);
+items!(sim::report: html text);
+calls!(sim::report::html: page(&sim::scenario::Case, &sim::outcome::Report) -> String);
+items!(sim::report::html: page);
+calls!(sim::report::text: render(&sim::scenario::Case, &sim::outcome::Report) -> String);
+items!(sim::report::text: render);
+calls!(sim::scenario: load(&Path) -> Result<sim::scenario::Case, sim::scenario::CaseError>, parse(&str, &str) -> Result<sim::scenario::Case,
+    sim::scenario::CaseError>);
+items!(sim::scenario: Case CaseError Expect Mix ProgramSpec examples expect load parse);
+builds!(sim::scenario::Case: title: String, about: String, seed: u64, nodes: u64, clients: u64, duration_ms: u64, rough: bool, drawn: bool, lying_disks: bool,
+    parties: bool, corrupt: BTreeMap<u64, ByzantineConfig>, mix: sim::scenario::Mix, mute: BTreeSet<String>, steps: Vec<(u64, Fault)>, expect:
+    Vec<sim::scenario::Expect>);
+calls!(sim::scenario::Case: run(&sim::scenario::Case) -> std::io::Result<sim::outcome::Report>, unmet(&sim::scenario::Case, &sim::outcome::Report) ->
+    Vec<String>, judge(&sim::scenario::Case, &sim::outcome::Report) -> Vec<(String, Result<(), String>)>, founders(u64) -> u64, of_seed(u64, u64, u64) ->
+    sim::scenario::Case, of_parties(u64, Option<u64>, u64) -> sim::scenario::Case, programs(&sim::scenario::Case) -> _, to_toml(&sim::scenario::Case) ->
+    String);
+implements!(sim::scenario::Case: Clone, Debug, Default, PartialEq, Send, Sync);
+builds!(sim::scenario::CaseError: file: String, line: usize, what: String);
+implements!(sim::scenario::CaseError: Clone, Debug, Display, Eq, PartialEq, Send, Sync, std::error::Error);
+calls!(sim::scenario::Expect: judge(&sim::scenario::Expect, &sim::scenario::Case, &sim::outcome::Report) -> Result<(), String>, read(&str, u64, &(dyn Fn(u64) ->
+    bool)) -> Result<sim::scenario::Expect, String>, begins_ms(&sim::scenario::Expect) -> u64, broken(&sim::scenario::Expect) -> Option<&str>);
+implements!(sim::scenario::Expect: Clone, Debug, Display, Eq, PartialEq, Send, Sync);
+variants!(sim::scenario::Expect: Promises {} Breaks {0: String} NothingLost {} Agreement {} Certified {} Leader {0: u64} MinorityRefuses {} Acknowledges {node:
+    u64, yes: bool, from_ms: u64, to_ms: u64} Answers {0: u64, 1: u64} Alarm {0: u64} Stops {0: u64} CatchesUp {0: u64, 1: u64} Leads {0: u64, 1: u64} AtLeast
+    {0: u64, 1: String} AtMost {0: u64, 1: String} WritesResume {0: u64} Refuses {0: u64, 1: u64} Community {0:
+    Box<sim::scenario::expect::CommunityExpectation>} Program {0: Box<sim::scenario::ProgramSpec>} CertificatesWithin {0: u64} NodesAgree {});
+calls!(sim::scenario::Mix: of_seed(u64) -> sim::scenario::Mix, is_large(&sim::scenario::Mix) -> bool, begins_with_newer_rules(&sim::scenario::Mix) -> bool,
+    weights(&sim::scenario::Mix) -> _);
+implements!(sim::scenario::Mix: Clone, Copy, Debug, Default, DeserializeOwned, Eq, PartialEq, Send, Sync);
+implements!(sim::scenario::ProgramSpec: Clone, Debug, Eq, PartialEq, Send, Sync);
+calls!(sim::scenario::examples: write(&str) -> std::io::Result<bool>);
+items!(sim::scenario::examples: write);
+constants!(sim::scenario::expect: SENTENCES: [&str; 15]);
+items!(sim::scenario::expect: CommunityExpectation Expect SENTENCES);
+implements!(sim::scenario::expect::CommunityExpectation: Clone, Debug, Eq, PartialEq, Send, Sync);
+items!(sim::search: child explore mutants shrink sweep);
+calls!(sim::search::child: run(&Path, &[OsString], Duration) -> std::io::Result<sim::search::child::Outcome>);
+items!(sim::search::child: Outcome Violation each run);
+builds!(sim::search::child::Outcome: trace: String, virtual_s: f64, wall_s: f64, violations: Vec<sim::search::child::Violation>, counts: BTreeMap<String, u64>,
+    faults: BTreeMap<String, u64>, reached: BTreeMap<String, u64>, bugs: BTreeMap<String, u64>);
+implements!(sim::search::child::Outcome: Clone, Debug, Default, DeserializeOwned, PartialEq, Send, Sync);
+builds!(sim::search::child::Violation: at_ms: u64, checker: String, what: String);
+implements!(sim::search::child::Violation: Clone, Debug, DeserializeOwned, Eq, PartialEq, Send, Sync);
+calls!(sim::search::explore: run(&sim::search::explore::ExploreArgs, &[&str]) -> std::io::Result<sim::search::explore::Exploration>);
+items!(sim::search::explore: Exploration ExploreArgs FailedSeed run);
+implements!(sim::search::explore::Exploration: Clone, Debug, Default, Display, Send, Serialize, Sync);
+reads!(sim::search::explore::Exploration: ok: bool, seeds: u64, seeds_per_s: f64, virtual_s: f64, failed: Vec<sim::search::explore::FailedSeed>, faults:
+    BTreeMap<String, u64>, states: BTreeMap<String, u64>, unreached: Vec<String>);
+builds!(sim::search::explore::ExploreArgs: seeds: Range<u64>, jobs: u64, nodes: Option<u64>, virtual_s: u64, limit_s: u64, disasters: bool, parties: bool, json:
+    bool);
+implements!(sim::search::explore::ExploreArgs: Clone, Debug, Send, Sync);
+builds!(sim::search::explore::FailedSeed: seed: u64, checker: String, at_ms: u64, what: String);
+implements!(sim::search::explore::FailedSeed: Clone, Debug, Display, Eq, PartialEq, Send, Serialize, Sync);
+calls!(sim::search::mutants: run(&sim::search::mutants::Options, fn(&sim::search::mutants::Verdict) -> ()) -> std::io::Result<sim::search::mutants::Outcome>,
+    plant(&str) -> Result<&'static sim::search::mutants::Mutant, String>, checkers() -> BTreeSet<&'static str>, reached() -> BTreeMap<&'static str, u64>);
+constants!(sim::search::mutants: FAMILIES: [&str; 9], MUTANTS: &[sim::search::mutants::Mutant]);
+items!(sim::search::mutants: Control FAMILIES MUTANTS Mutant Options Outcome Verdict checkers plant reached run);
+builds!(sim::search::mutants::Control: seeds: BTreeSet<u64>, fired: BTreeMap<u64, BTreeSet<String>>);
+implements!(sim::search::mutants::Control: Clone, Debug, Default, Send, Serialize, Sync);
+builds!(sim::search::mutants::Mutant: name: &'static str, family: &'static str, mistake: &'static str, expected: &'static [&'static str], joiner: bool);
+implements!(sim::search::mutants::Mutant: Debug, Send, Sync);
+builds!(sim::search::mutants::Options: only: Vec<String>, families: bool, max_seeds: u64, jobs: usize, binary: Option<PathBuf>, json: bool);
+implements!(sim::search::mutants::Options: Clone, Debug, Send, Sync);
+builds!(sim::search::mutants::Outcome: verdicts: Vec<sim::search::mutants::Verdict>, control: sim::search::mutants::Control);
+calls!(sim::search::mutants::Outcome: ok(&sim::search::mutants::Outcome) -> bool);
+implements!(sim::search::mutants::Outcome: Clone, Debug, Display, Send, Sync);
+builds!(sim::search::mutants::Verdict: name: &'static str, caught: bool, seed: u64, aimed: bool, virtual_s: f64, checker: Option<String>, expected_checker:
+    &'static str, expected: &'static [&'static str], others: BTreeSet<String>, joiner: bool, reached: u64);
+implements!(sim::search::mutants::Verdict: Clone, Debug, Display, Send, Serialize, Sync);
+calls!(sim::search::shrink: smaller(sim::scenario::Case, u64, u64, &mut (dyn FnMut(&sim::scenario::Case) -> Option<u64>)) -> sim::scenario::Case);
+items!(sim::search::shrink: ShrinkArgs smaller);
+builds!(sim::search::shrink::ShrinkArgs: file: Option<PathBuf>, seed: Option<u64>, nodes: Option<u64>, virtual_s: u64, lying_disks: bool, parties: bool, out:
+    Option<PathBuf>, budget_s: u64, tries: u64);
+calls!(sim::search::shrink::ShrinkArgs: case(&sim::search::shrink::ShrinkArgs) -> std::io::Result<sim::scenario::Case>, run(&sim::search::shrink::ShrinkArgs) ->
+    std::io::Result<Option<(sim::scenario::Case, PathBuf)>>);
+implements!(sim::search::shrink::ShrinkArgs: Clone, Debug, Send, Sync);
+calls!(sim::search::sweep: run(&sim::search::sweep::SweepArgs) -> std::io::Result<bool>);
+items!(sim::search::sweep: SweepArgs run);
+builds!(sim::search::sweep::SweepArgs: file: PathBuf, seeds: Option<Range<u64>>, nodes: Vec<u64>, grace: Vec<u64>, jobs: u64, limit_s: u64, out:
+    Option<PathBuf>);
+implements!(sim::search::sweep::SweepArgs: Clone, Debug, Send, Sync);
 items!(sim::support: child program rng trace watchdog);
 calls!(sim::support::child: run(&Path, &[OsString], Duration) -> std::io::Result<sim::support::child::Outcome>);
 constants!(sim::support::child: REFUSED: &str);
