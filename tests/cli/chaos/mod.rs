@@ -120,8 +120,8 @@ fn a_wrong_amount_fails_on_a_real_process_and_leaves_the_history() {
 #[test]
 fn what_is_only_simulated_is_neither_met_nor_failed() {
     for (counter, code, tally) in [
-        ("operations", 0, "PASSED: 1 of 1 "),
-        ("opertions", 1, "FAILED: 0 of 1 "),
+        ("operations", 0, "PASSED: 2 of 2 "),
+        ("opertions", 1, "FAILED: 1 of 2 "),
     ] {
         let folder = folder_with(&format!(
             "title = 't'\nnodes = 1\nduration = '2s'\nthorough = true\nmeter = [{{ name = 'pv', node = 1, wh = -500 }}]
