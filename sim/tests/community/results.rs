@@ -246,7 +246,13 @@ fn each_value_of_a_parameter_has_one_fault_free_run() {
     assert!(lost[0] < lost[1], "{lost:?}");
     let figure = folder.read("out/sweep.svg");
     assert!(figure.contains(">size=3<") && figure.contains(">length of the fault<"));
-    assert_eq!(std::fs::read_dir(folder.path("out")).unwrap().count(), 5);
+
+    // The cached fault-free runs are gone.
+    let entries = std::fs::read_dir(folder.path("out")).unwrap();
+    let mut files = Vec::from_iter(entries.map(|entry| entry.unwrap().file_name()));
+    files.sort();
+    let results = "differences.csv members.csv quarters.csv summary.csv sweep.csv sweep.svg";
+    assert_eq!(files, Vec::from_iter(results.split(' ')));
 }
 
 #[test]
