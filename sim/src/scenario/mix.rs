@@ -7,6 +7,7 @@ use checkers::checker;
 use ledger::state::rules_version::NEWEST;
 use serde::Deserialize;
 
+use super::settings::NodeSettings;
 use crate::support::rng::Rng;
 
 /// A kind of operation, which clients draw by weight.
@@ -151,6 +152,8 @@ pub struct Mix {
     /// The initial rules of a public [`Case`](crate::scenario::Case), which has no field for them. Always
     /// `None` within the simulator.
     rules: Option<u32>,
+    /// The nodes' settings of a public case, for the same reason. Always `Drawn` within the simulator.
+    settings: NodeSettings,
     /// Whether the run also tests the ledger alone on generated logs, as random seeds do.
     pub(crate) generated_logs: bool,
     /// Whether the final checks may cut power, keep a node down and leave the cluster idle, as those of
@@ -211,6 +214,7 @@ impl Mix {
     const EMPTY: Mix = Mix {
         weights: [0; KINDS],
         rules: None,
+        settings: NodeSettings::Drawn,
         generated_logs: false,
         thorough: false,
         probes_from_ms: None,
@@ -298,6 +302,16 @@ impl Mix {
     /// Takes the initial rules out of the public form.
     pub(crate) fn split_rules(self) -> (Self, Option<u32>) {
         (self.with_rules(None), self.rules)
+    }
+
+    /// The public form, which holds the nodes' settings.
+    pub(super) fn with_settings(self, settings: NodeSettings) -> Self {
+        Mix { settings, ..self }
+    }
+
+    /// Takes the nodes' settings out of the public form.
+    pub(super) fn split_settings(self) -> (Self, NodeSettings) {
+        (self.with_settings(NodeSettings::Drawn), self.settings)
     }
 
     /// The default operations with bills and events. The other services book far newer epochs, so that the

@@ -85,7 +85,7 @@ struct Raw {
 pub(super) enum PlainDefaults {
     /// The newest rules and a real node's settings.
     RealCluster,
-    /// Rules 1 and drawn settings, which are all that a public [`Case`](super::Case) can hold.
+    /// Rules 1 and drawn settings, which the public functions have always given.
     Released,
 }
 

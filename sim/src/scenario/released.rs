@@ -8,7 +8,6 @@ use server::byzantine::ByzantineConfig;
 
 use super::mistake::read_file;
 use super::read::{self, PlainDefaults};
-use super::settings::NodeSettings;
 use super::{CaseError, Expect, RunSpec};
 use crate::faults::Fault;
 use crate::scenario::{Mix, ProgramSpec};
@@ -39,7 +38,8 @@ pub struct Case {
     pub parties: bool,
     /// The Byzantine nodes, each with its misbehaviour and the log index at which that starts.
     pub corrupt: BTreeMap<u64, ByzantineConfig>,
-    /// The relative frequency of each kind of client operation. It also holds the initial rules.
+    /// The relative frequency of each kind of client operation. It also holds the initial rules and the nodes'
+    /// settings.
     pub mix: Mix,
     /// The keys of the client operations to skip.
     pub mute: BTreeSet<String>,
@@ -56,6 +56,7 @@ impl From<&Case> for RunSpec {
         case.expect.retain(|expect| !matches!(expect, Expect::Program(_)));
 
         let (mix, rules) = case.mix.split_rules();
+        let (mix, settings) = mix.split_settings();
         RunSpec {
             title: case.title,
             about: case.about,
@@ -73,6 +74,7 @@ impl From<&Case> for RunSpec {
             expect: case.expect,
             mix,
             rules,
+            settings,
             programs,
             ..RunSpec::default()
         }
@@ -86,12 +88,6 @@ impl Case {
             "`meter`, `ppa` or `change`"
         } else if case.timing.is_some() {
             "`network` or `[timing]`"
-        } else if case.settings == NodeSettings::Default {
-            "`settings = \"default\"`"
-        } else if case.settings == NodeSettings::Archiving {
-            "`settings = \"archiving\"`"
-        } else if case.settings == NodeSettings::Correctable {
-            "`settings = \"correctable\"`"
         } else {
             return Ok(Case::of(case));
         };
@@ -102,7 +98,7 @@ impl Case {
         })
     }
 
-    /// Converts a case with drawn settings, and without a timing or a trade of its own.
+    /// Converts a case without a timing or a trade of its own.
     pub(crate) fn of(case: RunSpec) -> Self {
         let programs = case.programs.into_iter().map(Box::new).map(Expect::Program);
         Case {
@@ -120,7 +116,7 @@ impl Case {
             mute: case.mute,
             steps: case.steps,
             expect: case.expect.into_iter().chain(programs).collect(),
-            mix: case.mix.with_rules(case.rules),
+            mix: case.mix.with_rules(case.rules).with_settings(case.settings),
         }
     }
 
@@ -168,7 +164,7 @@ pub fn load(path: &Path) -> Result<Case, CaseError> {
 }
 
 /// Parses a case from `text`. `file` is the name to use in errors. Unlike the commands, it gives every file
-/// without `rules` the oldest ones, and drawn settings.
+/// without `rules` the oldest ones, and every file without `settings` drawn ones.
 pub fn parse(file: &str, text: &str) -> Result<Case, CaseError> {
     let case = read::parse(file, text, None, &[], PlainDefaults::Released)?;
     Case::of_file(file, case)
@@ -193,5 +189,24 @@ mod tests {
             let spec = RunSpec::of_seed(seed, 5, 30_000);
             assert_eq!(RunSpec::from(&Case::of(spec.clone())), spec);
         }
+    }
+
+    #[test]
+    fn the_public_form_keeps_the_settings() {
+        for settings in ["default", "drawn", "archiving", "correctable"] {
+            let text = format!("settings = '{settings}'");
+            let case = parse("s.toml", &text).unwrap();
+
+            assert_eq!(Ok(RunSpec::from(&case)), RunSpec::parse("s.toml", &text));
+            assert_eq!(parse("s.toml", &case.to_toml()), Ok(case));
+        }
+    }
+
+    /// The shrinker's public functions return this form of what the commands have read.
+    #[test]
+    fn the_public_form_holds_a_plain_file_as_the_commands_read_it() {
+        let spec = RunSpec::parse("s.toml", "nodes = 3").unwrap();
+        let case = Case::of_file("s.toml", spec.clone()).unwrap();
+        assert_eq!(RunSpec::from(&case), spec);
     }
 }

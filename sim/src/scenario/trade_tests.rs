@@ -32,14 +32,8 @@ fn a_trade_has_the_newest_rules_and_default_settings_unless_it_says_otherwise() 
     assert_eq!((case.rules, case.settings), (Some(4), NodeSettings::Drawn));
     assert_eq!(RunSpec::parse("s.toml", &case.to_toml()), Ok(case));
 
-    for text in [EXAMPLE, "title = 't'\nsettings = 'default'"] {
-        assert!(
-            super::parse("s.toml", text)
-                .unwrap_err()
-                .what
-                .contains("can't hold")
-        );
-    }
+    let refusal = super::parse("s.toml", EXAMPLE).unwrap_err().what;
+    assert!(refusal.contains("can't hold"), "{refusal}");
 }
 
 #[test]
