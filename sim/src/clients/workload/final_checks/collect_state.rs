@@ -161,11 +161,9 @@ impl Client {
         epochs.extend(journals.iter().map(|(_, epoch)| *epoch));
 
         // With automatic sealing, the nodes also seal epochs that no client named.
+        let listed = self.listed_epochs().await?;
         if self.load.seals_after.is_some() {
-            let node = self.healthy_nodes()[0];
-            let all = json!({"limit": 1_000});
-            let listed = self.query(node, "balancing.epochs", &all).await?.body;
-            epochs.extend(items(&listed).iter().filter_map(|entry| entry["epoch"].as_u64()));
+            epochs.extend(&listed);
         }
 
         // A firm contract delivers in any epoch that is sealed, whether its parties reported anything or not.
@@ -178,11 +176,35 @@ impl Client {
             journals.extend(assets.iter().map(|asset| ((*asset).to_owned(), epoch)));
         }
 
-        // A node finds a corrupt archive file when it reads its epoch, and the trader has epochs of its own.
-        for request in &self.services.lock().orders {
-            journals.insert((self.community.assets[0].clone(), request.placed.epoch));
+        // A node finds a corrupt archive file only when it reads the file's epoch, and the services have epochs
+        // of their own. An epoch with nothing but orders isn't listed.
+        let services = self.services.lock();
+        let ordered = services.orders.iter().map(|request| request.placed.epoch);
+        for epoch in listed.into_iter().chain(ordered) {
+            journals.extend(self.community.assets.first().map(|asset| (asset.clone(), epoch)));
         }
         Ok(journals)
+    }
+
+    /// Every epoch in which the ledger has statements, whichever client booked them.
+    async fn listed_epochs(&mut self) -> Result<BTreeSet<u64>, String> {
+        const PAGE: usize = 1_000;
+
+        let mut epochs = BTreeSet::new();
+        let Some(&node) = self.healthy_nodes().first() else {
+            return Ok(epochs);
+        };
+
+        let mut params = json!({"limit": PAGE});
+        loop {
+            let answer = self.query(node, "balancing.epochs", &params).await?.body;
+            let page = items(&answer);
+            epochs.extend(page.iter().filter_map(|entry| entry["epoch"].as_u64()));
+            if page.len() < PAGE {
+                return Ok(epochs);
+            }
+            params["before"] = json!(epochs.first());
+        }
     }
 
     /// Adds one random query each for the root and for a sample of the journals in the share.
