@@ -22,15 +22,8 @@ use crate::{chaos, community};
 
 /// Stops mimalloc from returning free memory to the system after 10 ms: requesting it again would take a
 /// seventh of a run's time. A process runs only one seed, so its memory doesn't accumulate.
-#[expect(
-    unsafe_code,
-    reason = "there is no other way to set an option, and the environment is read before `main`"
-)]
 fn keep_memory() {
-    /// `mi_option_purge_delay` of mimalloc.h, in versions 2 and 3; the crate doesn't name it.
-    const PURGE_DELAY: libmimalloc_sys::mi_option_t = 15;
-    // SAFETY: stores an integer in a table of options, whose bounds the function checks.
-    unsafe { libmimalloc_sys::mi_option_set(PURGE_DELAY, -1) }
+    mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, -1);
 }
 
 /// Runs the production node code under faults, in virtual time, and checks its guarantees.
