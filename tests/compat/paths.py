@@ -16,7 +16,7 @@ Item = dict[str, Any]
 
 RELEASED = Path(__file__).parent / "paths" / "released.rs"
 # Each library, and its name in the tests.
-CRATES = {"gridseal_server": "gridseal", "gridseal_deal": "allocation"} | {
+CRATES = {"gridseal_server": "gridseal", "gridseal_allocation": "allocation"} | {
     name: name
     for name in ("gridseal", "ledger", "raft", "meters", "study", "market", "billing", "gridseal_table", "charts", "data")
 }

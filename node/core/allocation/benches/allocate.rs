@@ -2,7 +2,7 @@
 //! buyers. Time should grow linearly with the number of assets, and rules 3 should take at most 1.5 times as
 //! long as rules 2.
 
-extern crate gridseal_deal as allocation;
+extern crate gridseal_allocation as allocation;
 
 use allocation::{
     Contract, Delivery, Direction, Flow, Network, ROOT, Rules, Terms, Values, allocate_under, splitmix64,

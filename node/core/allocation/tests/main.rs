@@ -1,6 +1,6 @@
 //! Tests of the allocation's public interface.
 
-extern crate gridseal_deal as allocation;
+extern crate gridseal_allocation as allocation;
 
 mod common;
 mod examples;
