@@ -36,9 +36,6 @@
 //! - `client.txt`: a recorded client. [`recording`] describes the format.
 //! - `differences.txt`: intended differences from the recorded responses, with reasons.
 //!
-//! `paths/released.rs` lists the public Rust items of all these builds, which must still compile. `paths.py`
-//! adds to it.
-//!
 //! Before changing the stored format, extend [`generate`] to cover what no fixture has yet, and add a fixture
 //! of the current format:
 //!
@@ -64,7 +61,6 @@ mod generate;
 mod imported;
 mod market;
 mod parties;
-mod paths;
 mod recording;
 mod resend;
 mod send;

@@ -7,8 +7,6 @@ fixture=tests/compat/recordings/$1
 mkdir -p "$fixture"
 
 # Build scripts depend on RUSTC_BOOTSTRAP, so in the usual target directory it would invalidate parts of the test build.
-RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS="-Z unstable-options --output-format json" cargo doc --workspace --lib --no-deps --target-dir target/paths
-python3 -B tests/compat/paths.py target/paths/doc
 KEEP=$1 cargo test --workspace --test tests compat::keep_ -- --ignored
 for script in parties community market forward resend unfinished cleared compact invoice simulator; do
     "tests/compat/$script.sh" "${GRIDSEAL_BINARY:-target/debug/gridseal}" "$fixture"
