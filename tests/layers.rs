@@ -2,7 +2,7 @@
 //!
 //! A subfolder counts as one node in its parent and is then checked in the same way. A re-exported name
 //! belongs to the module that defines it. A `mod.rs` holds what its folder shares, so it may both use its
-//! children and be used by them. Tests, comments and `compat.rs` are ignored.
+//! children and be used by them. Tests and comments are ignored.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs;
@@ -97,7 +97,7 @@ fn list_sources(folder: &Path, files: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
-        if name.ends_with("tests") || ["testing", "compat", "main", "target"].contains(&&*name) {
+        if name.ends_with("tests") || ["testing", "main", "target"].contains(&&*name) {
             continue;
         }
         if path.is_dir() {

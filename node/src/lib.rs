@@ -1,7 +1,7 @@
 //! GridSeal: parties who don't trust one machine agree on the seals of off-grid trades.
 //!
-//! The command line is [`cli`]. All other modules are the node's, which is the crate [`server`].
+//! The command line is [`cli`], and [`client`] calls a cluster from Rust. The node is the crate [`server`].
 
 pub mod cli;
 
-pub use server::*;
+pub use gridseal_client as client;

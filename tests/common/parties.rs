@@ -5,11 +5,11 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
-use gridseal::keys::{identity, reader_token};
 use ledger::base::canonical::Canonical as _;
 use ledger::{Action, Genesis, Grant, Role, Timestamp};
 use local_cluster::{NodeProcess, NodeSpec, free_address, read_log};
 use serde_json::{Value, json};
+use server::keys::{identity, reader_token};
 
 use super::cluster::SOON;
 use super::http::{Request, Response};

@@ -4,13 +4,13 @@ use std::fs;
 use std::io::{self, Read as _, Write as _};
 use std::net::TcpListener;
 
-use gridseal::audit::record::{self, Record};
-use gridseal::audit::replay::{AuditError, Replay, Report};
 use ledger::crypto::jws::base64url_decode;
 use ledger::state::archive::EvictionPolicy;
 use ledger::{Action, Body, Entry, Genesis, Wh};
 use raft::Payload;
 use serde_json::{Value, json};
+use server::audit::record::{self, Record};
+use server::audit::replay::{AuditError, Replay, Report};
 
 use super::{book_and_await_proof, clerk};
 use crate::common::cluster::SOON;

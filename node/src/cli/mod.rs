@@ -53,8 +53,6 @@ use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
 
-pub use data::WEEK;
-
 /// Settles off-grid electricity trades (PPAs) on a replicated ledger, with bills that verify offline.
 #[derive(Debug, Parser)]
 #[command(name = "gridseal", version, args_conflicts_with_subcommands = true)]

@@ -63,7 +63,6 @@ pub mod address;
 mod attempt;
 #[doc(hidden)]
 pub mod certificate;
-mod compat;
 mod connector;
 mod credentials;
 mod endpoint;

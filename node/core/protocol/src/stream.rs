@@ -51,10 +51,6 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use ledger::base::canonical::Canonical;
 use ledger::{Action, Nonce, Timestamp};
 
-// Release 0.1.0 used these names.
-#[doc(hidden)]
-pub use self::{FrameError as NoFrame, StreamRequest as Question, StreamResponse as Reply};
-
 /// The value of the `Upgrade` header.
 pub const PROTOCOL: &str = "gridseal-stream/1";
 /// The stream endpoint's path.

@@ -128,7 +128,6 @@ impl Proxy {
     }
 
     /// Limits all that a node sends to these peers to `rate` bytes per second; `None` ends the limit.
-    #[doc(hidden)]
     pub fn limit_uplink(&self, from: u64, peers: &[u64], rate: Option<u64>) {
         let throttle = rate.map(Throttle::new).map(Arc::new);
         for to in peers {

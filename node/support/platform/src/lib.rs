@@ -31,7 +31,6 @@ pub struct Capacity {
 
 /// The hardware and its current load. What the system doesn't tell is `None`.
 #[derive(Debug, Clone, Default, PartialEq)]
-#[non_exhaustive]
 pub struct Machine {
     /// The processor's model name.
     pub cpu: Option<String>,

@@ -118,7 +118,7 @@ impl Params {
     }
 
     /// The epoch of a new settlement.
-    pub fn settled_epoch(&self) -> Result<Epoch, InputError> {
+    pub(crate) fn settled_epoch(&self) -> Result<Epoch, InputError> {
         self.required("epoch", epochs::settled(self.epoch_ms))
     }
 

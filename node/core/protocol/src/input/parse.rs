@@ -205,7 +205,7 @@ fn settled(json: &Json) -> Result<i64, ParseError> {
 }
 
 /// Parses a settlement's watt-hours.
-pub fn signed_energy(json: &Json) -> Result<Wh, ParseError> {
+pub(crate) fn signed_energy(json: &Json) -> Result<Wh, ParseError> {
     Wh::new(settled(json)?).or_else(expected)
 }
 
