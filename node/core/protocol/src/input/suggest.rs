@@ -10,39 +10,7 @@ pub fn nearest(given: &str, names: impl Iterator<Item = &'static str>, max: usiz
     let plain = |name: &str| name.to_lowercase().replace(['_', '-'], "");
     let given = plain(given);
     let (distance, name) = names
-        .map(|name| (levenshtein(&given, &plain(name)), name))
+        .map(|name| (strsim::levenshtein(&given, &plain(name)), name))
         .min_by_key(|(distance, _)| *distance)?;
     (distance <= max && 2 * distance < name.len()).then_some(name)
-}
-
-fn levenshtein(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, y) in b.iter().enumerate() {
-            let change = diagonal + usize::from(x != *y);
-            diagonal = row[j + 1];
-            row[j + 1] = change.min(row[j] + 1).min(diagonal + 1);
-        }
-    }
-    row[b.len()]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn edit_distance_counts_insertions_deletions_and_substitutions() {
-        for (a, b, d) in [
-            ("", "", 0),
-            ("a", "", 1),
-            ("kitten", "sitting", 3),
-            ("abc", "abc", 0),
-        ] {
-            assert_eq!(levenshtein(a, b), d);
-        }
-    }
 }
