@@ -258,7 +258,10 @@ fn results_are_verified_as_a_whole() {
     expect(&["verify", &results], 0, "NOT CERTIFIED");
     verify(1, "NOT CERTIFIED");
     let Output { code, stderr, .. } = gridseal(&["verify", &results, "--since", &file]);
-    assert!(code == 0 && stderr.contains("--since is ignored"), "{stderr}");
+    assert!(
+        code == 2 && stderr.contains("--since applies to a bill"),
+        "{stderr}"
+    );
 
     let certify = || {
         expect(

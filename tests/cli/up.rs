@@ -207,11 +207,7 @@ fn proof_holds(place: &Path) {
     assert!(code == 0 && words.starts_with("VALID"), "{words}{error}");
 
     let proof = path("proof.json");
-    let Output {
-        code,
-        stdout: same,
-        stderr,
-    } = gridseal(&[
+    let Output { code, stdout, stderr } = gridseal(&[
         "verify",
         &proof,
         "--genesis",
@@ -219,10 +215,9 @@ fn proof_holds(place: &Path) {
         "--since",
         &proof,
     ]);
-    assert_eq!((code, same), (0, words));
     assert!(
-        stderr.contains("--since is ignored") && !error.contains("--since"),
-        "{stderr}"
+        code == 2 && stdout.is_empty() && stderr.contains("--since applies to a bill"),
+        "{code} {stdout}{stderr}"
     );
 }
 

@@ -167,7 +167,10 @@ fn clearings_last_and_a_recovery_voids_open_books() {
     );
     let with_since = "verify proof.json --genesis data/genesis.json --since proof.json";
     let Output { code, stderr, .. } = coop.run(&Vec::from_iter(with_since.split(' ')));
-    assert!(code == 0 && stderr.contains("--since is ignored"), "{stderr}");
+    assert!(
+        code == 2 && stderr.contains("--since applies to a bill"),
+        "{stderr}"
+    );
     for path in ["/price", "/proof/clearing/terms/k", "/proof/member/fill/payment"] {
         let mut forged = proof.clone();
         *forged.pointer_mut(path).expect("a field") = json!(1);

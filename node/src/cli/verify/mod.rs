@@ -152,7 +152,7 @@ impl Verify {
             });
         }
 
-        self.warn_of_unused_since("a study's results");
+        self.refuse_since("a study's results")?;
         self.limit
             .check_results(folder)
             .map_err(text::printable_failure)?;
@@ -186,7 +186,7 @@ impl Verify {
                     "a clearing is verified by itself; name nothing else".to_owned(),
                 ));
             };
-            self.warn_of_unused_since("a clearing");
+            self.refuse_since("a clearing")?;
             return self.print(
                 clearing::check(text, trusted).map_err(text::printable_failure),
                 &[],
@@ -214,17 +214,18 @@ impl Verify {
             )));
         }
 
-        self.warn_of_unused_since("proofs of seals");
+        self.refuse_since("proofs of seals")?;
         self.print(seals::check_files(&self.file, &texts, trusted), &[])
     }
 
-    /// Released command lines must keep working, so the option isn't refused.
-    fn warn_of_unused_since(&self, subject: &str) {
+    /// Refuses --since for anything but a bill. If it were ignored, a valid verdict would seem to cover it.
+    fn refuse_since(&self, subject: &str) -> Result<(), Failure> {
         if self.since.is_some() {
-            text::note(&format!(
-                "warning: --since is ignored, because it applies to a bill, and not to {subject}"
-            ));
+            return Err(Failure::Usage(format!(
+                "--since applies to a bill, and not to {subject}; omit it"
+            )));
         }
+        Ok(())
     }
 
     fn check_invoices(
