@@ -51,9 +51,8 @@ enum Action {
 /// The option of the commands that make a genesis.
 #[derive(Debug, Args)]
 pub(super) struct FirstRules {
-    /// The rules of a new cluster, by default the newest. An existing one keeps its own until
-    /// `gridseal rules adopt`.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
+    /// The rules of a new cluster, by default the newest. Only tests have a reason to choose older ones.
+    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
     rules: Option<u32>,
 }
 

@@ -50,8 +50,8 @@ pub(super) struct MakeCard {
     /// Where the other nodes reach it.
     #[arg(long, value_name = "HOST:PORT", requires = "api")]
     peer: Option<String>,
-    /// The rules to found the cluster with. If the cards differ, the oldest rules apply.
-    #[arg(long, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(2..=i64::from(NEWEST)))]
+    /// The rules to found the cluster with. Only tests have a reason to choose older ones than the newest.
+    #[arg(long, hide = true, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(2..=i64::from(NEWEST)))]
     rules: u32,
     /// The directory for your secret keys.
     #[arg(long, value_name = "DIR", default_value = "data")]
