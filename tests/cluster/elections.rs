@@ -10,6 +10,9 @@ use serde_json::{Value, json};
 use crate::common::cluster::SOON;
 use crate::common::{Output, Plan, eventually, gridseal};
 
+/// The status of a healthy node in a cluster of three.
+const STATUS: &str = include_str!("../../node/core/protocol/src/response/node/minimal_status.json");
+
 /// The state that scripted nodes share.
 #[derive(Default)]
 struct Script {
@@ -28,23 +31,22 @@ fn error(status: u16, code: &str) -> (u16, Value) {
 }
 
 impl Script {
-    /// Responds like the oldest supported build, which has few fields and lacks `cluster.voters`.
     fn respond(&mut self, node: u64, path: &str) -> (u16, Value) {
         match path {
             "/api/cluster/status" => {
-                let zeros = "0".repeat(64);
-                let mut status = json!({
-                    "cluster": zeros, "state": zeros, "node": node, "leader": self.leader, "term": self.term, "applied": 9,
-                    "committed": 9, "voters": [1, 2, 3], "learners": [], "alarms": [], "unknown_field": 7,
-                });
+                let mut status: Value = serde_json::from_str(STATUS).expect("JSON");
+                status["node"] = json!(node);
+                status["leader"] = json!(self.leader);
+                status["term"] = json!(self.term);
+                status["unknown_field"] = json!(7);
                 status.as_object_mut().expect("an object").remove(self.omitted);
                 (200, status)
             }
-            "/api/cluster/blocks" if self.failing_reads > 0 => {
+            "/api/cluster/voters" if self.failing_reads > 0 => {
                 self.failing_reads -= 1;
                 error(503, "no_leader")
             }
-            "/api/cluster/blocks" => (200, json!([])),
+            "/api/cluster/voters" => (200, json!([])),
             "/api/cluster/order" => {
                 assert_eq!(
                     (node, self.failing_reads),
@@ -132,6 +134,24 @@ fn a_status_without_a_required_field_is_a_problem() {
         assert!(
             code == 3 && stdout.contains("unreadable") && stderr.contains(omitted),
             "{code} {stdout}{stderr}"
+        );
+    }
+}
+
+#[test]
+fn commands_say_that_a_node_before_release_0_12_is_too_old() {
+    let keys = Plan::nodes(3).prepare();
+    let data = keys.data();
+    for command in [&["status"][..], &["member", "list", "--data", &data]] {
+        // Release 0.11.0 lacks only this field.
+        let script = Script {
+            omitted: "last_entry",
+            ..Script::default()
+        };
+        let Output { code, stderr, .. } = script.run(command);
+        assert!(
+            code != 0 && stderr.contains("must run release 0.12.0 or later"),
+            "{command:?}: {code} {stderr}"
         );
     }
 }

@@ -109,7 +109,7 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
     );
     node.await_archived(0);
     let file = write(&node.0.path("files"), "known.csv", &corrected);
-    let nodes: [(&str, Rewrite, bool); 4] = [
+    let nodes: [(&str, Rewrite, bool); 3] = [
         ("whole responses", |body| (200, body), false),
         (
             "partial responses",
@@ -135,16 +135,6 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
             },
             true,
         ),
-        (
-            "an older node",
-            |_| {
-                (
-                    404,
-                    json!({"error": {"code": "unknown_action", "message": "none"}}),
-                )
-            },
-            true,
-        ),
     ];
     for (case, rewrite, reads_journals) in nodes {
         let Observed { code, text, actions } = node.observe(&["import", &file], rewrite);
@@ -160,6 +150,16 @@ fn gate_known_values_are_read_together_unless_the_node_cannot_answer_so() {
     }
     let Observed { code, text, .. } = node.observe(&["import", &file], |body| (200, json!([body[1]])));
     assert!(code != 0 && text.contains("the request didn't name"), "{text}");
+
+    // A refusal must not be taken for an empty ledger.
+    let refuse: Rewrite = |_| {
+        (
+            404,
+            json!({"error": {"code": "unknown_action", "message": "none"}}),
+        )
+    };
+    let Observed { code, text, .. } = node.observe(&["import", &file], refuse);
+    assert!(code == 1 && text.contains("unknown_action"), "{text}");
 }
 
 #[test]

@@ -8,7 +8,7 @@ use gridseal_client::{ApiResponse, Client};
 use ledger::Genesis;
 use ledger::state::rules_version::NEWEST;
 use protocol::response::books::write;
-use protocol::response::node::status::{RulesStatus, Status};
+use protocol::response::node::status::RulesStatus;
 
 use super::support::poll::Poll;
 use super::support::{admin, client, fixed_settings, leader};
@@ -126,7 +126,7 @@ impl Rules {
         let client = self.options.client(TIMEOUT).await?;
         match self.action {
             Action::Show => {
-                let rules = reported(leader::wait_briefly(&client).await?.status);
+                let rules = leader::wait_briefly(&client).await?.status.rules;
                 if self.options.json {
                     return client::print(&rules, false);
                 }
@@ -161,16 +161,7 @@ async fn adopt(client: &Client, data: &Path, rules: u32) -> Result<ApiResponse, 
 
 /// The rules according to a node that is up to date.
 async fn known(client: &Client) -> Result<RulesStatus, Failure> {
-    Ok(reported(leader::wait(client).await?.status))
-}
-
-/// The rules in a node's status. A node that reports none knows only version 1.
-fn reported(status: Status) -> RulesStatus {
-    status.rules.unwrap_or(RulesStatus {
-        in_force: 1,
-        newest: 1,
-        unknown_to: Vec::new(),
-    })
+    Ok(leader::wait(client).await?.status.rules)
 }
 
 /// Advice on adopting newer rules; empty if there are none.

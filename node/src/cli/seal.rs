@@ -107,7 +107,7 @@ impl Command {
         // An idle ledger's time lags behind the nodes' clocks. If the status is refused, the ledger's time is
         // a safe lower bound.
         let lag_ms = match response.status {
-            200 => response.decode::<Status>()?.time.and_then(|time| time.lag_ms),
+            200 => response.decode::<Status>()?.time.lag_ms,
             _ => None,
         };
         let current = (now + lag_ms.map_or(0, |lag| lag.max(0).unsigned_abs())) / epoch_ms;

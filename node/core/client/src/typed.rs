@@ -1,6 +1,7 @@
 //! Calls with the request and response types of [`protocol`].
 
 use bytes::Bytes;
+use protocol::response::OLDEST_RELEASE;
 use protocol::{Call, ErrorDetail};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -207,5 +208,12 @@ fn describe(error: &serde_json::Error, body: &[u8], node: &str) -> String {
     let end = error.column().min(line.len());
     let before =
         String::from_utf8_lossy(&line[end.saturating_sub(QUOTED)..end]).replace(char::is_control, " ");
-    format!("unexpected response from {node}: {error}, after `{before}`")
+    let description = format!("unexpected response from {node}: {error}, after `{before}`");
+
+    // An older release's response is valid JSON, but lacks fields.
+    if error.is_data() {
+        format!("{description}; the node must run release {OLDEST_RELEASE} or later")
+    } else {
+        description
+    }
 }

@@ -24,8 +24,10 @@
 //!
 //! Later releases add fields. Build requests with `new` and the builder methods, and read responses field by
 //! field: struct literals and exhaustive patterns of responses are not stable. Decoding ignores unknown
-//! fields. A field that older nodes don't send is optional or has a default; any other missing field is an
-//! error.
+//! fields.
+//!
+//! The types describe nodes of release 0.12.0 or later. A field that was added since then is optional or has
+//! a default. Any other missing field is an error, unless it may be null.
 
 #[doc(hidden)]
 pub mod actions;

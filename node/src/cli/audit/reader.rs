@@ -168,7 +168,7 @@ impl Reader {
     async fn read_nodes(&mut self, client: &Client, visit: &mut Visitor<'_>) -> Result<Claims, Failure> {
         let statuses = Vec::from_iter(readable(
             client.fetch_all(&request::cluster::Status::new()).await?,
-        ));
+        )?);
         let certified = |block: &Block| block.certified.then_some((block.index, block.digest.0));
         let newest_blocks = statuses.iter().filter_map(|status| status.newest_block.as_ref());
         let mut claimed = Vec::from_iter(newest_blocks.filter_map(certified));
@@ -185,7 +185,7 @@ impl Reader {
             return Ok(Vec::new());
         };
         let request = request::cluster::Blocks::new().from(newest).limit(1);
-        let responses = readable(client.fetch_all(&request).await?);
+        let responses = readable(client.fetch_all(&request).await?)?;
         Ok(responses
             .filter_map(|blocks| certified(blocks.first()?))
             .collect())

@@ -47,12 +47,8 @@ impl Acknowledged {
                 .map(Acknowledged::Stored)
                 .ok_or_else(|| format!("no node of {} answers", cluster.source));
         }
-        let is_ours = |status: &Status| {
-            status.cluster.0 == genesis.cluster()
-                && status
-                    .generation
-                    .is_some_and(|generation| generation.id.0 == lineage.id())
-        };
+        let is_ours =
+            |status: &Status| status.cluster.0 == genesis.cluster() && status.generation.id.0 == lineage.id();
         let apis = dial_out::callable_apis(cluster);
         let asked = apis
             .iter()

@@ -80,11 +80,6 @@ impl Repairer<'_> {
             if response.is_ok() {
                 return Ok(());
             }
-            if response.code() == "unknown_signer" {
-                return Err(Failure::Refused(
-                    "it runs release 0.10.0 or an older one".to_owned(),
-                ));
-            }
 
             let is_temporary = matches!(response.code(), "outcome_unknown" | "expired" | "busy");
             if !is_temporary || !poll.again().await {
@@ -96,10 +91,7 @@ impl Repairer<'_> {
     /// The key with which the node runs. After `keys renew`, that is an earlier one until the node restarts.
     fn key_in_use(&self, status: &Status) -> Result<SigningKey, Failure> {
         let path = identity::node_key_path(self.data, self.node);
-        let is_in_use = |key: &SigningKey| {
-            let public = base64url(&identity::public(key).0);
-            status.key.as_ref().is_some_and(|used| used.x == public)
-        };
+        let is_in_use = |key: &SigningKey| base64url(&identity::public(key).0) == status.key.x;
 
         let earlier = identity::earlier_key_paths(&path).into_iter();
         match earlier

@@ -164,11 +164,6 @@ impl Cluster {
             cluster.spawn(node)?;
         }
         ready(&cluster.client).await?;
-        // Earlier releases ignore the rules in the genesis.
-        let kept = super::super::rules::begin_with(&cluster.client, &data, layout.rules).await?;
-        if !kept.is_empty() {
-            return Err(Failure::Broken(kept));
-        }
         Ok(cluster)
     }
 

@@ -59,7 +59,7 @@ pub(super) struct Bench {
     /// The directory for the nodes' data. On tmpfs nothing is durable, so the figures are too good.
     #[arg(long, value_name = "DIR", default_value_os_t = std::env::temp_dir())]
     dir: PathBuf,
-    /// Measure this build of gridseal instead of the running one, to compare releases.
+    /// Measure this build of gridseal instead of the running one, to compare releases from 0.12.0 on.
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
     /// The rules that the clusters follow. Older ones than the newest are only of interest to developers.

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::try_join_all;
-use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use protocol::Call;
 use protocol::request::{asset, contract};
 use raft::DiskWork;
@@ -28,8 +27,6 @@ use server::client::{ApiRequest, Client};
 const STREAMS: usize = 8;
 /// Assets or contracts in one batch.
 const SETUP_BATCH: usize = 5_000;
-/// Single calls under way at once while rules and contracts are set up.
-const AT_ONCE: usize = 64;
 /// How long the nodes run on under load after the measurement, before they are killed.
 const BEFORE_THE_CRASH: Duration = Duration::from_millis(100);
 
@@ -210,38 +207,23 @@ fn measured(workload: &Workload, (from, to): (Usage, Usage), sent: &LoadResult, 
     }
 }
 
-/// Sets up rules, then contracts: in batches, or with single calls on nodes that have no batches.
+/// Sets up rules, then contracts.
 pub(super) async fn prepare(client: &Client, population: &Population) -> Result<(), Failure> {
     let (assets, contracts) = population.prepare();
     send_batched(client, &assets, asset::UpsertMany).await?;
     send_batched(client, &contracts, contract::AddMany).await
 }
 
-async fn send_batched<Item: Call + Clone, Batch: Call>(
+async fn send_batched<Item: Clone, Batch: Call>(
     client: &Client,
     items: &[Item],
     batch: fn(Vec<Item>) -> Batch,
 ) -> Result<(), Failure> {
     for (number, chunk) in items.chunks(SETUP_BATCH).enumerate() {
         let ask = ApiRequest::of(&batch(chunk.to_vec())).with_key(format!("{}-{number}", Batch::NAME));
-        let answer = client.call(number, &ask).await?;
-        if matches!(answer.code(), "unknown_action" | "member_too_old") {
-            return send_singly(client, &items[number * SETUP_BATCH..]).await;
-        }
-        answer.ok(Batch::NAME)?;
+        client.call(number, &ask).await?.ok(Batch::NAME)?;
     }
     Ok(())
-}
-
-async fn send_singly<Item: Call>(client: &Client, items: &[Item]) -> Result<(), Failure> {
-    stream::iter(items.iter().enumerate())
-        .map(|(turn, item)| async move {
-            client.write(turn, item, format!("{}-{turn}", Item::NAME)).await?;
-            Ok(())
-        })
-        .buffer_unordered(AT_ONCE)
-        .try_collect()
-        .await
 }
 
 /// The leader's Raft term, which each election increases.

@@ -35,7 +35,7 @@ pub(super) async fn manual_sealing(client: &Client, bill: &Bill) -> Option<&'sta
     // Without a policy, each node has its own setting, and one that seals is enough.
     let responses = client.fetch_local_all(&cluster::Status::new()).await.ok()?;
     let statuses = Vec::from_iter(responses.into_iter().flatten());
-    let is_off = |status: &Status| status.seal.as_ref().is_some_and(|seal| !seal.auto);
+    let is_off = |status: &Status| !status.seal.auto;
     (!statuses.is_empty() && statuses.iter().all(is_off))
         .then_some("Automatic sealing is off, so this bill waits until somebody seals its period.")
 }
@@ -48,7 +48,7 @@ async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String
         let statuses = certificate::statuses_after_signing(client)
             .await
             .unwrap_or_default();
-        // Older nodes don't say whose signatures are missing.
+        // The nodes may not respond, or may have signed in the meantime.
         let awaited = certificate::awaited(&statuses).map_or_else(
             || "A seal waits for the signatures of more nodes".to_owned(),
             certificate::sentence,

@@ -7,39 +7,25 @@ use protocol::response::books::diagnosis::{Cause, Diagnosis};
 use crate::cli::printed_commands::quoted;
 use crate::cli::text;
 use server::bill::Proof;
-use server::client::{ApiRequest, Client, Error};
+use server::client::{Client, Error};
 
 /// The maximum number of causes that are printed.
 const MAX_LINES: usize = 20;
 
-/// Why a bill has no diagnosis.
-pub(super) enum Unavailable {
-    OlderNode,
-    Failed(Error),
+/// Says that a bill's diagnosis couldn't be fetched.
+pub(super) fn warn_of_failure(error: &Error) {
+    text::note(&format!(
+        "warning: the PPAs weren't checked for missing or estimated meter values: {error}"
+    ));
 }
 
-impl Unavailable {
-    pub(super) fn line(&self) -> String {
-        const UNCHECKED: &str = "the PPAs weren't checked for missing or estimated meter values";
-        match self {
-            Unavailable::OlderNode => format!("note: {UNCHECKED}, because the node runs an older release"),
-            Unavailable::Failed(error) => format!("warning: {UNCHECKED}: {error}"),
-        }
-    }
-}
-
-pub(super) async fn fetch(client: &Client, proof: &Proof) -> Result<Vec<Diagnosis>, Unavailable> {
+pub(super) async fn fetch(client: &Client, proof: &Proof) -> Result<Vec<Diagnosis>, Error> {
     let period = &proof.period;
     let request = balancing::Diagnosis::new(&proof.asset)
         .from(period.first)
         .to(period.last)
         .zone(&period.zone);
-    let request = ApiRequest::of(&request);
-    let response = client.call(0, &request).await.map_err(Unavailable::Failed)?;
-    if response.code() == "unknown_action" {
-        return Err(Unavailable::OlderNode);
-    }
-    response.parse(&request.action).map_err(Unavailable::Failed)
+    client.fetch(0, &request).await
 }
 
 /// Whether the node has checked the meters that an active PPA depends on.
@@ -61,9 +47,7 @@ pub(super) fn why_incomplete(diagnoses: Option<&[Diagnosis]>, last_epoch: u64) -
         return Some(NO_PPA);
     };
     let Some(checked_before) = first.checked_before else {
-        return Some(
-            "it wasn't checked, because it isn't for payment or the node runs an older release. Use --strict",
-        );
+        return Some("it wasn't checked, because it isn't for payment. Use --strict");
     };
     if checked_before <= last_epoch {
         return Some("its period hasn't ended. End it with --to last, or use --strict");
@@ -90,8 +74,8 @@ fn has_obstacle(diagnoses: &[Diagnosis]) -> bool {
 pub(super) async fn check_corrected(client: &Client, corrected: &Proof) -> Option<&'static str> {
     let mut diagnoses = match fetch(client, corrected).await {
         Ok(diagnoses) => diagnoses,
-        Err(unavailable) => {
-            text::note(&unavailable.line());
+        Err(error) => {
+            warn_of_failure(&error);
             return Some(
                 "the period that it corrects couldn't be checked. Repeat the command, or use --strict",
             );
@@ -149,9 +133,11 @@ mod tests {
     fn a_bill_is_complete_only_if_the_node_says_that_it_checked_all_of_it() {
         assert!(why_incomplete(None, 9).is_some());
         assert!(!is_complete(json!([])));
-        assert!(!is_complete(json!([{"contractId": "sun", "causes": []}])));
         assert!(!is_complete(
-            json!([{"contractId": "sun", "causes": [], "checkedBefore": 9}])
+            json!([{"contractId": "sun", "active": true, "causes": []}])
+        ));
+        assert!(!is_complete(
+            json!([{"contractId": "sun", "active": true, "causes": [], "checkedBefore": 9}])
         ));
 
         for (code, passes) in [

@@ -158,7 +158,7 @@ impl Command {
             Ok(diagnoses) => diagnosis::lines(diagnoses, &proof)
                 .iter()
                 .for_each(|line| text::note(line)),
-            Err(unavailable) => text::note(&unavailable.line()),
+            Err(error) => diagnosis::warn_of_failure(error),
         }
 
         let corrected = changed_period(&proof)?;

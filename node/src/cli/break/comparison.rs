@@ -45,7 +45,7 @@ pub(super) async fn print(
     let is_undecided = |status: &Status| {
         faults.has(status.node, FaultKind::Wrong)
             && status.alarms.is_empty()
-            && status.majority != Some(false)
+            && status.majority
             && !(leader::is_serving(status) && certificate::has_checked(status, newest))
     };
     while statuses(all).await?.iter().any(is_undecided) && poll.again().await {}

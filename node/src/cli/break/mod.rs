@@ -337,7 +337,7 @@ async fn await_restart(client: &Client, position: usize, node: u64) -> Result<()
 }
 
 /// A node closes its API first, and goes on voting and signing while it hands over. Only `up` knows when it
-/// has exited, and tells through the other nodes. The API still counts, because an older `up` doesn't tell.
+/// has exited, and tells through the other nodes. The API still counts, because no other node may run.
 async fn await_stop(client: &Client, position: usize, node: u64) -> Result<(), Failure> {
     let addresses = [client.address(position).to_owned()];
     let poll = Poll::new(POLL_INTERVAL, RESTART);

@@ -27,7 +27,7 @@ async fn ignored_edits(client: &Client, request: &ApiRequest, order: &[Contract]
     {
         match ppas::of(client, Some(asset.as_str())).await {
             Ok(ppas) => notes.extend(ppas.iter().filter_map(|ppa| sent.terms_note(ppa))),
-            // Older nodes lack this read, and the order is signed already.
+            // The order is signed already, so a failed read mustn't fail the command.
             Err(_) => notes.push(
                 "the terms in `mol` are ignored, and couldn't be compared with the contracts".to_owned(),
             ),

@@ -68,10 +68,7 @@ impl Target {
         let status = client.fetch(0, &cluster::Status::new()).await?;
         let in_force = status.rules_in_force();
         if in_force < 3 {
-            let remedy = match &status.rules {
-                Some(known) if known.newest >= 3 => rules::hint(known),
-                _ => " Upgrade its nodes to this release, then run: gridseal rules adopt 3".to_owned(),
-            };
+            let remedy = rules::hint(&status.rules);
             return Err(Failure::Refused(format!(
                 "a community needs rules 3, but this cluster uses rules {in_force}.{remedy}"
             )));

@@ -52,8 +52,7 @@ impl Remainder {
         }
         let allowances = self.0.into_values().collect();
         let answer = client.submit(&Action::AllowValues { allowances }).await?;
-        // A node of an older build can't decode the request.
-        if matches!(answer.code(), "rules_too_old" | "invalid_parameter") {
+        if answer.code() == "rules_too_old" {
             return Ok(None);
         }
         let state = answer.pending().unwrap_or_else(|| "granted".to_owned());

@@ -1,12 +1,10 @@
 //! Finds what the ledger already has for the meters and epochs of a window.
 //!
 //! Only epochs and meters that have statements are read, so importing a new period costs a few requests. Many
-//! meters and epochs are read together. What a node doesn't answer in that way is read from each meter's
-//! journal.
+//! meters and epochs are read together. An epoch that is too large for that is read from each meter's journal.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use forward::FolderMark;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -158,8 +156,6 @@ pub(super) struct Lookup<'a> {
     pub(super) sealed: BTreeSet<u64>,
     /// By meter: the newest epoch with a statement, up to the last that the window has of it.
     newest: Vec<Option<u64>>,
-    /// Set once a node has refused `balancing.metered`.
-    one_by_one: AtomicBool,
 }
 
 /// Splits a window's entries into runs of whole epochs that are read together.
@@ -192,7 +188,6 @@ impl<'a> Lookup<'a> {
             sealed: list.sealed(),
             recent: list.node,
             newest: Vec::new(),
-            one_by_one: AtomicBool::new(false),
         };
         let mut last = vec![None; window.meters.len()];
         for entry in window
@@ -234,9 +229,7 @@ impl<'a> Lookup<'a> {
     /// Reads at least the first epoch of these ascending cells, and returns how many cells are done.
     async fn read_some(&self, cells: &[Cell], totals: &mut BTreeMap<Cell, Stored>) -> Result<usize, Failure> {
         let up_to = |last: u64| cells.partition_point(|(epoch, _)| *epoch <= last);
-        let Some(found) = self.read_together(cells).await? else {
-            return self.read_singly(cells, totals).await;
-        };
+        let found = self.read_together(cells).await?;
         let Some(last) = found.last() else {
             return self.read_singly(&cells[..up_to(cells[0].0)], totals).await;
         };
@@ -256,11 +249,8 @@ impl<'a> Lookup<'a> {
         Ok(up_to(last.epoch))
     }
 
-    /// The statements of as many of the first epochs as fit into a response; `None` if the nodes refuse.
-    async fn read_together(&self, cells: &[Cell]) -> Result<Option<Vec<MeteredEpoch>>, Failure> {
-        if self.one_by_one.load(Ordering::Relaxed) {
-            return Ok(None);
-        }
+    /// The statements of as many of the first epochs as fit into a response.
+    async fn read_together(&self, cells: &[Cell]) -> Result<Vec<MeteredEpoch>, Failure> {
         let (mut epochs, meters): (Vec<u64>, BTreeSet<usize>) = cells.iter().copied().unzip();
         epochs.dedup();
         let meters: Vec<String> = meters
@@ -268,15 +258,8 @@ impl<'a> Lookup<'a> {
             .map(|meter| self.window.meters[*meter].to_string())
             .collect();
         let request = Metered::new(meters, epochs);
-        let found = match self.ask(&request).await {
-            // An older node lacks the action. If the reason is another, the journals are refused for it too.
-            Err(Failure::Refused(_)) => {
-                self.one_by_one.store(true, Ordering::Relaxed);
-                None
-            }
-            found => found?,
-        };
-        let covered: Vec<u64> = found.iter().flatten().map(|listed| listed.epoch).collect();
+        let found = self.ask(&request).await?.unwrap_or_default();
+        let covered: Vec<u64> = found.iter().map(|listed| listed.epoch).collect();
         if request.epochs.starts_with(&covered) {
             Ok(found)
         } else {

@@ -268,11 +268,6 @@ fn report_invoice(proof: &Proof, draft: &Draft<'_>) -> Result<(), Failure> {
             "note: the correction has today's VAT rate, because {why}"
         ));
     }
-    if draft.invoice.correction_vat_rate.is_some() {
-        text::note(
-            "note: the page has two VAT rates, so its buyer needs a release after 0.10.0 to verify it",
-        );
-    }
     if supply.omits_purchases(proof).map_err(invalid)? {
         text::note(&format!(
             "note: the energy that {} bought from {} is left out, and needs an invoice in the other direction",

@@ -154,10 +154,10 @@ async fn most_advanced(client: &Client, generation: u32) -> Result<Option<(usize
         let Ok(status) = response else {
             continue;
         };
-        if status.generation.is_some_and(|own| own.number > generation) {
+        if status.generation.number > generation {
             return Err(recovered());
         }
-        if status.majority != Some(false) {
+        if status.majority {
             serving.push((node, status));
         }
     }

@@ -125,7 +125,6 @@ fn check_members(path: &Path, card: &Card, id: NodeId, status: &Status) -> Resul
     if let Some(same) = status
         .members
         .iter()
-        .flatten()
         .find(|other| other.key == key && other.node != id)
     {
         return Err(Failure::Refused(format!(

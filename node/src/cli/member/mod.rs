@@ -324,7 +324,7 @@ async fn warn_if_unendorsed(client: &Client) {
 /// Advice for a new member of an upgraded cluster, whose genesis doesn't say that snapshots are certified.
 async fn certified_only(client: &Client, data: &Path, id: u64) -> Option<String> {
     let is_older = identity::load_genesis(data).ok()?.rules() < Some(ledger::checkpoint::RULES);
-    (is_older && leader::best_view(client).await.ok()?.status.checkpoints?.required).then(|| {
+    (is_older && leader::best_view(client).await.ok()?.status.checkpoints.required).then(|| {
         format!("Before starting it, create the empty file node-{id}/certified-only in its data directory, so that it refuses uncertified snapshots.")
     })
 }
@@ -389,13 +389,6 @@ impl Membership {
 /// The key that a member has in the ledger.
 async fn registered_key(client: &Client, id: u64) -> Result<ledger::PublicKey, Failure> {
     let status = leader::wait(client).await?.status;
-    if status.members.is_none() {
-        let message = format!(
-            "node {} runs an older build; upgrade all nodes first",
-            status.node
-        );
-        return Err(Failure::Refused(message));
-    }
     let x = status.member(id).map(|member| &member.key);
     let x = x.ok_or_else(|| Failure::Refused(ChangeRefusal::UnknownNode { node: id }.to_string()))?;
     parse_key_x(x).map_err(Failure::Broken)
@@ -414,8 +407,7 @@ async fn lead(client: &Client, data: &Path, id: u64, json: bool) -> Result<(), F
     while let Some(current) = status.leader.filter(|leader| *leader != id) {
         let term = status.term;
         let failure = match order(client, data, current, AdminTask::Transfer { to: id }).await {
-            // An older build reports success whichever node wins, so this is the error if `id` doesn't lead
-            // afterwards.
+            // This is the error if `id` doesn't lead afterwards.
             Ok(_) => Failure::Refused(format!(
                 "node {id} did not win the election, or lost leadership at once"
             )),
@@ -543,7 +535,7 @@ async fn list(client: &Client, json: bool) -> Result<(), Failure> {
     }
     outln!("{}", table::render(&["node", "role", ""], &[true], &rows));
     if status.leader.is_none() {
-        for why in status.missing.iter().flatten() {
+        for why in &status.missing {
             outln!("Node {} isn't ready: {why}.", status.node);
         }
     }

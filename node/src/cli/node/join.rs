@@ -103,8 +103,7 @@ impl Join {
                 "the cluster is electing a leader; try again".to_owned(),
             ));
         };
-        let generation = status.generation.map_or(0, |generation| generation.number);
-        if identity::load_lineage(data, &genesis)?.number() != generation {
+        if identity::load_lineage(data, &genesis)?.number() != status.generation.number {
             return Err(at(&identity::generation_path(data))(
                 "the cluster has been recovered, so copy this file from a member, and try again",
             ));
@@ -127,9 +126,7 @@ impl Join {
             identity::write_genesis(data, &genesis)?;
         }
         // The genesis of an upgraded cluster doesn't say that snapshots are certified.
-        if genesis.rules() < Some(ledger::checkpoint::RULES)
-            && status.checkpoints.as_ref().is_some_and(|all| all.required)
-        {
+        if genesis.rules() < Some(ledger::checkpoint::RULES) && status.checkpoints.required {
             let mark = identity::node_dir(data, id).join("certified-only");
             identity::create_private_dir(&identity::node_dir(data, id))
                 .and_then(|()| member_files::replace(&mark, ""))
@@ -279,7 +276,7 @@ fn identify<'a>(
         let card = &signed.card;
         let key = key_x(&signed.card.node_key);
         let refuse = |why: &str| Failure::Refused(format!("{}: {why}", path.display()));
-        let Some(member) = status.members.iter().flatten().find(|member| member.key == key) else {
+        let Some(member) = status.members.iter().find(|member| member.key == key) else {
             return Err(refuse(if *signed == own.1 {
                 "your node is not a member. A majority of the admins must first run `gridseal member add` with this card. A node that \
                      was removed needs a new card from a new directory"
@@ -352,7 +349,8 @@ fn files(
         election_min_ms: cluster.timing.election_min_ms,
         election_max_ms: cluster.timing.election_max_ms,
     };
-    if let Some(timing) = status.timing.filter(|timing| *timing != own && !path.exists()) {
+    let timing = status.timing;
+    if timing != own && !path.exists() {
         files.append(&format!(
             "\n# As on the other nodes.\n[timing]\nheartbeat_ms = {}\nelection_min_ms = {}\nelection_max_ms = {}\n",
             timing.heartbeat_ms, timing.election_min_ms, timing.election_max_ms

@@ -19,7 +19,6 @@ use super::wording::say;
 use crate::cli::printed_commands::quoted;
 use crate::cli::support::client::{Connection, random_key};
 use crate::cli::support::epoch_clock::EpochClock;
-use crate::cli::support::ppas;
 use crate::cli::zone::ZoneOption;
 use crate::cli::{Failure, refusals, text};
 use server::client::{ApiRequest, ApiResponse, Client, missing_in_words};
@@ -151,7 +150,7 @@ impl<'a> Session<'a> {
 
     pub(super) async fn find(&self, id: &str) -> Result<Option<Ppa>, Failure> {
         let request = contract::History::new().contract_id(id);
-        Ok(ppas::read(&self.client, &request).await?.pop())
+        Ok(self.client.fetch(0, &request).await?.pop())
     }
 
     /// The PPA that a command changes.

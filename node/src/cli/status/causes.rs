@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use gridseal_client::{ApiRequest, Client};
-use ledger::{ClusterId, Digest, NodeId};
+use ledger::{ClusterId, NodeId};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
 use tokio::time::timeout;
@@ -39,7 +39,7 @@ pub(super) struct Causes {
 /// A node that no leader of its own cluster has reached has applied no genesis, and is told apart only by its
 /// file.
 fn cluster_of(status: &Status) -> Option<ClusterId> {
-    Some(status.configured_cluster.unwrap_or(status.cluster).0).filter(|cluster| *cluster != Digest::ZERO)
+    status.configured_cluster.map(|cluster| cluster.0)
 }
 
 /// Whether a fault of a node blocks all of its links, in one direction at least.
@@ -218,6 +218,7 @@ fn most_linked(links: &[(NodeId, NodeId)]) -> Option<NodeId> {
 
 #[cfg(test)]
 mod tests {
+    use ledger::Digest;
     use serde_json::{Value, json};
 
     use super::*;
@@ -268,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn the_minority_is_foreign_and_an_older_build_without_a_genesis_is_not() {
+    fn the_minority_is_foreign_and_a_node_that_names_no_cluster_is_not() {
         let status = |node: u64, byte: u8| {
             example_status(&json!({"node": node, "configured_cluster": Digest([byte; 32])}))
         };

@@ -7,7 +7,7 @@ use ledger::NodeId;
 use protocol::response::node::status::Status;
 
 /// How far each clock is ahead of the time that a majority of the voters' clocks have reached, in
-/// milliseconds. Empty if too few readings are known, as with older builds.
+/// milliseconds. Empty if too few readings are known.
 pub(super) fn skews_ms(statuses: &[&Status]) -> BTreeMap<NodeId, i64> {
     let Some(base) = statuses
         .iter()
@@ -40,7 +40,7 @@ pub(super) fn skews_ms(statuses: &[&Status]) -> BTreeMap<NodeId, i64> {
 
 /// How far the clocks that a node has read are ahead of its own, in milliseconds.
 fn readings(status: &Status) -> impl Iterator<Item = (NodeId, i64)> {
-    let members = status.members.iter().flatten();
+    let members = status.members.iter();
     members.filter_map(|member| Some((member.node, member.clock_ahead_ms?)))
 }
 
@@ -60,10 +60,11 @@ fn place_neighbours(status: &Status, ahead_ms: &mut BTreeMap<NodeId, i64>) {
 
 /// Replaces a node's own idea of the majority's time, in its skew and in its ledger's lag.
 pub(super) fn correct(status: &mut Status, skews_ms: &BTreeMap<NodeId, i64>) {
-    let (Some(time), Some(&skew_ms)) = (&mut status.time, skews_ms.get(&status.node)) else {
+    let Some(&skew_ms) = skews_ms.get(&status.node) else {
         return;
     };
 
+    let time = &mut status.time;
     if let (Some(lag_ms), Some(own_skew_ms)) = (time.lag_ms, time.skew_ms) {
         time.lag_ms = Some(lag_ms.saturating_add(own_skew_ms).saturating_sub(skew_ms));
     }
@@ -104,7 +105,7 @@ mod tests {
                 let skews_ms = skews_ms(&statuses.each_ref());
                 for (status, clock_ms) in statuses.iter_mut().zip(clocks_ms) {
                     correct(status, &skews_ms);
-                    let time = status.time.as_ref().expect("it was given");
+                    let time = &status.time;
                     assert_eq!(
                         (time.skew_ms, time.lag_ms),
                         (Some(clock_ms), Some(0)),

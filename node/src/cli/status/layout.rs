@@ -2,7 +2,7 @@
 
 use billing::money::decimal;
 use formatting::counted;
-use protocol::response::node::status::{Actors, LastEntry, Status};
+use protocol::response::node::status::{Actors, Status};
 
 use super::causes::Causes;
 use super::links;
@@ -83,9 +83,7 @@ pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String
         Some(awaited) => format!("{} of {}", awaited.signatures, awaited.needed),
         None => block.signatures.to_string(),
     });
-    let free_bytes = status.host.as_ref().and_then(|host| host.disk_free_bytes);
     let gigabytes = |bytes: u64| decimal((i128::from(bytes) + 50_000_000) / 100_000_000, 1) + " GB";
-    let entry = |entry: LastEntry| format!("{} (term {})", entry.index, entry.term);
     vec![
         status.node.to_string(),
         address.to_owned(),
@@ -97,10 +95,10 @@ pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String
         or_dash(newest.map(|block| block.index.to_string())),
         or_dash(signatures),
         alarms,
-        or_dash(free_bytes.map(gigabytes)),
-        or_dash(status.last_entry.map(entry)),
+        or_dash(status.host.disk_free_bytes.map(gigabytes)),
+        format!("{} (term {})", status.last_entry.index, status.last_entry.term),
         links::round_trips(status, causes),
-        or_dash(status.actors.map(actors)),
+        actors(status.actors),
     ]
 }
 

@@ -28,7 +28,7 @@ pub(super) fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Prob
     };
     statuses
         .iter()
-        .filter(|status| !status.removed && !status.disk_hung && status.majority != Some(false))
+        .filter(|status| !status.removed && !status.disk_hung && status.majority)
         .filter(|status| !unknown_keys::explain(status, statuses))
         .filter_map(problem)
         .collect()

@@ -23,7 +23,6 @@ fn unreachable<'a>(
         let members = status
             .members
             .iter()
-            .flatten()
             .filter(|member| among(status).contains(&member.node));
         links.extend(
             members.filter_map(|member| Some((status.node, member.node, member.unreachable.as_deref()?))),
@@ -40,10 +39,7 @@ pub(super) fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
         let remedy = if statuses.iter().all(|status| status.node != to) {
             format!("start node {to}, repair its network, or remove it")
         } else if causes.dial_outs.contains(&to) {
-            format!(
-                "node {to} only dials out, so upgrade node {from} if it runs release 0.9.0 or an older one. Otherwise check that node \
-                 {to} can connect to it"
-            )
+            format!("node {to} only dials out, so check that it can connect to node {from}")
         } else {
             "both run, so check the peer address, firewalls and port forwarding".to_owned()
         };
@@ -91,7 +87,7 @@ pub(super) fn apart_from_leader(status: &Status, all: &[&Status], causes: &Cause
 
 /// Formats the round-trip times to the other members, as in `2: 31 ms, 3: down`.
 pub(super) fn round_trips(status: &Status, causes: &Causes) -> String {
-    let members = status.members.iter().flatten();
+    let members = status.members.iter();
     let links = members.filter_map(|member| match member.unreachable {
         Some(_) if causes.both_dial_out(status.node, member.node) => {
             Some(format!("{}: no link", member.node))
@@ -114,15 +110,9 @@ pub(super) fn notes(statuses: &[&Status], causes: &Causes) -> Vec<String> {
 
 /// Recent elections, and a timing that suits the links.
 fn elections(statuses: &[&Status], has_recent_faults: bool) -> Option<String> {
-    let count = statuses
-        .iter()
-        .filter_map(|status| status.recent_elections)
-        .max()?;
-    let heartbeat = statuses
-        .iter()
-        .filter_map(|status| Some(status.timing?.heartbeat_ms))
-        .min()?;
-    let members = statuses.iter().flat_map(|status| status.members.iter().flatten());
+    let count = statuses.iter().map(|status| status.recent_elections).max()?;
+    let heartbeat = statuses.iter().map(|status| status.timing.heartbeat_ms).min()?;
+    let members = statuses.iter().flat_map(|status| &status.members);
     let round_trip = members
         .filter_map(|member| member.round_trip_ms)
         .max()
@@ -221,7 +211,7 @@ mod tests {
         assert!(
             problems(&all, &causes)[0]
                 .text
-                .contains("upgrade node 1 if it runs release 0.9.0")
+                .contains("check that it can connect to node 1")
         );
         assert!(
             apart_from_leader(&other, &all, &causes)

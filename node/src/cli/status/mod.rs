@@ -18,6 +18,7 @@ use clap::Args;
 use gridseal_client::address::is_dial_out;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use protocol::request::cluster;
+use protocol::response::OLDEST_RELEASE;
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status as NodeStatus;
 use serde::Deserialize as _;
@@ -384,7 +385,7 @@ async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Caus
 
         // A node that has seen the elections has also seen the faults of that time.
         let responding = reports.iter().filter(|report| report.own_status().is_some());
-        if let Some(report) = responding.max_by_key(|report| report.own_status()?.recent_elections) {
+        if let Some(report) = responding.max_by_key(|report| Some(report.own_status()?.recent_elections)) {
             causes.ask_for_faults(&report.address).await;
         }
         let answered = statuses(&reports);
@@ -447,7 +448,7 @@ fn notes(statuses: &[&NodeStatus], causes: &Causes) -> Vec<String> {
         ref nodes => notes.push(format!("{} only dial out", named(nodes))),
     }
     notes.extend(links::notes(statuses, causes));
-    if statuses.iter().any(|status| status.unendorsed > Some(0)) {
+    if statuses.iter().any(|status| status.unendorsed > 0) {
         let note = "a change of voters or admins lacks its endorsement, so bills may not verify against the genesis; if this lasts, \
                     the admins run `gridseal member endorse`";
         notes.push(note.to_owned());
@@ -514,7 +515,7 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
             Ok(status) if status.removed || status.disk_hung => {}
             Ok(status) if !problems.is_empty() && unknown_keys::explain(status, &statuses(reports)) => {}
             Err(silence) => return Err(Failure::Unavailable(silence.clone())),
-            Ok(status) if status.majority == Some(false) => {
+            Ok(status) if !status.majority => {
                 let leader = statuses(reports).into_iter().find(|other| other.leads());
                 let message = match leader {
                     Some(leader) => format!(
@@ -567,7 +568,9 @@ impl Report {
             position: None,
             direct_failure,
             body: Some(body.clone()),
-            status: NodeStatus::deserialize(body).map_err(|error| format!("{address}: {error}")),
+            status: NodeStatus::deserialize(body).map_err(|error| {
+                format!("{address}: {error}; the node must run release {OLDEST_RELEASE} or later")
+            }),
             is_foreign: false,
         }
     }
@@ -627,14 +630,15 @@ impl Report {
             || unknown_keys::explain(status, all)
             || (causes.cut_off(all).contains(&status.node) && !status.disk_hung);
         let alarms = status.alarms.iter().map(|alarm| format!("alarm: {alarm}"));
-        let reasons: Vec<String> = match &status.missing {
-            Some(missing) if !is_explained => match links::apart_from_leader(status, all, causes) {
-                Some(why) if !missing.is_empty() && !status.disk_hung => {
+        let reasons: Vec<String> = if is_explained {
+            alarms.collect()
+        } else {
+            match links::apart_from_leader(status, all, causes) {
+                Some(why) if !status.is_ready() && !status.disk_hung => {
                     [why].into_iter().chain(alarms).collect()
                 }
-                _ => missing.clone(),
-            },
-            _ => alarms.collect(),
+                _ => status.missing.clone(),
+            }
         };
         (!reasons.is_empty()).then(|| (status.node, reasons.join("; ")))
     }

@@ -1,6 +1,4 @@
 //! Finds problems by comparing the nodes' `cluster.status` responses, and suggests remedies.
-//!
-//! Older builds lack most of the fields that are read here; a check is skipped if its field is `None`.
 
 use protocol::response::node::status::{PresentedKey, SealSettings, Status};
 
@@ -99,9 +97,9 @@ pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off:
 
 /// Lag and skew in one line.
 pub(super) fn time(statuses: &[&Status]) -> Option<String> {
-    let lag_ms = reference(statuses)?.time.as_ref()?.lag_ms?;
+    let lag_ms = reference(statuses)?.time.lag_ms?;
     let skews = statuses.iter().filter_map(|status| {
-        let skew_ms = status.time.as_ref()?.skew_ms?;
+        let skew_ms = status.time.skew_ms?;
         Some(format!(
             "node {} {}{}",
             status.node,
@@ -122,7 +120,7 @@ pub(super) fn newer_rules(statuses: &[&Status]) -> Option<String> {
     statuses
         .iter()
         .filter(|status| status.applied != 0 && status.rules_in_force() == in_force)
-        .filter_map(|status| Some((status.applied, crate::cli::rules::hint(status.rules.as_ref()?))))
+        .map(|status| (status.applied, crate::cli::rules::hint(&status.rules)))
         .filter(|(_, hint)| !hint.is_empty())
         .max_by_key(|(applied, _)| *applied)
         .map(|(_, hint)| hint)
@@ -130,9 +128,8 @@ pub(super) fn newer_rules(statuses: &[&Status]) -> Option<String> {
 
 /// The ready node that has applied the most entries, with which the others are compared.
 fn reference<'a>(statuses: &[&'a Status]) -> Option<&'a Status> {
-    let knows = |status: &&Status| status.members.is_some() && status.is_ready();
-    let informed = statuses.iter().copied().filter(knows);
-    informed.max_by_key(|status| (status.applied, status.leads()))
+    let ready = statuses.iter().copied().filter(|status| status.is_ready());
+    ready.max_by_key(|status| (status.applied, status.leads()))
 }
 
 fn refusing_values(status: &Status) -> Option<Problem> {
@@ -146,7 +143,7 @@ fn refusing_values(status: &Status) -> Option<Problem> {
 }
 
 fn key(status: &Status, reference: &Status) -> Option<Problem> {
-    let key = status.key.as_ref()?;
+    let key = &status.key;
     let node = status.node;
     let held = key.x.as_str();
     let Some(registered) = reference.member(node) else {
@@ -185,7 +182,7 @@ fn unknown_key(status: &Status, all: &[&Status]) -> Option<Problem> {
             format!("lacks a pinned key, and refuses node {node} because it hasn't seen that node's key registered"),
             format!("in its cluster file, add public_key = \"{key}\" to the [[node]] with id = {node}, and restart it"),
         ),
-        false if newest.members.as_ref().is_some_and(Vec::is_empty) => (
+        false if newest.members.is_empty() => (
             format!("refuses the key {key} of node {node}, which is not the one in its genesis"),
             format!("put the key with which the cluster was founded into node-{node}/node.key on that node's host, and restart the node"),
         ),
@@ -203,16 +200,14 @@ fn gateway_key(status: &Status) -> Option<Problem> {
     let remedy = "copy gateway.key into its data directory and restart it, or have the admin call access.setSealPolicy, with which nodes \
                   seal under their own keys";
     status
-        .needs_gateway_key?
+        .needs_gateway_key
         .then(|| Problem::new(status.node, Failure::Refused, what, remedy))
 }
 
 /// An epoch that is overdue. A leader that seals knows best, because a restarted follower may not know which
 /// assets are held.
 fn overdue(statuses: &[&Status]) -> Option<Problem> {
-    let sealer = statuses
-        .iter()
-        .find(|status| status.leads() && status.seal.is_some_and(|seal| seal.auto));
+    let sealer = statuses.iter().find(|status| status.leads() && status.seal.auto);
     let status = sealer.or_else(|| statuses.iter().find(|status| status.overdue_epoch.is_some()))?;
     let what = format!(
         "reports that epoch {} is overdue for its automatic seal",
@@ -231,28 +226,36 @@ fn uncertified(status: &Status) -> Option<Problem> {
 
 /// Why a leader has no snapshot to send, if the rules require a certified one.
 fn snapshot_obstacle(leader: &Status) -> Option<&str> {
-    let checkpoints = leader
-        .checkpoints
-        .as_ref()
-        .filter(|checkpoints| checkpoints.required && checkpoints.certified.is_none())?;
-    match leader.unendorsed {
-        Some(1..) => Some("the voters lack an endorsement; the admins run `gridseal member endorse`"),
-        _ => checkpoints.problem.as_deref(),
+    let checkpoints = &leader.checkpoints;
+    if !checkpoints.required || checkpoints.certified.is_some() {
+        return None;
     }
+
+    if leader.unendorsed > 0 {
+        return Some("the voters lack an endorsement; the admins run `gridseal member endorse`");
+    }
+    checkpoints.problem.as_deref()
 }
 
 fn hung_disk(status: &Status) -> Option<Problem> {
-    let wait_ms = status.disk_wait_ms.filter(|_| status.disk_hung)?;
+    if !status.disk_hung {
+        return None;
+    }
+
     let what = format!(
         "has waited {} for its disk",
-        span(i64::try_from(wait_ms).unwrap_or(i64::MAX))
+        span(i64::try_from(status.disk_wait_ms).unwrap_or(i64::MAX))
     );
     let remedy = "it counts as failed until the disk responds, so stop no other node; check its volume and the kernel's log, or replace it";
     Some(Problem::new(status.node, Failure::Unavailable, &what, remedy))
 }
 
 fn damaged_files(status: &Status) -> Option<Problem> {
-    let count = status.damaged_files.filter(|count| *count > 0)?;
+    let count = status.damaged_files;
+    if count == 0 {
+        return None;
+    }
+
     let what = format!("has {count} damaged or missing archive file(s) that no other node could supply");
     let remedy = format!(
         "their epochs can't be billed or corrected there. Its log names the files; start the nodes that may have them, or copy them from \
@@ -263,7 +266,7 @@ fn damaged_files(status: &Status) -> Option<Problem> {
 }
 
 fn skew(status: &Status) -> Option<Problem> {
-    let skew_ms = status.time.as_ref()?.skew_ms.filter(|ms| ms.abs() > SKEW_MS)?;
+    let skew_ms = status.time.skew_ms.filter(|ms| ms.abs() > SKEW_MS)?;
     let what = format!(
         "has a clock that is {} the time that a majority's clocks have reached",
         offset(skew_ms)
@@ -273,7 +276,7 @@ fn skew(status: &Status) -> Option<Problem> {
 }
 
 fn lag(status: &Status) -> Option<Problem> {
-    let time = status.time.as_ref()?;
+    let time = &status.time;
     let lag_ms = time.lag_ms.filter(|ms| ms.abs() > LAG_MS)?;
     let blockers: Vec<String> = time.jump_blocked_by.iter().map(u64::to_string).collect();
     let remedy = match &blockers[..] {
@@ -295,11 +298,7 @@ fn lag(status: &Status) -> Option<Problem> {
 
 /// The nodes whose settings are not the most common ones.
 fn sealing(statuses: &[&Status]) -> Vec<Problem> {
-    let known = || {
-        statuses
-            .iter()
-            .filter_map(|status| Some((status.node, status.seal?)))
-    };
+    let known = || statuses.iter().map(|status| (status.node, status.seal));
     let alike = |seal: &SealSettings| known().filter(|(_, other)| other == seal).count();
     let Some((example, usual)) = known().rev().max_by_key(|(_, seal)| alike(seal)) else {
         return Vec::new();
@@ -395,10 +394,8 @@ mod tests {
     }
 
     #[test]
-    fn older_builds_and_an_idle_cluster_are_no_problem() {
-        let mut statuses = healthy();
-        statuses[0] = json!({"node": 1, "leader": 1, "applied": 10, "committed": 10, "missing": []});
-        assert_eq!(texts(&statuses, &[]), "");
+    fn an_idle_cluster_is_no_problem() {
+        assert_eq!(texts(&healthy(), &[]), "");
     }
 
     #[test]
@@ -422,7 +419,7 @@ mod tests {
 
     #[test]
     fn a_wrong_key_is_named_before_the_first_election() {
-        let new = |node: u64| json!({"node": node, "leader": null, "applied": 0, "committed": 0, "voters": [], "members": []});
+        let new = |node: u64| json!({"node": node, "leader": null, "applied": 0, "committed": 0, "voters": [], "members": [], "missing": ["a leader"]});
         let mut statuses = [new(1), new(3)];
         statuses[0]["unknown_keys"] = json!([{"node": 3, "key": "wrong"}]);
         assert!(
@@ -474,6 +471,7 @@ mod tests {
         assert!(texts(&statuses, &[]).contains("[seal]"));
 
         statuses[1]["rules"] = json!({"in_force": 3, "newest": 3, "unknown_to": []});
+        statuses[2]["rules"] = statuses[1]["rules"].clone();
         assert_eq!(newer_rules(&Vec::from_iter(&parsed(&statuses))), None);
         assert!(!texts(&statuses, &[1]).contains("[seal]"));
 

@@ -39,8 +39,7 @@ impl Voter {
     }
 }
 
-/// `None` if there is a leader, if a node can win an election, or if a running voter doesn't report its last
-/// entry.
+/// `None` if there is a leader, or if a node can win an election.
 pub(super) fn find(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Option<Stalemate> {
     // While a leader writes, the homes seem to be ahead, because they were asked later. That leader may have
     // given no status. Homes still name a lost leader for a while, so only a server's word counts for it.
@@ -65,7 +64,7 @@ pub(super) fn find(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Option
         if voters.contains(&status.node) && status.quarantine.is_none() {
             running.push(Voter {
                 node: status.node,
-                last_entry: status.last_entry?,
+                last_entry: status.last_entry,
                 dials_out: dial_outs.contains(&status.node),
             });
         }
@@ -194,7 +193,6 @@ mod tests {
 
         for first in [
             json!({"leader": 1}),
-            json!({"last_entry": null}),
             json!({"quarantine": "loss"}),
             json!({"generation": {"number": 1, "id": ledger::Digest::ZERO}}),
         ] {

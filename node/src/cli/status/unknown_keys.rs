@@ -12,9 +12,9 @@ pub(super) fn of<'a>(status: &'a Status, all: &[&Status]) -> Vec<&'a PresentedKe
             .and_then(|source| source.member(to))
             .is_some_and(|member| member.unreachable.is_some())
     };
-    let presented = status.unknown_keys.iter().flatten();
+    let presented = status.unknown_keys.iter();
     // A node that has never had a leader knows no members, and reports on no link.
-    let is_new = status.members.as_ref().is_some_and(Vec::is_empty);
+    let is_new = status.members.is_empty();
     presented
         .filter(|peer| is_new || is_broken(peer.node, status.node) || is_broken(status.node, peer.node))
         .collect()
@@ -25,11 +25,7 @@ pub(super) fn of<'a>(status: &'a Status, all: &[&Status]) -> Vec<&'a PresentedKe
 fn has_unusable_key(status: &Status, all: &[&Status]) -> bool {
     let newest = all.iter().max_by_key(|other| other.applied);
     let registered = newest.and_then(|newest| newest.member(status.node));
-    let is_unreachable = registered.is_some_and(|member| member.unreachable.is_some());
-    is_unreachable
-        && registered
-            .zip(status.key.as_ref())
-            .is_some_and(|(member, own)| member.key != own.x)
+    registered.is_some_and(|member| member.unreachable.is_some() && member.key != status.key.x)
 }
 
 /// Whether a key explains why this node lacks a leader or entries: it refuses a peer's key, or a peer refuses

@@ -25,7 +25,7 @@ pub(in crate::cli) fn awaited<'a>(
 
 /// Whether a node has applied a log entry, and its actors have finished with it.
 pub(in crate::cli) fn has_checked(status: &Status, index: u64) -> bool {
-    status.applied >= index + status.actors.map_or(0, |actors| actors.lag)
+    status.applied >= index + status.actors.lag
 }
 
 /// The statuses of the nodes that respond. It gives working nodes a moment to sign a new block, so that they

@@ -142,7 +142,7 @@ impl Unelectable {
 }
 
 /// The members that only dial out according to the nodes at these positions, each with its status if one of
-/// them got it. Older builds name none.
+/// them got it.
 pub(in crate::cli) async fn ask(
     client: &Client,
     positions: impl IntoIterator<Item = usize>,

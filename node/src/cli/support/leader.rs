@@ -65,16 +65,15 @@ pub(in crate::cli) async fn views(client: &Client) -> Result<Vec<Result<View, Er
 /// Whether a node names a leader and has caught up since its start. Each alarm is also listed in `missing`,
 /// but is ignored here, because admins must be able to repair a cluster that has one.
 pub(in crate::cli) fn is_serving(status: &Status) -> bool {
-    let missing = status.missing.as_ref().map_or(0, Vec::len);
+    let missing = status.missing.len();
     status.leader.is_some() && !status.removed && !status.disk_hung && missing <= status.alarms.len()
 }
 
 /// Orders nodes from the least to the best informed.
 pub(in crate::cli) fn rank(status: &Status) -> impl Ord + use<> {
-    let has_majority = status.majority != Some(false);
     (
         is_serving(status),
-        has_majority,
+        status.majority,
         status.term,
         status.leads(),
         status.applied,
@@ -110,13 +109,8 @@ pub(in crate::cli) async fn confirm(client: &Client, position: usize, before: &S
             .ok()?
             .ok()
     };
-    // This read needs no token. The oldest nodes lack it, but all their reads are public.
-    let mut read = send(ApiRequest::of(&cluster::Voters::new())).await?.ok()?;
-    if read.code() == "unknown_action" {
-        read = send(ApiRequest::of(&cluster::Blocks::new().limit(1)))
-            .await?
-            .ok()?;
-    }
+    // This read needs no token.
+    let read = send(ApiRequest::of(&cluster::Voters::new())).await?.ok()?;
     if !read.is_ok() {
         return None;
     }
@@ -170,7 +164,7 @@ pub(in crate::cli) async fn wait_within(client: &Client, limit: Duration) -> Res
 }
 
 fn no_leader(status: &Status) -> String {
-    let reason = status.missing.iter().flatten().next();
+    let reason = status.missing.first();
     let reason = reason.map(|why| format!(" (node {}: {why})", status.node));
     format!(
         "the cluster has no leader that a majority has confirmed{}",
@@ -178,15 +172,11 @@ fn no_leader(status: &Status) -> String {
     )
 }
 
-/// A response for tests: the fields that every release sends, for a ready leader of three nodes, and then
-/// `fields`.
+/// A response for tests: that of a ready leader of three nodes, with these `fields` replaced.
 #[cfg(test)]
 pub(in crate::cli) fn example_status(fields: &serde_json::Value) -> Status {
-    let zeros = ledger::Digest::ZERO;
-    let mut status = serde_json::json!({
-        "cluster": zeros, "state": zeros, "node": 1, "leader": 1, "term": 2, "applied": 9, "committed": 9,
-        "voters": [1, 2, 3], "learners": [], "alarms": [],
-    });
+    let minimal = include_str!("../../../core/protocol/src/response/node/minimal_status.json");
+    let mut status: serde_json::Value = serde_json::from_str(minimal).expect("JSON");
     for (name, value) in fields.as_object().expect("an object") {
         status[name] = value.clone();
     }

@@ -30,20 +30,29 @@ pub(in crate::cli) async fn running(
     genesis: &Genesis,
 ) -> Result<BTreeMap<NodeId, Status>, Failure> {
     let client = Client::new(dial_out::callable_apis(cluster), Duration::from_secs(2));
-    let statuses = readable(client.fetch_local_all(&request::cluster::Status::new()).await?);
+    let statuses = readable(client.fetch_local_all(&request::cluster::Status::new()).await?)?;
     let ours = statuses.filter(|status| status.cluster.0 == genesis.cluster());
     Ok(ours.map(|status| (status.node, status)).collect())
 }
 
 /// The successful responses of several nodes. It warns of a malformed one, so that its node isn't mistaken
 /// for one that is down.
-pub(in crate::cli) fn readable<T>(responses: Vec<Result<T, Error>>) -> impl Iterator<Item = T> {
+///
+/// # Errors
+/// If there are only malformed ones. A cluster of an older release would otherwise seem to be stopped.
+pub(in crate::cli) fn readable<T>(
+    responses: Vec<Result<T, Error>>,
+) -> Result<impl Iterator<Item = T>, Error> {
+    let has_readable = responses.iter().any(Result::is_ok);
     for response in &responses {
         if let Err(error @ Error::Impossible(_)) = response {
+            if !has_readable {
+                return Err(error.clone());
+            }
             text::note(&format!("warning: a node's response was ignored: {error}"));
         }
     }
-    responses.into_iter().flatten()
+    Ok(responses.into_iter().flatten())
 }
 
 /// A failure that names the file or directory.
@@ -57,4 +66,20 @@ pub(in crate::cli) fn is_loopback(address: &str) -> bool {
         .parse::<std::net::SocketAddr>()
         .map(|address| address.ip());
     address.starts_with("localhost:") || ip.is_ok_and(|ip| ip.is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unreadable_nodes_are_not_taken_for_a_stopped_cluster() {
+        let malformed = Error::Impossible("missing field".to_owned());
+        let down = Error::NoAnswer("refused".to_owned());
+        let read = |responses: Vec<Result<u64, Error>>| readable(responses).map(Vec::from_iter);
+
+        assert_eq!(read(vec![Err(down.clone())]), Ok(Vec::new()));
+        assert_eq!(read(vec![Err(malformed.clone()), Ok(2)]), Ok(vec![2]));
+        assert_eq!(read(vec![Err(down), Err(malformed.clone())]), Err(malformed));
+    }
 }

@@ -3,10 +3,10 @@
 use proofs::bill::MOST_EPOCHS;
 use proofs::epoch_text;
 use protocol::request::{access, cluster};
-use protocol::response::node::access::{ListedGrant, Rights};
+use protocol::response::node::access::ListedGrant;
 
 use crate::cli::{Failure, text};
-use server::client::{ApiRequest, Client};
+use server::client::Client;
 use server::keys::identity::key_x;
 
 /// Whom a key that may not seal has to ask.
@@ -27,13 +27,9 @@ pub(in crate::cli) async fn sealer(client: &Client) -> Result<Sealer, Failure> {
     let Some(key) = client.signer().map(|key| key_x(&key)) else {
         return Ok(Sealer::Client);
     };
-    let ask = ApiRequest::of(&access::List::new().key(&key).limit(10_000));
-    let answer = client.call(0, &ask).await?;
-    // An older node has no roles.
-    if answer.code() == "unknown_action" {
-        return Ok(Sealer::Client);
-    }
-    let rights: Rights = answer.parse(&ask.action)?;
+    let rights = client
+        .fetch(0, &access::List::new().key(&key).limit(10_000))
+        .await?;
     let is_unrestricted = !rights.joint && (rights.admins.contains(&key) || rights.gateways.contains(&key));
     let operates_all =
         |grant: &ListedGrant| grant.key == key && grant.role == "operator" && grant.scope == "*";

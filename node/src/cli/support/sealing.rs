@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use proofs::epoch_text;
+use protocol::Call as _;
 use protocol::request::balancing::{Epochs, SealEpoch, SealEpochs};
 use protocol::response::books::epoch::EpochSummary;
 use protocol::response::books::seal::EpochResult;
@@ -68,14 +69,8 @@ pub(in crate::cli) async fn needing_no_seal(
     let mut found = BTreeSet::new();
     for page in epochs.chunks(PAGE) {
         let end = page[page.len() - 1] + 1;
-        let ask = ApiRequest::of(&Epochs::new().before(end).limit(page.len()).empty(true));
-        let answer = client.call(0, &ask).await?;
-        // An older node lists only the epochs in which anything is booked.
-        if answer.code() == "unknown_parameter" {
-            return Ok(EpochList::read(client, epochs).await?.up_to_date());
-        }
-
-        let listed: Vec<EpochSummary> = answer.parse(&ask.action)?;
+        let request = Epochs::new().before(end).limit(page.len()).empty(true);
+        let listed = client.fetch(0, &request).await?;
         let up_to_date = listed.iter().filter(|listed| listed.up_to_date == Some(true));
         found.extend(up_to_date.map(|listed| listed.epoch));
     }
@@ -127,18 +122,12 @@ pub(in crate::cli) async fn seal_some(
     epochs: &[u64],
     key: &str,
 ) -> Result<Vec<EpochResult>, Failure> {
-    let request = ApiRequest::of(&SealEpochs::new(epochs.to_vec())).with_key(key);
-    let response = client.call(node, &request).await?;
-    let results: Vec<EpochResult> = match response.code() {
-        // An older node lacks that action.
-        "unknown_action" => vec![seal_one(client, node, epochs[0], None, key).await?],
-        _ => response.parse_done(&request.action)?,
-    };
+    let results = client.write(node, &SealEpochs::new(epochs.to_vec()), key).await?;
     let covered: Vec<u64> = results.iter().map(|result| result.epoch).collect();
     if covered.is_empty() || !epochs.starts_with(&covered) {
         return Err(Failure::Broken(format!(
             "{}: unexpected answer: {}",
-            request.action,
+            SealEpochs::NAME,
             json!(results)
         )));
     }

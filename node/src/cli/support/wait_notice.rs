@@ -75,7 +75,7 @@ pub(in crate::cli) async fn noting_missing_leader<T>(client: &Client, work: impl
 async fn lacks_leader(client: &Client) -> bool {
     let responses = client.fetch_local_all(&cluster::Status::new()).await;
     let statuses = Vec::from_iter(responses.unwrap_or_default().into_iter().flatten());
-    let has_none = |status: &Status| status.leader.is_none() || status.majority == Some(false);
+    let has_none = |status: &Status| status.leader.is_none() || !status.majority;
     !statuses.is_empty() && statuses.iter().all(has_none)
 }
 

@@ -302,8 +302,8 @@ impl Exchange<'_> {
             let is_range = matches!(action, Action::SealEpochs { .. });
             let answers = match self.submit(nonce, &action, signable.query, state).await? {
                 Ok(reply) if reply.response.is_ok() => epoch_results(&action, parsed(&reply.response)),
-                // An older member can't read a range, and a key beyond its budget may seal only single
-                // epochs.
+                // A key beyond its budget may seal only single epochs, and a node may not know yet whether
+                // all members can read a range.
                 Ok(reply) if is_range && rules_out_range(&reply.response) => {
                     plan.refuse_ranges();
                     continue;
@@ -330,48 +330,40 @@ impl Exchange<'_> {
         Ok(Ok(Reply::local(200, body, self.context.now)))
     }
 
-    async fn submit(
-        &mut self,
-        nonce: Nonce,
-        action: &Action,
-        mut query: &str,
-        state: &mut CallState,
-    ) -> Attempt {
-        loop {
-            let not_after = *state
-                .not_after
-                .get_or_insert(environment::now()?.plus(ENVELOPE_MS));
-            let envelope = sign_envelope(
-                &self.signer.key,
-                self.context.cluster,
-                nonce,
-                not_after,
-                action.clone(),
-            );
-            let path = format!("/api/envelope/submit{query}");
-            let request = ApiRequest::bytes(&path, "application/octet-stream", envelope.to_bytes().into());
-            let reply = self
-                .send(&request, Some(state.effect.get_or_insert_default()))
-                .await?;
-            let refusal = reply
-                .as_ref()
-                .ok()
-                .map(|reply| &reply.response)
-                .filter(|response| !response.is_ok() && response.now.is_some())
-                .map(parsed);
-            match refusal
-                .as_ref()
-                .and_then(|refusal| refusal["error"]["code"].as_str())
-            {
-                Some(code @ ("expired" | "not_after_too_far")) if !state.may_have_taken_effect() => {
-                    return Err(Error::Refused(format!(
-                        "{code}: this machine's clock and the ledger's time differ by more than seven minutes; check both with `gridseal status`"
-                    )));
-                }
-                // An older node doesn't have the parameters that shape the response.
-                Some("unknown_parameter") if !query.is_empty() => query = "",
-                _ => return Ok(reply),
+    async fn submit(&mut self, nonce: Nonce, action: &Action, query: &str, state: &mut CallState) -> Attempt {
+        let not_after = *state
+            .not_after
+            .get_or_insert(environment::now()?.plus(ENVELOPE_MS));
+        let envelope = sign_envelope(
+            &self.signer.key,
+            self.context.cluster,
+            nonce,
+            not_after,
+            action.clone(),
+        );
+
+        let path = format!("/api/envelope/submit{query}");
+        let request = ApiRequest::bytes(&path, "application/octet-stream", envelope.to_bytes().into());
+        let reply = self
+            .send(&request, Some(state.effect.get_or_insert_default()))
+            .await?;
+
+        let refusal = reply
+            .as_ref()
+            .ok()
+            .map(|reply| &reply.response)
+            .filter(|response| !response.is_ok() && response.now.is_some())
+            .map(parsed);
+        match refusal
+            .as_ref()
+            .and_then(|refusal| refusal["error"]["code"].as_str())
+        {
+            Some(code @ ("expired" | "not_after_too_far")) if !state.may_have_taken_effect() => {
+                Err(Error::Refused(format!(
+                    "{code}: this machine's clock and the ledger's time differ by more than seven minutes; check both with `gridseal status`"
+                )))
             }
+            _ => Ok(reply),
         }
     }
 }

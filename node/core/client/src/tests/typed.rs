@@ -2,6 +2,7 @@
 
 use protocol::request::asset::{Get, Upsert};
 use protocol::request::balancing::IsSealed;
+use protocol::request::cluster::Status;
 
 use super::*;
 
@@ -36,6 +37,12 @@ async fn an_unexpected_body_is_an_error_that_names_the_field() {
     assert!(
         matches!(read, Err(Error::Impossible(why)) if why.contains("assetId") && why.contains(client.address(0)))
     );
+}
+
+#[tokio::test]
+async fn a_response_that_lacks_a_field_names_the_oldest_supported_release() {
+    let read = client(reply("200 OK", "{}")).await.fetch(0, &Status::new()).await;
+    assert!(matches!(read, Err(Error::Impossible(why)) if why.ends_with("release 0.12.0 or later")));
 }
 
 #[tokio::test]

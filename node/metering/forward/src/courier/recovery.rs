@@ -155,9 +155,7 @@ fn identify(status: &Status) -> Result<LedgerId, Error> {
     }
 
     let cluster = status.cluster.0;
-    let generation = status
-        .generation
-        .map_or(Digest::ZERO, |generation| generation.id.0);
+    let generation = status.generation.id.0;
     Ok(LedgerId {
         cluster: cluster.0,
         generation: generation.0,

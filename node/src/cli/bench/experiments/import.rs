@@ -114,7 +114,7 @@ async fn time_snapshot(cluster: &mut Cluster) -> Result<Finding, Failure> {
     try_join_all(nodes.map(|id| member::order(&cluster.client, &data, id, AdminTask::Snapshot {}))).await?;
     let seconds = begun.elapsed().as_secs_f64();
     let checkpoints = cluster.status(0).await?.checkpoints;
-    let digest_us = checkpoints.and_then(|checkpoints| checkpoints.certified.map(|_| checkpoints.digest_us));
+    let digest_us = checkpoints.certified.is_some().then_some(checkpoints.digest_us);
     let kind = match digest_us {
         Some(us) => format!(
             "a certified snapshot (captured and hashed in {:.1} ms)",

@@ -295,7 +295,7 @@ async fn unrecorded(session: &Session, folder: &Path) -> Failure {
     };
 
     let folder = folder.display();
-    if status.generation.is_none_or(|generation| generation.number == 0) {
+    if status.generation.number == 0 {
         return Failure::Usage(format!(
             "{folder} exists, although this community hasn't billed that month; move it, or choose another --out"
         ));

@@ -25,7 +25,7 @@ pub(super) async fn node_with_majority(client: &Client) -> Result<Option<usize>,
     let ranked = answers.into_iter().enumerate().filter_map(|(place, answer)| {
         let status = answer.ok()?;
         let rank = (status.is_ready(), status.leads());
-        (status.majority == Some(true) && status.leader.is_some()).then_some((rank, place))
+        (status.majority && status.leader.is_some()).then_some((rank, place))
     });
     Ok(ranked.max().map(|(_, place)| place))
 }

@@ -25,8 +25,8 @@ pub(super) async fn open(client: &Client, group: &Group<'_>) -> Result<Vec<u64>,
     let mut ages = Vec::new();
     for agreement in group.agreements() {
         let existing = ensure_contract(client, &agreement).await?;
-        // Older nodes don't report the age.
-        ages.push(existing.age.unwrap_or_default().into());
+        let no_age = || Failure::Broken(format!("contract {} has no age", existing.fields.id));
+        ages.push(existing.age.ok_or_else(no_age)?.into());
     }
     for contract in group.shared_contracts() {
         ensure_contract(client, &contract).await?;

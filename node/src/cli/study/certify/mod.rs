@@ -192,7 +192,7 @@ async fn connect(named: &str, credentials: &client::Credentials) -> Result<(Clie
     if in_force < RULES {
         return Err(Failure::Refused(format!(
             "this cluster uses rules {in_force}, which don't support shared energy.{}",
-            status.rules.as_ref().map(rules::hint).unwrap_or_default()
+            rules::hint(&status.rules)
         )));
     }
     Ok((client, in_force))

@@ -41,7 +41,7 @@ pub(super) struct Comparison {
 
 /// The number of results that a node's actors have found equal to its ledger's since it started.
 fn recomputed(status: &Status) -> u64 {
-    status.actors.map_or(0, |actors| actors.seals + actors.clearings)
+    status.actors.seals + status.actors.clearings
 }
 
 impl Batch {
@@ -158,10 +158,7 @@ impl Batch {
 
     fn results_in_words(&self, statuses: &[Status]) -> String {
         // A block's header counts seals and clearings together.
-        let has_market = statuses
-            .iter()
-            .filter_map(|status| status.actors)
-            .any(|actors| actors.clearings > 0);
+        let has_market = statuses.iter().any(|status| status.actors.clearings > 0);
         let noun = if has_market { "result" } else { "seal" };
         match self.results {
             1 => noun.to_owned(),

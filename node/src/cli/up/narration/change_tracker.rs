@@ -44,7 +44,7 @@ pub(super) struct ChangeTracker {
 }
 
 fn has_majority(status: &Status) -> bool {
-    status.majority == Some(true) && leader::is_serving(status)
+    status.majority && leader::is_serving(status)
 }
 
 /// The term and id of the newest leader. One that is cut off still believes that it leads, but in an earlier
@@ -151,9 +151,10 @@ impl ChangeTracker {
             return None;
         }
 
-        let cause = match status.actors {
-            Some(actors) if !actors.matched => "its actors and its ledger disagree",
-            _ => alarm,
+        let cause = if status.actors.matched {
+            alarm
+        } else {
+            "its actors and its ledger disagree"
         };
         let log = log_path(&self.data, node);
         Some(format!(
@@ -171,7 +172,7 @@ impl ChangeTracker {
             return Some("The cluster has a majority again, and accepts writes.".to_owned());
         }
 
-        let isolated = Vec::from_iter(statuses.iter().filter(|status| status.majority == Some(false)));
+        let isolated = Vec::from_iter(statuses.iter().filter(|status| !status.majority));
         if !isolated.is_empty() && isolated.len() == statuses.len() {
             self.has_lost_majority = true;
             return Some(

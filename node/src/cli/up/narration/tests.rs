@@ -23,7 +23,7 @@ struct Scene {
 fn at(node: u64, block: u64) -> Status {
     let digest = ledger::Digest([block as u8; 32]);
     example_status(&json!({
-        "node": node, "applied": block, "majority": true, "missing": [],
+        "node": node, "applied": block,
         "actors": {"seals": 2 * block, "clearings": 0, "lag": 0, "matched": true, "mismatch_at": null},
         "newest_block": {
             "index": block, "signatures": 2, "certified": true, "count": 2, "root": digest, "previous": digest, "state": digest, "digest": digest,
@@ -33,8 +33,8 @@ fn at(node: u64, block: u64) -> Status {
 
 fn raise_alarm(status: &mut Status) {
     status.alarms = vec!["another header".to_owned()];
-    status.missing = Some(status.alarms.clone());
-    status.actors.as_mut().expect("actors").matched = false;
+    status.missing = status.alarms.clone();
+    status.actors.matched = false;
 }
 
 impl Scene {
@@ -114,9 +114,9 @@ fn a_node_is_said_to_have_computed_a_block_only_if_all_evidence_agrees() {
     let flaws: [fn(&mut Status); 5] = [
         |status| *status = at(3, 5),
         raise_alarm,
-        |status| status.actors.as_mut().expect("actors").lag = 1,
+        |status| status.actors.lag = 1,
         // It has installed a snapshot.
-        |status| status.actors.as_mut().expect("actors").seals = 10,
+        |status| status.actors.seals = 10,
         |status| status.newest_block.as_mut().expect("a block").digest.0 = ledger::Digest::ZERO,
     ];
     for chosen in 0..1 << flaws.len() {
@@ -146,7 +146,7 @@ fn a_deposed_leader_a_lost_majority_and_the_recovery_are_each_reported_once() {
     scene.inject(Some((2, FaultKind::Stop)));
     scene.statuses.truncate(1);
     assert_eq!(scene.watch(), ["Node 3 doesn't respond. See data/node-3/log."]);
-    scene.statuses[0].majority = Some(false);
+    scene.statuses[0].majority = false;
     assert_eq!(
         scene.watch(),
         ["The cluster has lost its majority, so it accepts no writes and seals nothing."]
@@ -189,7 +189,7 @@ fn a_busy_cluster_gets_a_line_every_few_seconds_and_a_removed_node_none() {
         scene.reach([block, block, 5]);
         scene.statuses[0].voters.pop();
         scene.statuses[1].voters.pop();
-        scene.statuses[2].majority = Some(false);
+        scene.statuses[2].majority = false;
         lines.extend(scene.look());
     }
     assert_eq!(lines.len(), 10, "{lines:?}");

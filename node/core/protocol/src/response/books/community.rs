@@ -21,8 +21,6 @@ pub struct CommunityLayout {
     /// Whether unsigned requests are accepted.
     pub development: bool,
     /// The newest version of billing runs that all voters compute.
-    #[serde(default = "first_billing_version")]
-    #[schemars(!default)]
     pub billing_version: u8,
 }
 
@@ -96,21 +94,9 @@ pub struct ListedRun {
     /// Whether meter values were missing.
     pub incomplete: bool,
     /// The decimals of the run's amounts.
-    #[serde(default = "two_decimals")]
-    #[schemars(!default)]
     pub decimals: u32,
     /// The amount that the member has to pay, in the currency's minor unit. Present if the request names a
     /// `member`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<i64>,
-}
-
-/// Nodes before 0.4.0 compute only this version, and don't report it.
-fn first_billing_version() -> u8 {
-    1
-}
-
-/// Nodes before 0.4.0 bill every currency in hundredths.
-fn two_decimals() -> u32 {
-    2
 }

@@ -11,7 +11,6 @@ pub struct Diagnosis {
     pub contract_id: String,
     pub causes: Vec<Cause>,
     /// Whether the PPA is active in some epoch of the period.
-    #[serde(default)]
     pub active: bool,
     /// The period's epochs before this one have ended, and were checked for missing values. Absent if the
     /// bill isn't for payment.

@@ -121,16 +121,10 @@ pub struct Completeness {
     pub missing: Vec<MeterDays>,
     pub estimated: Vec<MeterDays>,
     /// Values that contradict their meter's declared direction. They prevent a final run.
-    #[serde(default)]
-    #[schemars(!default)]
     pub wrong_direction: Vec<MeterDays>,
     /// Energy of meters that belong to no member at its time. `member` is empty.
-    #[serde(default)]
-    #[schemars(!default)]
     pub unassigned: Vec<MeterDays>,
     /// The meters that are expected to feed in, and fed in nothing in the month.
-    #[serde(default)]
-    #[schemars(!default)]
     pub no_feed_in: Vec<String>,
     /// The epochs of this month and of billed ones that await a seal, a reseal or a certificate.
     pub unsealed: Vec<Epochs>,

@@ -1,7 +1,4 @@
 //! The response of `cluster.status`.
-//!
-//! A field that older nodes don't send is `None` for them. It has a default instead where the older node
-//! lacked the feature, so that the default is true of it.
 
 use ledger::NodeId;
 use schemars::JsonSchema;
@@ -17,11 +14,8 @@ pub struct Status {
     /// The cluster's id; zeros until the genesis is applied.
     pub cluster: Hex,
     /// The cluster's generation. Its number is 0 until the first disaster recovery.
-    #[schemars(with = "Generation")]
-    pub generation: Option<Generation>,
+    pub generation: Generation,
     /// Warnings for the operator; the node keeps working.
-    #[serde(default)]
-    #[schemars(!default)]
     pub notices: Vec<String>,
     /// This node's id.
     pub node: NodeId,
@@ -29,8 +23,7 @@ pub struct Status {
     #[serde(deserialize_with = "Option::deserialize")]
     pub leader: Option<NodeId>,
     /// Whether this node is in contact with a majority of the voters.
-    #[schemars(with = "bool")]
-    pub majority: Option<bool>,
+    pub majority: bool,
     /// The Raft term.
     pub term: u64,
     /// The index of the last log entry that this node has applied.
@@ -46,77 +39,54 @@ pub struct Status {
     /// The reasons why this node's results can't be trusted.
     pub alarms: Vec<String>,
     /// The reasons why this node is not ready; empty if it is.
-    #[schemars(with = "Vec<String>")]
-    pub missing: Option<Vec<String>>,
+    pub missing: Vec<String>,
     /// The newest block of seals.
     pub newest_block: Option<Block>,
     /// The rules version in force, and the support for newer ones.
-    #[schemars(with = "RulesStatus")]
-    pub rules: Option<RulesStatus>,
+    pub rules: RulesStatus,
     /// Whether this node was removed from the cluster.
-    #[serde(default)]
-    #[schemars(!default)]
     pub removed: bool,
     /// This node's signing key.
-    #[schemars(with = "KeyStatus")]
-    pub key: Option<KeyStatus>,
+    pub key: KeyStatus,
     /// The nodes with a registered key.
-    #[schemars(with = "Vec<Member>")]
-    pub members: Option<Vec<Member>>,
+    pub members: Vec<Member>,
     /// Whether a membership change is not yet committed.
-    #[serde(default)]
-    #[schemars(!default)]
     pub changing: bool,
     /// The nodes that were removed.
-    #[serde(default)]
-    #[schemars(!default)]
     pub former_members: Vec<NodeId>,
     /// When this node seals epochs by itself.
-    #[schemars(with = "SealSettings")]
-    pub seal: Option<SealSettings>,
+    pub seal: SealSettings,
     /// How the ledger's time and this node's clock compare with the clocks of a majority.
-    #[schemars(with = "TimeStatus")]
-    pub time: Option<TimeStatus>,
+    pub time: TimeStatus,
     /// The number of elections that this node saw in the last ten minutes, including transfers of leadership.
-    #[schemars(with = "usize")]
-    pub recent_elections: Option<usize>,
+    pub recent_elections: usize,
     /// This node's Raft timeouts.
-    #[schemars(with = "TimingSettings")]
-    pub timing: Option<TimingSettings>,
+    pub timing: TimingSettings,
     /// Why new values are refused for lack of disk space or memory; null if they aren't.
     pub refusing_values: Option<String>,
     /// The state of this node's machine.
-    #[schemars(with = "Host")]
-    pub host: Option<Host>,
+    pub host: Host,
     /// The age of the oldest unfinished sync or other disk operation, in milliseconds.
-    #[schemars(with = "u64")]
-    pub disk_wait_ms: Option<u64>,
+    pub disk_wait_ms: u64,
     /// Whether `disk_wait_ms` has reached five seconds. The node then refuses requests and gives up
     /// leadership.
-    #[serde(default)]
-    #[schemars(!default)]
     pub disk_hung: bool,
     /// The number of voter or admin sets that lack an endorsement; `cluster.unlinked` lists them.
-    #[schemars(with = "usize")]
-    pub unendorsed: Option<usize>,
+    pub unendorsed: usize,
     /// The work of this node's balancing actor since the process started.
-    #[schemars(with = "Actors")]
-    pub actors: Option<Actors>,
+    pub actors: Actors,
     /// The certification of this node's snapshots.
-    #[schemars(with = "Checkpoints")]
-    pub checkpoints: Option<Checkpoints>,
+    pub checkpoints: Checkpoints,
     /// An epoch that has been due for its automatic seal for 30 seconds without getting one; null if there is
     /// none.
     pub overdue_epoch: Option<u64>,
     /// Whether this node is set to seal automatically, and lacks a valid gateway key to do so.
-    #[schemars(with = "bool")]
-    pub needs_gateway_key: Option<bool>,
+    pub needs_gateway_key: bool,
     /// Why the blocks of former voters can't be certified; null if none are waiting. Only the leader reports
     /// it.
     pub certification_blocked: Option<String>,
     /// The keys that peers presented in TLS, and that this node refuses because it doesn't know them.
-    #[schemars(with = "Vec<PresentedKey>")]
-    pub unknown_keys: Option<Vec<PresentedKey>>,
+    pub unknown_keys: Vec<PresentedKey>,
     /// The signatures that the newest block lacks; null if it is certified. Its certificate will also cover
     /// all earlier blocks.
     pub awaited_certificate: Option<AwaitedCertificate>,
@@ -129,17 +99,15 @@ pub struct Status {
     pub quarantine: Option<String>,
     /// The number of archive files that this node has found damaged or missing, and that no other node could
     /// supply.
-    #[schemars(with = "u64")]
-    pub damaged_files: Option<u64>,
+    pub damaged_files: u64,
     /// The last entry of this node's log, which may be uncommitted.
-    #[schemars(with = "LastEntry")]
-    pub last_entry: Option<LastEntry>,
+    pub last_entry: LastEntry,
 }
 
 impl Status {
     /// Whether the node says that it is ready.
     pub fn is_ready(&self) -> bool {
-        self.missing.as_ref().is_some_and(Vec::is_empty)
+        self.missing.is_empty()
     }
 
     /// Whether the node considers itself the leader.
@@ -149,12 +117,12 @@ impl Status {
 
     /// What this node knows about a member.
     pub fn member(&self, node: NodeId) -> Option<&Member> {
-        self.members.iter().flatten().find(|member| member.node == node)
+        self.members.iter().find(|member| member.node == node)
     }
 
-    /// The rules version in force. Nodes that don't report it know only version 1.
+    /// The rules version in force.
     pub fn rules_in_force(&self) -> u32 {
-        self.rules.as_ref().map_or(1, |rules| rules.in_force)
+        self.rules.in_force
     }
 }
 
@@ -328,24 +296,21 @@ mod tests {
 
     use super::*;
 
-    /// The fields that the oldest supported build sends.
-    fn oldest() -> Value {
-        let digest = "ab".repeat(32);
-        json!({"alarms": [], "applied": 7, "cluster": digest, "committed": 7, "leader": 1, "learners": [], "node": 1,
-            "state": digest, "term": 2, "voters": [1]})
+    /// The fields that release 0.12.0 sends, without those that may be left out.
+    fn minimal() -> Value {
+        serde_json::from_str(include_str!("minimal_status.json")).expect("JSON")
     }
 
     #[test]
-    fn the_oldest_status_is_readable_and_does_not_claim_readiness() {
-        let status = Status::deserialize(oldest()).expect("a status");
-        assert!(status.leads() && !status.is_ready());
-        assert_eq!((status.majority, status.rules_in_force()), (None, 1));
+    fn the_status_of_the_oldest_supported_release_is_readable() {
+        let status = Status::deserialize(minimal()).expect("a status");
+        assert!(status.leads() && status.is_ready());
     }
 
     #[test]
-    fn a_field_that_every_build_sends_is_required() {
-        for name in oldest().as_object().expect("an object").keys() {
-            let mut status = oldest();
+    fn a_field_that_every_supported_release_sends_is_required() {
+        for name in minimal().as_object().expect("an object").keys() {
+            let mut status = minimal();
             status.as_object_mut().expect("an object").remove(name);
             assert!(Status::deserialize(status).is_err(), "{name}");
         }
@@ -353,10 +318,10 @@ mod tests {
 
     #[test]
     fn unknown_fields_and_resources_of_a_newer_build_are_accepted() {
-        let mut status = oldest();
+        let mut status = minimal();
         status["uptime_ms"] = json!(5);
-        status["host"] = json!({"disk_free_bytes": 1, "certificate_expires": null, "dropped_log_lines": 0, "low_on": "inodes"});
+        status["host"]["low_on"] = json!("inodes");
         let host = Status::deserialize(status).expect("a status").host;
-        assert_eq!(host.and_then(|host| host.low_on).as_deref(), Some("inodes"));
+        assert_eq!(host.low_on.as_deref(), Some("inodes"));
     }
 }

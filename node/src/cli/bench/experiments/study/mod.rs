@@ -50,8 +50,6 @@ pub(super) struct StudyOptions {
 struct Job {
     name: &'static str,
     community: String,
-    /// An older program may refuse it.
-    is_optional: bool,
 }
 
 /// A child process's run time and peak memory.
@@ -93,26 +91,19 @@ pub(super) async fn run(
                     job.name,
                     bytes as f64 / 1e6
                 );
-                let mut row =
-                    json!({"job": job.name, "homes": homes, "values": town.values(), "bytes": bytes});
-                match measure(program, &folder, &job, totals).await {
-                    Ok(Cost { seconds, peak_rss }) => {
-                        let mut line = format!("{label}: {seconds:6.2} s, {:>4} MiB", peak_rss >> 20);
-                        if job.name == LINES {
-                            let share = cut_share(&folder.join(LINES))?;
-                            line += &format!(", load is cut in {:.0} % of the steps", 100.0 * share);
-                            row["cut_share"] = share.into();
-                        }
-                        lines.push(line);
-                        row["seconds"] = seconds.into();
-                        row["peak_rss_bytes"] = peak_rss.into();
-                    }
-                    Err(Failure::Refused(message)) if job.is_optional => {
-                        lines.push(format!("{label}: refused by this program"));
-                        row["refused"] = message.into();
-                    }
-                    Err(failure) => return Err(failure),
+                let Cost { seconds, peak_rss } = measure(program, &folder, &job, totals).await?;
+
+                let mut line = format!("{label}: {seconds:6.2} s, {:>4} MiB", peak_rss >> 20);
+                let mut row = json!({
+                    "job": job.name, "homes": homes, "values": town.values(), "bytes": bytes,
+                    "seconds": seconds, "peak_rss_bytes": peak_rss,
+                });
+                if job.name == LINES {
+                    let share = cut_share(&folder.join(LINES))?;
+                    line += &format!(", load is cut in {:.0} % of the steps", 100.0 * share);
+                    row["cut_share"] = share.into();
                 }
+                lines.push(line);
                 rows.push(row);
             }
         }
@@ -130,23 +121,19 @@ pub(super) async fn run(
 /// about a fifth of the quarter-hours, so that their job includes the cutting of load. The last four jobs
 /// have stores in the same homes.
 fn jobs(town: Town, shape: Shape) -> Vec<Job> {
-    let job = |name, community, is_optional| Job {
-        name,
-        community,
-        is_optional,
-    };
-    let read = |name| job(name, town.single_member(), false);
+    let job = |name, community| Job { name, community };
+    let read = |name| job(name, town.single_member());
     match shape {
         Shape::Wide => vec![
             read("read-wide"),
-            job("sharing", town.community(""), false),
-            job("batteries", town.community(BATTERIES), true),
-            job(LINES, town.community(&(town.lines() + BATTERIES)), true),
-            job("auction", town.community(AUCTION), true),
-            job("few-batteries", town.with_stores(BATTERY, "own-bill"), true),
-            job("tanks", town.with_stores(TANK, "own-bill"), true),
-            job("joint-batteries", town.with_stores(BATTERY, "community"), true),
-            job("joint-tanks", town.with_stores(TANK, "community"), true),
+            job("sharing", town.community("")),
+            job("batteries", town.community(BATTERIES)),
+            job(LINES, town.community(&(town.lines() + BATTERIES))),
+            job("auction", town.community(AUCTION)),
+            job("few-batteries", town.with_stores(BATTERY, "own-bill")),
+            job("tanks", town.with_stores(TANK, "own-bill")),
+            job("joint-batteries", town.with_stores(BATTERY, "community")),
+            job("joint-tanks", town.with_stores(TANK, "community")),
         ],
         Shape::Long => vec![read("read-long")],
         Shape::Small => vec![read("read-small")],

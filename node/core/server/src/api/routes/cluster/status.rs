@@ -38,14 +38,14 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
 
     Status {
         cluster: Hex(ledger.cluster),
-        generation: Some(Generation {
+        generation: Generation {
             number: lineage.number(),
             id: Hex(lineage.id()),
-        }),
+        },
         notices: backend.notices(),
         node: status.node,
         leader: status.current_leader(),
-        majority: Some(status.silent_for.is_none()),
+        majority: status.silent_for.is_none(),
         term: status.term,
         applied: ledger.applied,
         committed: status.committed,
@@ -53,64 +53,64 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         learners: status.learners.clone(),
         state: Hex(ledger.state),
         alarms: status.alarms.clone(),
-        missing: Some(health::missing(&status, &ledger, &health)),
+        missing: health::missing(&status, &ledger, &health),
         newest_block: ledger.newest.as_ref().map(wire::block),
-        rules: Some(RulesStatus {
+        rules: RulesStatus {
             in_force: ledger.rules,
             newest: NEWEST,
             unknown_to: ledger.unaware.clone(),
-        }),
+        },
         removed: health.removed,
-        key: Some(KeyStatus {
+        key: KeyStatus {
             x: base64url(&key.0),
             revoked: registry.revoked.contains(&key),
-        }),
-        members: Some(members.collect()),
+        },
+        members: members.collect(),
         changing: health.changing,
         former_members: registry.removed.iter().copied().collect(),
-        seal: Some(SealSettings {
+        seal: SealSettings {
             auto: health.sealing.auto,
             grace_epochs: health.sealing.grace_epochs,
-        }),
-        recent_elections: Some(health.recent_elections),
-        timing: Some(TimingSettings {
+        },
+        recent_elections: health.recent_elections,
+        timing: TimingSettings {
             heartbeat_ms: health.timing.heartbeat_ms,
             election_min_ms: health.timing.election_min_ms,
             election_max_ms: health.timing.election_max_ms,
-        }),
+        },
         refusing_values: health.refusing_values.clone(),
-        host: Some(host(health.host)),
-        disk_wait_ms: Some(u64::try_from(health.disk_wait.as_millis()).unwrap_or(u64::MAX)),
+        host: host(health.host),
+        disk_wait_ms: u64::try_from(health.disk_wait.as_millis()).unwrap_or(u64::MAX),
         disk_hung: health.disk_wait >= HUNG_AFTER,
-        unendorsed: Some(health.unendorsed),
+        unendorsed: health.unendorsed,
         overdue_epoch: health.stalls.overdue_epoch.map(ledger::Epoch::get),
-        needs_gateway_key: Some(health.needs_gateway_key),
+        needs_gateway_key: health.needs_gateway_key,
         certification_blocked: health.stalls.certification.clone(),
-        unknown_keys: Some(unknown_keys.collect()),
+        unknown_keys: unknown_keys.collect(),
         awaited_certificate: health.awaited_certificate.clone(),
         configured_cluster: health.configured_cluster.map(Hex),
         quarantine: health.is_quarantined.then(|| quarantine.to_owned()),
-        damaged_files: Some(health.unrepaired_files),
-        last_entry: Some(health.last_entry),
-        checkpoints: Some(Checkpoints {
+        damaged_files: health.unrepaired_files,
+        last_entry: health.last_entry,
+        checkpoints: Checkpoints {
             required: health.checkpoints.required,
             certified: health.checkpoints.certified,
             digest_us: u64::try_from(health.checkpoints.digest_time.as_micros()).unwrap_or(u64::MAX),
             problem: health.checkpoints.problem.clone(),
             refused: health.checkpoints.refused,
-        }),
-        actors: Some(Actors {
+        },
+        actors: Actors {
             seals: health.actors.seals,
             clearings: health.actors.clearings,
             lag: status.backlog,
             matched: health.actors.mismatch_at.is_none(),
             mismatch_at: health.actors.mismatch_at,
-        }),
-        time: Some(TimeStatus {
+        },
+        time: TimeStatus {
             lag_ms: health.lag_ms,
             skew_ms: health.skew_ms,
             jump_blocked_by: health.jump_blocked_by.clone(),
-        }),
+        },
     }
 }
 
