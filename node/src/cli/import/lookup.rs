@@ -1,7 +1,8 @@
 //! Finds what the ledger already has for the meters and epochs of a window.
 //!
 //! Only epochs and meters that have statements are read, so importing a new period costs a few requests. Many
-//! meters and epochs are read together. An epoch that is too large for that is read from each meter's journal.
+//! meters and epochs are read together. An epoch that is too large for that is read from each meter's
+//! journal.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

@@ -7,7 +7,7 @@ use super::error::InputError;
 use super::json::Json;
 
 /// The nonce of an Idempotency-Key: the first half of its digest, so that every node derives the same nonce.
-pub(crate) fn from_idempotency_key(value: &[u8]) -> Result<Nonce, InputError> {
+pub fn from_idempotency_key(value: &[u8]) -> Result<Nonce, InputError> {
     // Some clients write it as the string of a structured header (RFC 9651), in quotes. It is the same key.
     fn unquoted(key: &str) -> Option<&str> {
         key.strip_prefix('"')?.strip_suffix('"')
