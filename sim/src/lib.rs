@@ -30,19 +30,30 @@ compile_error!(
 );
 
 mod action_logs;
-pub mod chaos;
-pub mod cli;
-pub mod clients;
-pub mod community;
-mod compat;
-pub mod env;
-pub mod faults;
-pub mod harness;
-pub mod outcome;
-pub mod report;
-pub mod scenario;
-pub mod search;
-pub mod support;
+mod chaos;
+mod cli;
+mod clients;
+mod community;
+mod env;
+mod faults;
+mod harness;
+mod outcome;
+mod report;
+mod scenario;
+mod search;
+mod support;
 
-#[doc(hidden)]
-pub use compat::*;
+pub use self::cli::main;
+
+/// What the tests in `sim/tests` need to run a case in their own process.
+pub mod testing {
+    pub use crate::faults::Plan;
+    pub use crate::faults::syntax::names as fault_names;
+    pub use crate::harness::raft_only::run as run_raft_only;
+    pub use crate::harness::run::OutputArgs;
+    pub use crate::harness::scenario::run;
+    pub use crate::outcome::Report;
+    pub use crate::report::text::findings::Detail;
+    pub use crate::scenario::RunSpec;
+    pub use crate::support::rng::Rng;
+}

@@ -1,6 +1,6 @@
 //! A fault changes nothing before it is injected.
 
-use sim::faults::syntax::names;
+use sim::testing::fault_names;
 
 use crate::folder::Folder;
 use crate::single_faults::{WITH_DURATION, fields};
@@ -70,7 +70,7 @@ fn gate_the_choice_of_final_checks_changes_nothing_earlier() {
 #[test]
 #[ignore = "slow: run by `.ci/release sim`"]
 fn no_fault_but_join_changes_anything_before_its_time() {
-    assert_past_is_unchanged("", names().filter(|name| *name != "join"));
+    assert_past_is_unchanged("", fault_names().filter(|name| *name != "join"));
 }
 
 #[test]

@@ -4,9 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
-use sim::harness::raft_only;
-use sim::harness::run::OutputArgs;
-use sim::scenario::Case;
+use sim::testing::{OutputArgs, RunSpec, run, run_raft_only};
 
 /// The simulator that was built with the tests.
 const SIM: &str = env!("CARGO_BIN_EXE_sim");
@@ -32,13 +30,13 @@ fn a_seed_gives_the_same_trace_twice_in_one_process() {
     let _guard = crate::SIMULATING.lock();
     let output = OutputArgs::default();
     for seed in [1, 2] {
-        let case = Case::of_seed(seed, 5, 12_000);
-        let [first, second] = [(); 2].map(|()| output.run(seed, || raft_only::run(&case)).expect("a run"));
+        let case = RunSpec::of_seed(seed, 5, 12_000);
+        let [first, second] = [(); 2].map(|()| output.run(seed, || run_raft_only(&case)).expect("a run"));
         assert!(first.events > 1_000, "only {} events", first.events);
         assert_eq!(first.trace, second.trace, "replicas, seed {seed}");
     }
-    let case = Case::of_seed(3, 5, 6_000);
-    let [first, second] = [(); 2].map(|()| output.run(3, || case.run()).expect("a run"));
+    let case = RunSpec::of_seed(3, 5, 6_000);
+    let [first, second] = [(); 2].map(|()| output.run(3, || run(&case, &[])).expect("a run"));
     assert!(first.events > 1_000, "only {} events", first.events);
     assert_eq!(
         (first.events, first.trace),

@@ -30,5 +30,5 @@ mod workload;
 
 /// A test holds this lock while it runs a simulation in this process. Two runs of a seed are only equal if
 /// tokio's task ids start at the same remainder, and a concurrent run would shift those ids (see
-/// `sim::env::world`).
+/// `sim/src/env/world`).
 static SIMULATING: parking_lot::Mutex<()> = parking_lot::Mutex::new(());

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
 use serde_json::{Value, json};
+use sim::testing::RunSpec;
 
 const ONE_NODE: &str = "title = \"test\"\nnodes = 1\nclients = 0\nduration = \"3s\"\n";
 
@@ -109,11 +110,8 @@ fn a_program_round_trips_through_toml() {
         "{ONE_NODE}{}",
         program("echo \"a\"\necho 'b'", "site = 1\ntimeout = \"300ms\"")
     );
-    let case = sim::scenario::parse("here/test.toml", &text).expect("a case");
-    assert_eq!(
-        sim::scenario::parse("elsewhere/copy.toml", &case.to_toml()),
-        Ok(case)
-    );
+    let case = RunSpec::parse("here/test.toml", &text).expect("a case");
+    assert_eq!(RunSpec::parse("elsewhere/copy.toml", &case.to_toml()), Ok(case));
 }
 
 #[test]
@@ -311,7 +309,10 @@ const CALL: &str = r#"call() { curl -fs -o /dev/null -H 'Content-Type: applicati
 #[ignore = "needs curl: run by `.ci/run`"]
 fn external_a_late_value_behind_fifty_open_epochs_is_no_violation() {
     let script = format!("{CALL}report $(seq 2881 2940); report 2880");
-    report(&run(&format!("rules = 5\n{ONE_NODE}{}", program(&script, ""))), 0);
+    report(
+        &run(&format!("settings = 'drawn'\n{ONE_NODE}{}", program(&script, ""))),
+        0,
+    );
 }
 
 #[test]
@@ -319,7 +320,10 @@ fn external_a_late_value_behind_fifty_open_epochs_is_no_violation() {
 fn external_the_seals_of_a_program_are_proven_and_drawn() {
     let proofs = |script: &str| {
         let folder = tempfile::tempdir().expect("a temporary directory");
-        let scenario = format!("rules = 5\n{ONE_NODE}{}", program(&format!("{CALL}{script}"), ""));
+        let scenario = format!(
+            "settings = 'drawn'\n{ONE_NODE}{}",
+            program(&format!("{CALL}{script}"), "")
+        );
         std::fs::write(folder.path().join("test.toml"), scenario).expect("a file");
         let args = ["scenario", "test.toml", "--json", "--html", "run.html"];
         let output = sim(folder.path())

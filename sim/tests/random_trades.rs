@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sim::support::rng::Rng;
+use sim::testing::Rng;
 
 use crate::folder::Folder;
 

@@ -51,7 +51,7 @@ fn a_late_certificate_fails_the_expectation() {
 
 #[test]
 fn progress_is_demanded_of_a_majority_with_an_undiallable_node() {
-    let scenario = "title = 't'\nnodes = 3\nclients = 0\nrules = 5\nprobes_from = '0s'\nduration = '25s'
+    let scenario = "title = 't'\nnodes = 3\nclients = 0\nsettings = 'drawn'\nprobes_from = '0s'\nduration = '25s'
         workload = { settle = 1 }
         fault = [
             { at = '1s', do = 'transfer', node = 1 },

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::Value;
+use sim::testing::RunSpec;
 
 fn sim(args: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_sim"))
@@ -15,6 +16,11 @@ fn sim(args: &[&str]) -> Output {
 
 fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
+}
+
+fn read_case(file: &str) -> RunSpec {
+    let text = std::fs::read_to_string(file).expect("a file");
+    RunSpec::parse(file, &text).expect("a valid case")
 }
 
 fn dir() -> tempfile::TempDir {
@@ -61,7 +67,7 @@ fn a_failing_run_is_shrunk_replayed_and_rendered() {
     for part in ["Timeline", "\nNodes\n", "Violations", "loses power"] {
         assert!(printed.contains(part), "`{part}` in {printed}");
     }
-    let case = sim::scenario::load(Path::new(&minimized)).expect("the minimized case is valid");
+    let case = read_case(&minimized);
     assert!(
         case.steps.iter().all(|(_, fault)| fault.name() != "cut"),
         "{:?}",
@@ -134,7 +140,7 @@ fn shrinking_keeps_a_failed_expectation_and_its_cause() {
     std::fs::write(&file, case).expect("a file");
     let out = sim(&["shrink", &file, "--out", &minimized, "--tries", "8"]);
     assert_eq!(out.status.code(), Some(1), "{}", text(&out.stderr));
-    let case = sim::scenario::load(Path::new(&minimized)).expect("the minimized case is valid");
+    let case = read_case(&minimized);
     assert_eq!(
         Vec::from_iter(case.expect.iter().map(ToString::to_string)),
         [failing]

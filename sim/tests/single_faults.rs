@@ -5,7 +5,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::Value;
-use sim::faults::syntax::names;
+use sim::testing::{RunSpec, fault_names};
 
 /// The longest time that can be written. A fault with a built-in duration accepts it, and ends with the
 /// scenario.
@@ -62,7 +62,7 @@ fn scenario(name: &str, fields: &str, duration_s: u64) -> String {
     // Reads keep the long runs cheap, and the first transfer keeps the leader from being the other node of a
     // pair.
     format!(
-        "title = '{name}'\nseed = 1\nnodes = 3\nclients = 1\nrules = 5\nduration = '{duration_s}s'\n\
+        "title = '{name}'\nseed = 1\nnodes = 3\nclients = 1\nsettings = 'drawn'\nduration = '{duration_s}s'\n\
          workload = {{ settle = 3, seal = 1, read = 8 }}\n\
          [[fault]]\nat = '700ms'\ndo = 'transfer'\nnode = 1\n\
          [[fault]]\nat = '1s'\ndo = '{name}'\n{fields}\n"
@@ -75,7 +75,7 @@ fn scenarios(name: &str) -> Vec<String> {
     let mut all = Vec::new();
     for fields in fields(name) {
         let shortest = scenario(name, &format!("{fields}\nfor = '0ms'"), 2);
-        let takes_for = sim::scenario::parse("shortest.toml", &shortest).is_ok();
+        let takes_for = RunSpec::parse("shortest.toml", &shortest).is_ok();
         all.extend(takes_for.then_some(shortest));
         all.push(match name {
             _ if WITH_DURATION.split(' ').any(|known| known == name) => {
@@ -109,8 +109,8 @@ fn run(scenario: &str) -> Result<Value, String> {
 
 #[test]
 fn every_fault_has_valid_scenarios() {
-    for scenario in names().flat_map(scenarios) {
-        sim::scenario::parse("single.toml", &scenario).unwrap_or_else(|error| panic!("{error}\n{scenario}"));
+    for scenario in fault_names().flat_map(scenarios) {
+        RunSpec::parse("single.toml", &scenario).unwrap_or_else(|error| panic!("{error}\n{scenario}"));
     }
 }
 
@@ -148,7 +148,7 @@ fn every_single_fault_passes_at_both_ends_of_its_range() {
             .as_ref()
             .is_none_or(|all| all.split(' ').any(|one| one == *name))
     };
-    let all = Vec::from_iter(names().filter(is_selected).flat_map(scenarios));
+    let all = Vec::from_iter(fault_names().filter(is_selected).flat_map(scenarios));
     assert!(!all.is_empty(), "no fault is among {selected:?}");
     let (next, failures) = (AtomicUsize::new(0), parking_lot::Mutex::new(Vec::new()));
     std::thread::scope(|scope| {

@@ -10,7 +10,7 @@ fn cluster_file(keys: &str, nodes: u64) -> String {
     format!("{keys}\n{}", String::from_iter((1..=nodes).map(node)))
 }
 
-const PROBES: &str = "title = 't'\nseed = 1\nnodes = 3\nclients = 0\nrules = 5\nprobes_from = '0s'\nworkload = { settle = 1 }\n";
+const PROBES: &str = "title = 't'\nseed = 1\nnodes = 3\nclients = 0\nsettings = 'drawn'\nprobes_from = '0s'\nworkload = { settle = 1 }\n";
 
 #[test]
 fn a_run_that_passes_without_writes_says_so() {
@@ -112,18 +112,13 @@ fn exhaust_takes_the_voters_and_the_timing_and_writes_both_into_a_failure() {
     let folder = Folder::with(&[
         (
             "s.toml",
-            "title = 't'\nclients = 0\nduration = '1s'\n[[program]]\ncommand = ['false']",
+            "title = 't'\nclients = 0\nduration = '1s'\nsettings = 'drawn'\n[[program]]\ncommand = ['false']",
         ),
         ("c.toml", &cluster_file("[timing]\nelection_max_ms = 565", 4)),
     ]);
     assert_contains(
         &folder.run("exhaust s.toml --cluster c.toml --only intact", 1),
-        &[
-            "of 4 voters",
-            "lasted 25s",
-            "has no `rules`",
-            "agreement not checked in 1 of 1",
-        ],
+        &["of 4 voters", "lasted 25s", "agreement not checked in 1 of 1"],
     );
     let file = folder.read("failed-topologies/4-voters-intact.toml");
     assert_contains(&file, &["election_max_ms = 565", "directory = \"..\""]);

@@ -3,17 +3,18 @@
 use std::process::Command;
 
 use serde_json::{Value, json};
-use sim::harness::run::OutputArgs;
-use sim::outcome::Report;
+use sim::testing::{self, Detail, OutputArgs, Report, RunSpec};
+
+use crate::folder::{OPERATIONS_ONLY, RULES_1};
 
 /// Runs a scenario, whose guarantees and expectations must all be met.
 fn run(text: &str) -> Report {
-    let case = sim::scenario::parse("test.toml", text).expect("a valid scenario");
+    let case = RunSpec::parse("test.toml", text).expect("a valid scenario");
     let _guard = crate::SIMULATING.lock();
     let report = OutputArgs::default()
-        .run(case.seed, || case.run())
+        .run(case.seed, || testing::run(&case, &[]))
         .expect("a run");
-    assert!(report.ok, "{}", report.to_text());
+    assert!(report.ok, "{}", report.to_text(Detail::Full, true));
     assert_eq!(case.unmet(&report), [""; 0]);
     report
 }
@@ -46,6 +47,8 @@ fn gate_the_majority_keeps_trading_while_all_ordinary_clients_wait_at_the_minori
         nodes = 3
         clients = 1
         duration = "4s"
+        rules = 1
+        settings = "drawn"
         workload = { settle = 1 }
         fault = [{ at = "1s", do = "partition", nodes = [1] }]
         expect = [
@@ -65,7 +68,7 @@ fn gate_the_market_trades_in_a_development_cluster_and_between_parties() {
             "{}parties = {parties}",
             include_str!("../planted/cases/market.toml")
         ));
-        let text = report.to_text();
+        let text = report.to_text(Detail::Full, true);
         assert!(
             text.contains("✓ market") && text.contains("settlements of fills"),
             "{text}"
@@ -81,7 +84,7 @@ fn gate_the_market_trades_in_a_development_cluster_and_between_parties() {
 fn every_service_is_used_under_the_newest_rules() {
     let report = run(include_str!("../planted/cases/services.toml"));
     assert_eq!((report.counts["rules"], report.counts["a month billed"]), (5, 2));
-    let text = report.to_text();
+    let text = report.to_text(Detail::Full, true);
     for part in ["✓ audit", "✓ billing", "✓ bills", "✓ events", "✓ readings"] {
         assert!(text.contains(part), "`{part}` in {text}");
     }
@@ -98,7 +101,7 @@ fn the_final_checks_end_as_soon_as_the_cluster_is_at_rest() {
 fn gate_only_thorough_final_checks_have_faults_of_their_own() {
     for thorough in [false, true] {
         let report = run_in_child(&format!(
-            "title = 'Calm'\nnodes = 3\nclients = 1\nduration = '1s'\nthorough = {thorough}"
+            "title = 'Calm'\nnodes = 3\nclients = 1\nduration = '1s'\n{RULES_1}{OPERATIONS_ONLY}thorough = {thorough}"
         ));
         assert_eq!(report["faults"]["power-cut"].is_u64(), thorough, "{report}");
         assert_eq!(virtual_s(&report) > 6.0, thorough, "{report}");

@@ -1,4 +1,4 @@
-//! `gridseal call` and the JavaScript module as programs of a scenario.
+//! `gridseal call`, `gridseal book` and the JavaScript module as programs of a scenario.
 
 use std::path::Path;
 use std::process::Command;
@@ -41,6 +41,32 @@ fn simulate(command: &[&str]) -> Run {
         trace_digest: result["report"]["trace"].take(),
         lines,
     }
+}
+
+#[test]
+fn a_program_books_in_a_scenario_that_names_no_rules() {
+    let folder = tempfile::tempdir().expect("a temporary directory");
+    let file = folder.path().join("test.toml");
+    let gridseal = env!("CARGO_BIN_EXE_gridseal");
+    let command = json!([
+        gridseal,
+        "book",
+        "roof",
+        "--fed-in",
+        "1.5kWh",
+        "--at",
+        "2025-06-01T12:00"
+    ]);
+    let scenario = format!("nodes = 1\nclients = 0\nduration = '3s'\n[[program]]\ncommand = {command}");
+    std::fs::write(&file, scenario).expect("a file");
+
+    let mut simulator = Command::new(env!("CARGO_BIN_EXE_gridseal-sim"));
+    let output = simulator.args(["scenario", "--json"]).arg(file).output();
+    let output = output.expect("the simulator starts");
+
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success(), "{output:?}");
+    assert!(printed.contains("Booked 1.5 kWh fed in by roof"), "{printed}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 #[cfg(tokio_unstable)]
 fn main() -> ExitCode {
-    sim::cli::main()
+    sim::main()
 }
 
 #[cfg(not(tokio_unstable))]

@@ -40,19 +40,19 @@ struct Run {
 impl Run {
     fn of(scenario: &str) -> Run {
         let case = RunSpec::parse("s.toml", scenario).unwrap();
-        let simulate = || scenario::run_spec(&case, &[]);
-        let run = OutputArgs::default()
-            .record_with(case.seed, ActionLogs::Shown, simulate)
+        let simulate = || scenario::run(&case, &[]);
+        let mut report = OutputArgs::default()
+            .record(case.seed, ActionLogs::Shown, simulate)
             .unwrap();
 
-        let recording = run.action_logs.unwrap();
+        let recording = report.action_logs.take().unwrap();
         assert!(
             recording.gaps.periods().is_empty(),
             "the checks need every message"
         );
         Run {
             case,
-            report: run.report,
+            report,
             recording,
             disks: DISKS.take(),
         }
@@ -353,7 +353,7 @@ fn the_view_is_true_with_call_backs_and_a_snapshot_that_replaces_uncommitted_ent
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_view_is_true_with_tls() {
     Run::checked(
-        "nodes = 3\nparties = true\nclients = 1\nduration = '6s'
+        "nodes = 3\nparties = true\nrules = 3\nsettings = 'drawn'\nclients = 1\nduration = '6s'
         fault = [
             { at = '1500ms', do = 'transfer', node = 1 },
             { at = '2500ms', do = 'partition', nodes = [1], for = '2s' },
@@ -364,7 +364,8 @@ fn gate_the_view_is_true_with_tls() {
 
 #[test]
 fn the_ledgers_refusals_are_shown_with_their_requests() {
-    let run = Run::of("nodes = 3\nrules = 5\nclients = 1\nduration = '2s'\nworkload = { blunder = 1 }");
+    let run =
+        Run::of("nodes = 3\nsettings = 'drawn'\nclients = 1\nduration = '2s'\nworkload = { blunder = 1 }");
     let data = run.page_data(usize::MAX);
     let text = |number: &Value| {
         data["texts"][usize::try_from(number.as_u64().unwrap()).unwrap()]

@@ -44,7 +44,7 @@ use std::io;
 use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::signal::unix::{SignalKind, signal};
 
-pub use self::options::Options;
+pub(crate) use self::options::Options;
 use crate::clients::history_file;
 use crate::report::overwrite;
 use crate::support::output::can_write;
@@ -53,7 +53,7 @@ use crate::support::output::can_write;
 ///
 /// # Errors
 /// The cluster can't be set up on this machine, or the run was interrupted.
-pub fn main(options: &Options) -> io::Result<bool> {
+pub(crate) fn main(options: &Options) -> io::Result<bool> {
     // Without a majority, a hundred test writes can wait at each node. Most runs need far fewer descriptors,
     // so a refusal is ignored.
     let mut descriptors = getrlimit(Resource::Nofile);

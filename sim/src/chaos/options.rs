@@ -19,7 +19,7 @@ const RANDOM_ONLY: [&str; 2] = ["minutes", "clients"];
 /// Exit codes: 0 all checks passed, 1 a check failed, 2 the run could not be set up. On Ctrl-C it cleans up
 /// and exits with 2, without checking anything.
 #[derive(Args, Clone, Debug)]
-pub struct Options {
+pub(crate) struct Options {
     /// A scenario file or a built-in example. Without one, the seed selects the faults, and a failed run is
     /// saved as failed-chaos-SEED.toml.
     #[arg(conflicts_with_all = RANDOM_ONLY)]

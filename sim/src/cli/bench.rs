@@ -8,13 +8,14 @@ use serde::Serialize;
 use crate::harness::run::OutputArgs;
 use crate::harness::scenario;
 use crate::scenario::RunSpec;
+use crate::scenario::settings::NodeSettings;
 
 /// The target speed for five nodes under client load, in virtual seconds per second.
-pub const TARGET: f64 = 20.0;
+pub(crate) const TARGET: f64 = 20.0;
 
 /// Measures the speed of the simulation.
 #[derive(Args, Clone, Debug)]
-pub struct BenchArgs {
+pub(crate) struct BenchArgs {
     /// Virtual seconds of load.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub virtual_s: u64,
@@ -37,7 +38,7 @@ pub struct BenchArgs {
 
 /// The measurements of one run.
 #[derive(Clone, Debug, Serialize)]
-pub struct Speed {
+pub(crate) struct Speed {
     /// The number of concurrent clients.
     pub clients: u64,
     /// Virtual seconds per real second.
@@ -64,7 +65,7 @@ pub struct Speed {
 }
 
 /// Runs the workload with `clients` clients and measures its speed.
-pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
+pub(crate) fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
     let case = RunSpec {
         seed: args.seed,
         nodes: args.nodes,
@@ -72,11 +73,12 @@ pub fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
         duration_ms: args.virtual_s * 1_000,
         drawn: args.faults,
         rough: args.faults,
+        settings: NodeSettings::Drawn,
         ..RunSpec::default()
     };
     let before_s = platform::thread_cpu_seconds().ok();
-    let run = || scenario::run_spec(&case, &[]);
-    let report = OutputArgs::with_json(args.json).record(args.seed, run)?.report;
+    let run = || scenario::run(&case, &[]);
+    let report = OutputArgs::with_json(args.json).run(args.seed, run)?;
     let cpu_s = platform::thread_cpu_seconds()
         .ok()
         .zip(before_s)

@@ -14,7 +14,7 @@ use crate::community;
 use crate::community::Settings;
 use crate::harness::run::{ActionLogs, OutputArgs};
 use crate::harness::{disaster, raft_only, scenario};
-use crate::outcome::run_report::RunReport;
+use crate::outcome::Report;
 use crate::report::assessment::Assessment;
 use crate::report::text::findings::Detail;
 use crate::report::text::{self, scenario_report};
@@ -24,14 +24,61 @@ use crate::scenario::timing::ClusterFile;
 use crate::scenario::{RunSpec, SealChoice};
 use crate::search::explore::{self, ExploreArgs};
 use crate::search::shrink::ShrinkArgs;
-use crate::search::{mutants, sweep};
-pub use crate::support::output::can_write;
+use crate::search::{explore_scenario, mutants, sweep};
+use crate::support::output::can_write;
 use crate::support::program;
 use server::outln;
 
+/// The option of the commands whose run has clients.
+#[derive(Args, Clone, Debug)]
+pub(super) struct History {
+    /// Writes every request and its outcome to this file, as JSON lines; needs a single run.
+    #[arg(id = "history", long = "history", value_name = "FILE")]
+    file: Option<PathBuf>,
+}
+
+impl History {
+    pub(super) fn record(&self, command: impl FnOnce() -> io::Result<bool>) -> io::Result<bool> {
+        history_file::record(self.file.as_deref(), command)
+    }
+}
+
+/// The option of the commands that run a scenario file.
+#[derive(Args, Clone, Copy, Debug)]
+struct Guarantees {
+    /// Lists every guarantee with its evidence, instead of counting them.
+    #[arg(long)]
+    guarantees: bool,
+}
+
+impl Guarantees {
+    fn detail(self) -> Detail {
+        if self.guarantees {
+            Detail::Full
+        } else {
+            Detail::Summary
+        }
+    }
+}
+
+/// Improves the error for a user who gives a scenario to a command that runs a seed.
+#[derive(Args, Clone, Debug)]
+struct NoFile {
+    #[arg(hide = true, value_name = "FILE", value_parser = refuse_file)]
+    _file: Option<String>,
+}
+
+fn refuse_file(file: &str) -> Result<String, String> {
+    let name = program::name();
+    let file = program::quoted(file);
+    Err(format!(
+        "this command draws its faults from --seed; to run a scenario, use `{name} scenario {file}`"
+    ))
+}
+
 /// Arguments that select a seeded run.
 #[derive(Args, Clone, Debug)]
-pub struct SeedArgs {
+pub(crate) struct SeedArgs {
     /// The seed, which determines the whole run.
     #[arg(long)]
     pub seed: u64,
@@ -52,6 +99,10 @@ pub struct SeedArgs {
     /// Output options.
     #[command(flatten)]
     pub output: OutputArgs,
+    #[command(flatten)]
+    listing: Listing,
+    #[command(flatten)]
+    _no_file: NoFile,
 }
 
 impl SeedArgs {
@@ -74,7 +125,7 @@ impl SeedArgs {
 
 /// Arguments of `sim run`.
 #[derive(Args, Clone, Debug)]
-pub struct RunArgs {
+pub(crate) struct RunArgs {
     /// The seed and its options.
     #[command(flatten)]
     pub seed: SeedArgs,
@@ -92,6 +143,8 @@ pub struct RunArgs {
     /// Writes an HTML report with a timeline to this file.
     #[arg(long)]
     pub html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) history: History,
 }
 
 impl RunArgs {
@@ -124,7 +177,7 @@ impl RunArgs {
 
 /// Arguments of `sim disaster`.
 #[derive(Args, Clone, Debug)]
-pub struct DisasterArgs {
+pub(crate) struct DisasterArgs {
     /// The seed, which determines the whole run.
     #[arg(long)]
     pub seed: u64,
@@ -137,11 +190,17 @@ pub struct DisasterArgs {
     /// Output options.
     #[command(flatten)]
     pub output: OutputArgs,
+    #[command(flatten)]
+    listing: Listing,
+    #[command(flatten)]
+    _no_file: NoFile,
+    #[command(flatten)]
+    pub(super) history: History,
 }
 
 /// Arguments of `sim replay`.
 #[derive(Args, Clone, Debug)]
-pub struct ReplayArgs {
+pub(crate) struct ReplayArgs {
     /// The case file, or the name of a built-in example.
     pub file: PathBuf,
     /// Enables the named planted bug and continues after the first violation. Needs the build that
@@ -154,9 +213,15 @@ pub struct ReplayArgs {
     /// Output options.
     #[command(flatten)]
     pub output: OutputArgs,
-    /// Options for a scenario with a community.
     #[command(flatten)]
-    pub community: community::Options,
+    settings: Settings,
+    #[command(flatten)]
+    guarantees: Guarantees,
+    #[command(flatten)]
+    pub(super) history: History,
+    /// Adds the stages of an epoch's seal to the JSON. `exhaust --steps` uses it.
+    #[arg(long, hide = true, value_name = "EPOCH", require_equals = true)]
+    follow_seal: Option<Option<u64>>,
 }
 
 impl ReplayArgs {
@@ -168,7 +233,7 @@ impl ReplayArgs {
 
 /// Arguments of `sim scenario`.
 #[derive(Args, Clone, Debug)]
-pub struct ScenarioArgs {
+pub(crate) struct ScenarioArgs {
     /// Scenario files, or names of built-in examples, which `gridseal-sim --example` lists.
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
@@ -178,14 +243,12 @@ pub struct ScenarioArgs {
     /// Writes an HTML report with a timeline to this file; needs a single scenario.
     #[arg(long)]
     pub html: Option<PathBuf>,
-    /// Options for a scenario with a community.
     #[command(flatten)]
-    pub community: community::Options,
-}
-
-/// More arguments of `sim scenario`. A new field in the public [`ScenarioArgs`] would break struct literals.
-#[derive(Args, Clone, Debug, Default)]
-pub(crate) struct ScenarioOptions {
+    settings: Settings,
+    #[command(flatten)]
+    guarantees: Guarantees,
+    #[command(flatten)]
+    pub(super) history: History,
     /// Writes every event to this file, including the nodes' log lines; needs a single scenario.
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
@@ -200,19 +263,14 @@ pub(crate) struct ScenarioOptions {
 
 impl ScenarioArgs {
     /// Refuses the options that need a single scenario, if there are several.
-    pub(crate) fn validate(
-        &self,
-        options: &ScenarioOptions,
-        settings: &Settings,
-        has_history: bool,
-    ) -> io::Result<()> {
+    pub(crate) fn validate(&self) -> io::Result<()> {
         if self.files.len() == 1 {
             return Ok(());
         }
-        if *settings != Settings::default() || self.community != community::Options::default() {
+        if self.settings != Settings::default() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_OPTIONS));
         }
-        if self.html.is_some() || options.log.is_some() || has_history {
+        if self.html.is_some() || self.log.is_some() || self.history.file.is_some() {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
                 "--html, --log and --history need exactly one scenario",
@@ -230,7 +288,7 @@ fn run_case(
     output: &OutputArgs,
     html: Option<&Path>,
     in_text: ActionLogs,
-) -> io::Result<RunReport> {
+) -> io::Result<Report> {
     can_write(html)?;
 
     let logs = if html.is_some() {
@@ -238,7 +296,7 @@ fn run_case(
     } else {
         in_text
     };
-    let run = output.record_with(case.seed, logs, || scenario::run_spec(case, expected_checkers))?;
+    let run = output.record(case.seed, logs, || scenario::run(case, expected_checkers))?;
     if let Some(path) = html {
         html::write(path, case, &run)?;
     }
@@ -259,8 +317,8 @@ fn protect_inputs(
 }
 
 /// What the text of a seeded run lists besides its summary.
-#[derive(Args, Clone, Copy, Debug, Default)]
-pub(crate) struct Listing {
+#[derive(Args, Clone, Copy, Debug)]
+struct Listing {
     /// Lists every guarantee with its evidence, and the nodes' newest blocks around each fault.
     #[arg(long)]
     guarantees: bool,
@@ -270,7 +328,7 @@ pub(crate) struct Listing {
 }
 
 /// Prints the report of a seeded run, and returns whether it passed.
-fn print(run: &RunReport, json: bool, listing: Listing) -> bool {
+fn print(run: &Report, json: bool, listing: Listing) -> bool {
     let detail = if listing.guarantees {
         Detail::Full
     } else {
@@ -284,7 +342,7 @@ fn print(run: &RunReport, json: bool, listing: Listing) -> bool {
     } else {
         outln!("{}", run.to_text(detail, listing.counters).trim_end());
     }
-    run.report.ok
+    run.ok
 }
 
 /// Enables the named planted bug, if any, and returns the checkers that should detect it.
@@ -295,11 +353,7 @@ fn plant(name: Option<&String>) -> io::Result<&'static [&'static str]> {
 }
 
 /// `sim run`.
-pub fn run(args: &RunArgs) -> io::Result<bool> {
-    run_with(args, Listing::default())
-}
-
-pub(crate) fn run_with(args: &RunArgs, listing: Listing) -> io::Result<bool> {
+pub(crate) fn run(args: &RunArgs) -> io::Result<bool> {
     let case = args.case()?;
     let expected_checkers = plant(args.plant.as_ref())?;
     let output = &args.seed.output;
@@ -310,36 +364,28 @@ pub(crate) fn run_with(args: &RunArgs, listing: Listing) -> io::Result<bool> {
         args.html.as_deref(),
         ActionLogs::Hidden,
     )?;
-    Ok(print(&run, output.json, listing))
+    Ok(print(&run, output.json, args.seed.listing))
 }
 
 /// `sim raft`.
-pub fn raft(args: &SeedArgs) -> io::Result<bool> {
-    raft_with(args, Listing::default())
-}
-
-pub(crate) fn raft_with(args: &SeedArgs, listing: Listing) -> io::Result<bool> {
+pub(crate) fn raft(args: &SeedArgs) -> io::Result<bool> {
     let case = args.case(false);
-    let run = args.output.record(case.seed, || raft_only::run_spec(&case))?;
-    Ok(print(&run, args.output.json, listing))
+    let run = args.output.run(case.seed, || raft_only::run(&case))?;
+    Ok(print(&run, args.output.json, args.listing))
 }
 
 /// `sim disaster`.
-pub fn disaster(args: &DisasterArgs) -> io::Result<bool> {
-    disaster_with(args, Listing::default())
-}
-
-pub(crate) fn disaster_with(args: &DisasterArgs, listing: Listing) -> io::Result<bool> {
+pub(crate) fn disaster(args: &DisasterArgs) -> io::Result<bool> {
     let run = || disaster::run(args.seed, args.nodes, args.virtual_s * 1_000);
     Ok(print(
-        &args.output.record(args.seed, run)?,
+        &args.output.run(args.seed, run)?,
         args.output.json,
-        listing,
+        args.listing,
     ))
 }
 
 /// `sim mutants`: prints each verdict as soon as it is known.
-pub fn mutants(args: &mutants::Options) -> io::Result<bool> {
+pub(crate) fn mutants(args: &mutants::Options) -> io::Result<bool> {
     let outcome = mutants::run(args, |verdict| {
         if args.json {
             eprintln!("{verdict}")
@@ -360,39 +406,32 @@ const COMMUNITY_OPTIONS: &str = "--seed, --nodes and --parameter need exactly on
 const COMMUNITY_TIMING: &str = "--cluster needs a scenario without a [community]: a community's quarter-hour lasts only seconds, so your timeouts would cost it far more than they really do";
 
 /// Reads a scenario without a community.
-fn load(file: &Path, options: &community::Options, settings: &Settings) -> io::Result<RunSpec> {
-    let mut options = options.clone();
+fn load(file: &Path, settings: &Settings) -> io::Result<RunSpec> {
     let mut settings = settings.clone();
     let parameters = std::mem::take(&mut settings.parameters);
-    let mut case =
-        RunSpec::load_with(file, options.overrides.nodes.take(), &parameters).map_err(io::Error::other)?;
-    case.seed = options.overrides.seed.take().unwrap_or(case.seed);
+    let mut case = RunSpec::load(file, settings.nodes.take(), &parameters).map_err(io::Error::other)?;
+    case.seed = settings.seed.take().unwrap_or(case.seed);
 
     // Whatever wasn't taken above needs a community.
-    if settings != Settings::default() || options != community::Options::default() {
+    if settings != Settings::default() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_OPTIONS));
     }
     Ok(case)
 }
 
 /// Sends the results of a built-in example to the working directory, because its own folder is temporary.
-fn community_options(
-    name: &Path,
-    source: &Source,
-    given: &community::Options,
-    json: bool,
-) -> community::Options {
-    let mut options = given.clone();
+fn community_settings(name: &Path, source: &Source, given: &Settings, json: bool) -> Settings {
+    let mut settings = given.clone();
     if source.is_built_in() && !json {
-        options
+        settings
             .out
             .get_or_insert_with(|| community::sibling_folder(name, "results"));
     }
-    options
+    settings
 }
 
 /// `sim sweep`.
-pub(crate) fn sweep(mut args: sweep::SweepArgs, grid: &sweep::Grid) -> io::Result<bool> {
+pub(crate) fn sweep(mut args: sweep::SweepArgs) -> io::Result<bool> {
     let name = args.file.clone();
     let source = Source::open(&name)?;
     if source.is_built_in() {
@@ -400,11 +439,15 @@ pub(crate) fn sweep(mut args: sweep::SweepArgs, grid: &sweep::Grid) -> io::Resul
             .get_or_insert_with(|| community::sibling_folder(&args.file, "sweep"));
         args.file.clone_from(&source.file);
     }
-    sweep::run_grid(&args, &name, grid)
+    sweep::run(&args, &name)
 }
 
 /// `sim explore`.
-pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
+pub(crate) fn explore(args: &ExploreArgs) -> io::Result<bool> {
+    if let Some(file) = &args.file {
+        return explore_scenario::run(file, args);
+    }
+
     let found = explore::run(
         args,
         if args.disasters {
@@ -424,7 +467,7 @@ pub fn explore(args: &ExploreArgs) -> io::Result<bool> {
 }
 
 /// `sim shrink`. Returns `false` after a successful shrink, because the minimized case still fails.
-pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
+pub(crate) fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
     let source = args.file.as_deref().map(Source::open).transpose()?;
     let args = ShrinkArgs {
         file: source.as_ref().map(|source| source.file.clone()),
@@ -440,27 +483,19 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
         return Ok(true);
     };
     let run = run_case(&minimized, &[], &OutputArgs::default(), None, ActionLogs::Hidden)?;
-    outln!("{}", text::render_with(&minimized, &run, Detail::Summary));
+    outln!("{}", text::render(&minimized, &run, Detail::Summary));
     outln!(
         "\nwritten to {}; `{} scenario {}` fails until the bug is mended",
         out.display(),
         program::name(),
         program::quoted(&out.display().to_string())
     );
-    Ok(run.report.ok && minimized.unmet(&run.report).is_empty())
+    Ok(run.ok && minimized.unmet(&run).is_empty())
 }
 
 /// `sim replay`.
-pub fn replay(args: &ReplayArgs) -> io::Result<bool> {
-    replay_with(args, &Settings::default(), Detail::Summary, None)
-}
-
-pub(crate) fn replay_with(
-    args: &ReplayArgs,
-    settings: &Settings,
-    detail: Detail,
-    follows: Option<SealChoice>,
-) -> io::Result<bool> {
+pub(crate) fn replay(args: &ReplayArgs) -> io::Result<bool> {
+    let detail = args.guarantees.detail();
     let source = Source::open(&args.file)?;
     if community::is_scenario(&source.file) {
         plant(args.plant.as_ref())?;
@@ -469,11 +504,11 @@ pub(crate) fn replay_with(
             html: args.html.as_deref(),
             is_replay: true,
         };
-        let options = community_options(&args.file, &source, &args.community, args.output.json);
-        return community::execute_with(&args.file, &source.file, &options, settings, detail, &output);
+        let settings = community_settings(&args.file, &source, &args.settings, args.output.json);
+        return community::execute(&args.file, &source.file, &settings, detail, &output);
     }
-    let mut case = load(&source.file, &args.community, settings)?;
-    case.follows = follows;
+    let mut case = load(&source.file, &args.settings)?;
+    case.follows = args.follow_seal.map(SealChoice::of);
     protect_inputs(&case, &[&source.file], &args.output, args.html.as_ref())?;
     let expected_checkers = plant(args.plant.as_ref())?;
 
@@ -492,38 +527,24 @@ pub(crate) fn replay_with(
     let assessment = Assessment::strict(&case, &run);
     if args.output.json {
         let mut object = assessment.added_to(json!(run));
-        object["notes"] = json!(case.notes(&run.report));
-        object["unmet"] = json!(case.unmet(&run.report));
-        object["inconclusive"] = json!(case.inconclusive(&run.report));
+        object["notes"] = json!(case.notes(&run));
+        object["unmet"] = json!(case.unmet(&run));
+        object["inconclusive"] = json!(case.inconclusive(&run));
         outln!("{object}");
     } else {
-        outln!("{}", text::render_with(&case, &run, detail).trim_end());
+        outln!("{}", text::render(&case, &run, detail).trim_end());
     }
     Ok(assessment.ok)
 }
 
 /// `sim scenario`. All files are validated before the first one runs.
-pub fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
-    scenario_with(
-        args,
-        &ScenarioOptions::default(),
-        &Settings::default(),
-        Detail::Summary,
-    )
-}
-
-pub(crate) fn scenario_with(
-    args: &ScenarioArgs,
-    options: &ScenarioOptions,
-    settings: &Settings,
-    detail: Detail,
-) -> io::Result<bool> {
-    args.validate(options, settings, history_file::is_recording())?;
+pub(crate) fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
+    let detail = args.guarantees.detail();
     let output = OutputArgs {
-        log: options.log.clone(),
+        log: args.log.clone(),
         ..OutputArgs::with_json(args.json)
     };
-    let cluster = options.cluster.as_deref().map(ClusterFile::read).transpose()?;
+    let cluster = args.cluster.as_deref().map(ClusterFile::read).transpose()?;
     let is_community = |source: &Source| match community::is_scenario(&source.file) {
         true if cluster.is_some() => Err(io::Error::new(io::ErrorKind::InvalidInput, COMMUNITY_TIMING)),
         is_community => Ok(is_community),
@@ -531,9 +552,9 @@ pub(crate) fn scenario_with(
     if let [name] = &args.files[..] {
         let source = Source::open(name)?;
         if !is_community(&source)? {
-            let mut case = load(&source.file, &args.community, settings)?;
+            let mut case = load(&source.file, &args.settings)?;
             case.timing = cluster.as_ref().map(|cluster| cluster.timing).or(case.timing);
-            let files = Vec::from_iter(options.cluster.iter().chain([&source.file]));
+            let files = Vec::from_iter(args.cluster.iter().chain([&source.file]));
             protect_inputs(&case, &files, &output, args.html.as_ref())?;
             let run = run_case(&case, &[], &output, args.html.as_deref(), ActionLogs::Hidden)?;
             return Ok(scenario_report::print(
@@ -545,21 +566,21 @@ pub(crate) fn scenario_with(
                 detail,
             ));
         }
-        let mut community = community_options(name, &source, &args.community, args.json);
-        community.out = options.community_out.clone().or(community.out);
+        let mut settings = community_settings(name, &source, &args.settings, args.json);
+        settings.out = args.community_out.clone().or(settings.out);
         let output = community::Output {
             args: &output,
             html: args.html.as_deref(),
             is_replay: false,
         };
-        return community::execute_with(name, &source.file, &community, settings, detail, &output);
+        return community::execute(name, &source.file, &settings, detail, &output);
     }
     for name in &args.files {
         let source = Source::find(name)?;
         if is_community(&source)? {
-            drop(community::load(&source.file, args.community.overrides).map_err(io::Error::other)?)
+            drop(community::load(&source.file, &args.settings).map_err(io::Error::other)?)
         } else {
-            drop(load(&source.file, &args.community, settings)?)
+            drop(load(&source.file, &args.settings)?)
         }
     }
     let mut failed = Vec::new();
@@ -571,7 +592,7 @@ pub(crate) fn scenario_with(
             .arg(file)
             .args((detail == Detail::Full).then_some("--guarantees"))
             .args(args.json.then_some("--json"));
-        if let Some(cluster) = &options.cluster {
+        if let Some(cluster) = &args.cluster {
             child.arg("--cluster").arg(cluster);
         }
         if !child.status()?.success() {
@@ -592,7 +613,7 @@ pub(crate) fn scenario_with(
 }
 
 /// `sim bench`.
-pub fn bench(args: &BenchArgs) -> io::Result<bool> {
+pub(crate) fn bench(args: &BenchArgs) -> io::Result<bool> {
     let mut speeds = Vec::new();
     for clients in &args.clients {
         let speed = bench::run(args, *clients)?;

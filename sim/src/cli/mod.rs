@@ -3,21 +3,17 @@
 //! This file declares the subcommands, and [`commands`] runs most of them. `help` groups them for `--help`,
 //! and [`mod@bench`] measures the simulator's speed.
 
-pub mod bench;
-pub mod commands;
+pub(crate) mod bench;
+pub(crate) mod commands;
 mod help;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-use crate::clients::history_file;
-use crate::report::text::findings::Detail;
-use crate::scenario::SealChoice;
 use crate::scenario::examples::{self, Source};
-use crate::search::{exhaust, explore_scenario, mutants, shrink, sweep};
-use crate::support::program;
+use crate::search::{exhaust, explore, mutants, shrink, sweep};
 use crate::{chaos, community};
 
 /// Stops mimalloc from returning free memory to the system after 10 ms: requesting it again would take a
@@ -46,76 +42,17 @@ struct Cli {
     command: Option<Command>,
 }
 
-/// The arguments of a command whose run has clients.
-#[derive(Args)]
-struct WithHistory<A: Args> {
-    #[command(flatten)]
-    args: A,
-    /// Writes every request and its outcome to this file, as JSON lines; needs a single run.
-    #[arg(long, value_name = "FILE")]
-    history: Option<PathBuf>,
-}
-
-impl<A: Args> WithHistory<A> {
-    fn run(&self, command: impl FnOnce(&A) -> std::io::Result<bool>) -> std::io::Result<bool> {
-        history_file::record(self.history.as_deref(), || command(&self.args))
-    }
-}
-
-/// The arguments of a command that runs a scenario file. A new field in their public structs would break
-/// struct literals.
-#[derive(Args)]
-struct ForFile<A: Args> {
-    #[command(flatten)]
-    args: A,
-    #[command(flatten)]
-    settings: community::Settings,
-    /// Lists every guarantee with its evidence, instead of counting them.
-    #[arg(long)]
-    guarantees: bool,
-}
-
-impl<A: Args> ForFile<A> {
-    fn detail(&self) -> Detail {
-        if self.guarantees {
-            Detail::Full
-        } else {
-            Detail::Summary
-        }
-    }
-}
-
-/// The arguments of a command that runs one seed.
-#[derive(Args)]
-struct ForSeed<A: Args> {
-    #[command(flatten)]
-    args: A,
-    #[command(flatten)]
-    listing: commands::Listing,
-    /// Never valid. It only improves the error for a user who tries to run a scenario in this way.
-    #[arg(hide = true, value_name = "FILE", value_parser = refuse_file)]
-    _file: Option<String>,
-}
-
-fn refuse_file(file: &str) -> Result<String, String> {
-    let name = program::name();
-    let file = program::quoted(file);
-    Err(format!(
-        "this command draws its faults from --seed; to run a scenario, use `{name} scenario {file}`"
-    ))
-}
-
 #[derive(Subcommand)]
 enum Command {
     /// Runs one seed on the full product: nodes, clients, faults and all checkers.
-    Run(WithHistory<ForSeed<commands::RunArgs>>),
+    Run(commands::RunArgs),
     /// Runs one seed on the Raft replicas only, without the ledger.
-    Raft(ForSeed<commands::SeedArgs>),
+    Raft(commands::SeedArgs),
     /// Runs the product through lost disks, restored copies and recoveries, and checks that its history
     /// doesn't fork.
-    Disaster(WithHistory<ForSeed<commands::DisasterArgs>>),
+    Disaster(commands::DisasterArgs),
     /// Runs a scenario file or generated faults with many seeds, on all cores, and reports the failures.
-    Explore(explore_scenario::Arguments),
+    Explore(explore::ExploreArgs),
     /// Holds every small topology of links until the cluster has settled, on all cores, and checks that the
     /// nodes agree and make the promised progress. With --steps, injects faults at every step of a seal
     /// instead.
@@ -124,30 +61,14 @@ enum Command {
     /// Minimizes a failing seed or case, writes it to a file and prints its timeline.
     Shrink(shrink::ShrinkArgs),
     /// Runs a case file and prints its timeline.
-    Replay {
-        #[command(flatten)]
-        args: WithHistory<ForFile<commands::ReplayArgs>>,
-        /// Adds the stages of an epoch's seal to the JSON. `exhaust --steps` uses it.
-        #[arg(long, hide = true, value_name = "EPOCH", require_equals = true)]
-        follow_seal: Option<Option<u64>>,
-    },
+    Replay(commands::ReplayArgs),
     /// Runs scenario files or built-in examples, and reports whether the nodes agree and which expectations
     /// are met.
     #[command(after_help = "Example:\n  gridseal-sim scenario ppa-partition")]
-    Scenario {
-        #[command(flatten)]
-        args: WithHistory<ForFile<commands::ScenarioArgs>>,
-        #[command(flatten)]
-        options: commands::ScenarioOptions,
-    },
+    Scenario(commands::ScenarioArgs),
     /// Runs a scenario with several seeds and settings, and compares a trade's latencies and outages, or what
     /// the faults cost a community.
-    Sweep {
-        #[command(flatten)]
-        args: sweep::SweepArgs,
-        #[command(flatten)]
-        grid: sweep::Grid,
-    },
+    Sweep(sweep::SweepArgs),
     /// Measures the speed of the simulation.
     Bench(bench::BenchArgs),
     #[command(after_help = "Example:\n  gridseal-sim chaos ppa-partition")]
@@ -161,18 +82,15 @@ impl Command {
     /// Checks what clap can't, as far as that needs no file.
     fn validate(&self) -> std::io::Result<()> {
         match self {
-            Self::Run(given) => given.args.args.validate(),
-            Self::Raft(given) => given.args.output.filter().map(drop),
-            Self::Disaster(given) => given.args.args.output.filter().map(drop),
+            Self::Run(args) => args.validate(),
+            Self::Raft(args) => args.output.filter().map(drop),
+            Self::Disaster(args) => args.output.filter().map(drop),
             Self::Exhaust(args) => args.validate(),
-            Self::Replay { args: given, .. } => given.args.args.validate(),
-            Self::Scenario {
-                args: WithHistory { args: given, history },
-                options,
-            } => given.args.validate(options, &given.settings, history.is_some()),
+            Self::Replay(args) => args.validate(),
+            Self::Scenario(args) => args.validate(),
             Self::Chaos(options) => options.validate(),
             Self::Mutants(options) => options.validate(),
-            Self::Explore(_) | Self::Shrink(_) | Self::Sweep { .. } | Self::Bench(_) => Ok(()),
+            Self::Explore(_) | Self::Shrink(_) | Self::Sweep(_) | Self::Bench(_) => Ok(()),
         }
     }
 
@@ -180,29 +98,18 @@ impl Command {
     /// other commands start such runs.
     fn is_long(&self) -> bool {
         match self {
-            Self::Run(given) => !given.args.args.seed.output.json,
-            Self::Disaster(given) => !given.args.args.output.json,
-            Self::Scenario { args: given, .. } => {
-                let args = &given.args.args;
+            Self::Run(args) => !args.seed.output.json,
+            Self::Disaster(args) => !args.output.json,
+            Self::Scenario(args) => {
                 !args.json
                     && matches!(&args.files[..], [name] if Source::find(name).is_ok_and(|source| community::is_scenario(&source.file)))
             }
-            Self::Explore(_) | Self::Exhaust(_) | Self::Shrink(_) | Self::Sweep { .. } | Self::Bench(_) => {
-                true
-            }
+            Self::Explore(_) | Self::Exhaust(_) | Self::Shrink(_) | Self::Sweep(_) | Self::Bench(_) => true,
             Self::Chaos(options) => options.file.is_none(),
             // `mutants` builds an optimised simulator for its runs.
-            Self::Raft(_) | Self::Replay { .. } | Self::Mutants(_) => false,
+            Self::Raft(_) | Self::Replay(_) | Self::Mutants(_) => false,
         }
     }
-}
-
-/// Parses and validates a command line, given without the program's name, and runs nothing.
-#[doc(hidden)]
-#[doc(hidden)]
-pub fn validate(arguments: &[&str]) -> std::io::Result<()> {
-    let cli = Cli::try_parse_from(["gridseal-sim"].iter().chain(arguments)).map_err(std::io::Error::other)?;
-    cli.command.as_ref().map_or(Ok(()), Command::validate)
 }
 
 fn execute(command: Command) -> std::io::Result<bool> {
@@ -211,23 +118,15 @@ fn execute(command: Command) -> std::io::Result<bool> {
         server::errln!("{}", server::base::output::UNOPTIMISED);
     }
     match command {
-        Command::Run(args) => args.run(|given| commands::run_with(&given.args, given.listing)),
-        Command::Raft(given) => commands::raft_with(&given.args, given.listing),
-        Command::Disaster(args) => args.run(|given| commands::disaster_with(&given.args, given.listing)),
-        Command::Explore(args) => match &args.file {
-            Some(file) => explore_scenario::run(file, &args.explore, &args.parameters),
-            None => commands::explore(&args.explore),
-        },
+        Command::Run(args) => args.history.record(|| commands::run(&args)),
+        Command::Raft(args) => commands::raft(&args),
+        Command::Disaster(args) => args.history.record(|| commands::disaster(&args)),
+        Command::Explore(args) => commands::explore(&args),
         Command::Exhaust(args) => exhaust::run(&args),
         Command::Shrink(args) => commands::shrink(&args),
-        Command::Replay { args, follow_seal } => {
-            let follows = follow_seal.map(SealChoice::of);
-            args.run(|given| commands::replay_with(&given.args, &given.settings, given.detail(), follows))
-        }
-        Command::Scenario { args, options } => {
-            args.run(|given| commands::scenario_with(&given.args, &options, &given.settings, given.detail()))
-        }
-        Command::Sweep { args, grid } => commands::sweep(args, &grid),
+        Command::Replay(args) => args.history.record(|| commands::replay(&args)),
+        Command::Scenario(args) => args.history.record(|| commands::scenario(&args)),
+        Command::Sweep(args) => commands::sweep(args),
         Command::Bench(args) => commands::bench(&args),
         Command::Mutants(args) => commands::mutants(&args),
         Command::Chaos(options) => chaos::main(&options),
@@ -235,7 +134,6 @@ fn execute(command: Command) -> std::io::Result<bool> {
 }
 
 /// Runs the command line. The program should use mimalloc as its allocator.
-#[doc(hidden)]
 pub fn main() -> ExitCode {
     keep_memory();
     crate::support::terminal::escape_all_output();
@@ -287,7 +185,8 @@ mod tests {
             &["run", "my file.toml"][..],
             &["run", "--seed", "1", "my file.toml"],
         ] {
-            let error = validate(arguments).unwrap_err().to_string();
+            let line = ["gridseal-sim"].iter().chain(arguments);
+            let error = Cli::try_parse_from(line).err().expect("an error").to_string();
             assert!(error.contains(" scenario 'my file.toml'`"), "{error}");
         }
     }

@@ -4,5 +4,5 @@
 //! the file of `--history`.
 
 pub(crate) mod history_file;
-pub mod program;
-pub mod workload;
+pub(crate) mod program;
+pub(crate) mod workload;

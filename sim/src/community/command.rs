@@ -3,16 +3,15 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use serde_json::{Value, json};
 use server::outln;
 
 use super::costs::Costs;
-use super::read::{Overrides, load_with};
+use super::read::load;
 use super::settings::Settings;
 use super::{Scenario, page, run, sentences, tables};
 use crate::harness::run::OutputArgs;
-use crate::outcome::run_report::RunReport;
+use crate::outcome::Report;
 use crate::report::assessment::Assessment;
 use crate::report::overwrite;
 use crate::report::text;
@@ -20,20 +19,8 @@ use crate::report::text::findings::{self, Detail};
 use crate::scenario::examples;
 use crate::support::output::{can_write, write_error};
 
-/// The options of a scenario with a community.
-#[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
-pub struct Options {
-    /// Settings that replace those in the file.
-    #[command(flatten)]
-    pub overrides: Overrides,
-    /// With a community: the folder for the page and the tables. By default `NAME-results` next to the file,
-    /// and none with --json.
-    #[arg(long)]
-    pub out: Option<PathBuf>,
-}
-
 /// How the calling command reports a run.
-pub struct Output<'a> {
+pub(crate) struct Output<'a> {
     /// The output options: JSON or text, and the trace.
     pub args: &'a OutputArgs,
     /// Where to write the HTML page, instead of in the results folder.
@@ -76,24 +63,19 @@ pub(crate) fn replace_result(path: &Path, content: &[u8]) -> io::Result<()> {
 }
 
 /// Runs a scenario, and returns whether all checks passed and all expectations are met.
-pub fn execute(file: &Path, options: &Options, output: &Output) -> io::Result<bool> {
-    execute_with(file, file, options, &Settings::default(), Detail::Summary, output)
-}
-
-/// Like [`execute`], with more settings that replace the file's. The JSON calls the file `name`.
-pub(crate) fn execute_with(
+/// The JSON calls the file `name`.
+pub(crate) fn execute(
     name: &Path,
     file: &Path,
-    options: &Options,
     settings: &Settings,
     detail: Detail,
     output: &Output,
 ) -> io::Result<bool> {
-    let scenario = load_with(file, options.overrides, settings).map_err(io::Error::other)?;
+    let scenario = load(file, settings).map_err(io::Error::other)?;
     let case = &scenario.case;
     let json = output.args.json;
 
-    let mut folder = options.out.clone();
+    let mut folder = settings.out.clone();
     if folder.is_none() && !json {
         folder = Some(sibling_folder(file, "results"));
     }
@@ -137,7 +119,7 @@ pub(crate) fn execute_with(
     }
 
     if output.is_replay || !ok {
-        outln!("\n{}", text::course(case, &run.report).trim_end());
+        outln!("\n{}", text::course(case, &run, None).trim_end());
     }
     outln!("\n{}", findings::sections(&assessment, detail).trim_end());
     if let Some(costs) = &costs {
@@ -151,13 +133,7 @@ pub(crate) fn execute_with(
     Ok(ok)
 }
 
-fn to_json(
-    name: &Path,
-    scenario: &Scenario,
-    run: &RunReport,
-    costs: Option<&Costs>,
-    output: &Output,
-) -> Value {
+fn to_json(name: &Path, scenario: &Scenario, run: &Report, costs: Option<&Costs>, output: &Output) -> Value {
     let case = &scenario.case;
     let mut warnings = scenario.warnings.clone();
     warnings.extend(examples::warning_of_copy(name));
@@ -167,8 +143,8 @@ fn to_json(
     } else {
         json!({"file": name.display().to_string(), "title": case.title, "report": run})
     };
-    object["unmet"] = json!(case.unmet(&run.report));
-    object["inconclusive"] = json!(case.inconclusive(&run.report));
+    object["unmet"] = json!(case.unmet(run));
+    object["inconclusive"] = json!(case.inconclusive(run));
     object["costs"] = json!(costs);
     object["warnings"] = json!(warnings);
     object["summary"] = json!(costs.map(sentences::summary));

@@ -2,7 +2,7 @@
 //! (docs/guides/outages.md).
 //!
 //! - The input: `read` parses the file, `programs` its programs, and `expect` its expectations. A
-//!   [sweep] repeats it with other `settings`.
+//!   [sweep](crate::search::sweep) repeats it with other `settings`.
 //! - The run: `simulation` drives the cluster, while `clients` report the members' values and `cluster`
 //!   follows changes of its nodes. `market` is the auction that the cluster clears, and `sites` lets the
 //!   agents that bid in it read their meters and operate their batteries.
@@ -33,19 +33,15 @@ use std::sync::Arc;
 
 use study::Replay;
 
-pub use self::command::{Options, Output, execute};
-pub(crate) use self::command::{execute_with, sibling_folder};
-pub(crate) use self::read::load_with;
-pub use self::read::{Overrides, is_scenario, load};
+pub(crate) use self::command::{Output, execute, sibling_folder};
+pub(crate) use self::read::{is_scenario, load};
 pub(crate) use self::settings::Settings;
-#[doc(hidden)]
-pub use crate::compat::community_names::*;
 use crate::faults::clock;
 use crate::scenario::RunSpec;
 
 /// A scenario file with a `[community]` table.
 #[derive(Clone)]
-pub struct Scenario {
+pub(crate) struct Scenario {
     /// The cluster, and the faults in virtual time.
     pub(crate) case: RunSpec,
     /// The text of the scenario file.

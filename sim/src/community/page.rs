@@ -9,7 +9,6 @@ use super::market::comparison::{Auction, Both, Totals};
 use super::sentences;
 use super::tables::{self, Column};
 use crate::outcome::Report;
-use crate::outcome::run_report::RunReport;
 use crate::report::html::{self, Additions, escaped};
 
 const EXPLANATION: &str = "A quarter-hour is sealed once its grace period is over, with the values that have arrived. A late member \
@@ -22,14 +21,14 @@ const MARKET_EXPLANATION: &str = "The fault-free run has the same agents and see
     more the batteries' charge at the end is worth than without a market. Allocative efficiency is the share \
     that the market realised of the largest gains from trade that the meter values and tariffs allow. An auction without trade has no price.";
 
-pub(super) fn page(scenario: &Scenario, run: &RunReport, costs: Option<&Costs>) -> String {
-    let section = costs.map(|costs| section(costs, &faults(scenario, &run.report)));
+pub(super) fn page(scenario: &Scenario, run: &Report, costs: Option<&Costs>) -> String {
+    let section = costs.map(|costs| section(costs, &faults(scenario, run)));
     let additions = Additions {
         lead: lead(scenario, costs),
         axis: time_labels(scenario),
         section: section.unwrap_or_default(),
     };
-    html::page_with(&scenario.case, run, &scenario.text, Some(&additions))
+    html::page(&scenario.case, run, &scenario.text, Some(&additions))
 }
 
 fn lead(scenario: &Scenario, costs: Option<&Costs>) -> String {

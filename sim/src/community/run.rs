@@ -16,7 +16,6 @@ use crate::clients::history_file;
 use crate::faults::timeline::{Event, EventKind};
 use crate::harness::run::OutputArgs;
 use crate::outcome::Report;
-use crate::outcome::run_report::RunReport;
 use crate::support::trace::Origin;
 
 /// Runs a scenario. There are no costs if a check failed before the end. `cache` is the file that has, or
@@ -25,7 +24,7 @@ pub(super) fn run(
     scenario: &Scenario,
     output: &OutputArgs,
     cache: Option<&Path>,
-) -> io::Result<(RunReport, Option<Costs>)> {
+) -> io::Result<(Report, Option<Costs>)> {
     // Without the cluster's market, the study itself gives the fault-free bills.
     let (baseline, cache) = match scenario.market {
         Some(_) => (scenario.without_faults(), cache),
@@ -43,7 +42,7 @@ pub(super) fn run(
         return Ok((run, None));
     };
     if let Some(cache) = own_cache
-        && run.report.ok
+        && run.ok
     {
         cache.store(&epochs)?;
     }
@@ -56,13 +55,12 @@ pub(super) fn run(
         }
     }
 
-    let report = &mut run.report;
     let both = Both {
         fault_free: fault_free.as_deref().unwrap_or(&epochs),
         with_faults: &epochs,
     };
-    let costs = check_books(scenario, &shared, both, report);
-    add_events(scenario, &epochs, costs.as_ref(), report);
+    let costs = check_books(scenario, &shared, both, &mut run);
+    add_events(scenario, &epochs, costs.as_ref(), &mut run);
     Ok((run, costs))
 }
 
@@ -151,7 +149,7 @@ fn run_fault_free(
     scenario: &Scenario,
     output: &OutputArgs,
     cache: Option<&Path>,
-    faulty: &mut RunReport,
+    faulty: &mut Report,
 ) -> io::Result<Option<Vec<SealedEpoch>>> {
     let cache = cache.map(FaultFreeCache::lock).transpose()?;
     if let Some(epochs) = cache.as_ref().and_then(FaultFreeCache::load) {
@@ -165,24 +163,23 @@ fn run_fault_free(
     let quiet = OutputArgs::with_json(output.json);
     let (own, epochs) = history_file::suspended(|| simulate(scenario, &shared, &quiet))?;
 
-    let report = &mut faulty.report;
-    report.wall_s += own.report.wall_s;
-    if own.report.ok {
+    faulty.wall_s += own.wall_s;
+    if own.ok {
         if let (Some(cache), Some(epochs)) = (&cache, &epochs) {
             cache.store(epochs)?;
         }
         return Ok(epochs);
     }
 
-    report.ok = false;
-    report.end_early(&[checker::BOOKS]);
+    faulty.ok = false;
+    faulty.end_early(&[checker::BOOKS]);
     for mut program in own.programs {
         program.name.push_str(", fault-free");
         faulty.programs.push(program);
     }
-    for mut violation in own.report.violations {
+    for mut violation in own.violations {
         violation.what.insert_str(0, "in the fault-free run, ");
-        report.violations.push(violation);
+        faulty.violations.push(violation);
     }
     Ok(None)
 }

@@ -1,4 +1,4 @@
-//! The options that change a community's scenario for one run.
+//! The options that change a scenario for one run.
 
 use std::path::PathBuf;
 
@@ -6,14 +6,26 @@ use clap::Args;
 use jiff::civil::Date;
 
 use super::market::read_gate;
-use crate::faults::clock::read_day;
+use crate::faults::clock::{read_day, read_grace};
 use crate::faults::duration::read_duration;
 use crate::scenario::parameters::read_parameter;
 
-/// More settings that replace those in the file. A new field in the public `Overrides` would break struct
-/// literals.
+/// The options that replace what a scenario file says.
 #[derive(Args, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Settings {
+    /// Replaces the file's seed; needs a single scenario.
+    #[arg(long)]
+    pub(crate) seed: Option<u64>,
+    /// Replaces the file's number of nodes.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
+    pub(crate) nodes: Option<u64>,
+    /// With a community: replaces the file's grace period, as in `45m`.
+    #[arg(long, value_parser = read_grace)]
+    pub(crate) grace: Option<u64>,
+    /// With a community: the folder for the page and the tables. By default `NAME-results` next to the file,
+    /// and none with --json.
+    #[arg(long)]
+    pub(crate) out: Option<PathBuf>,
     /// With the cluster's market: replaces the file's gate, as in `5m`.
     #[arg(long, value_parser = read_gate)]
     pub(crate) gate: Option<u64>,
@@ -32,19 +44,10 @@ pub(crate) struct Settings {
     pub(crate) parameters: Vec<(String, String)>,
     /// With a community: replaces the seed in the variant's `bids = { random = SEED }`.
     #[arg(long, value_name = "SEED")]
-    pub(super) bid_seed: Option<u64>,
+    pub(crate) bid_seed: Option<u64>,
     /// The file through which the runs of a sweep share their fault-free run.
     #[arg(long, hide = true)]
     pub(crate) fault_free_cache: Option<PathBuf>,
-}
-
-impl Settings {
-    pub(crate) fn of_parameters(parameters: &[(String, String)]) -> Self {
-        Settings {
-            parameters: parameters.to_vec(),
-            ..Settings::default()
-        }
-    }
 }
 
 /// Reads a fault's length as a number of minutes.

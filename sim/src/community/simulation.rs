@@ -27,7 +27,6 @@ use crate::harness::cluster::{self, ClusterSetup};
 use crate::harness::observer::Observer;
 use crate::harness::run::OutputArgs;
 use crate::outcome::Report;
-use crate::outcome::run_report::RunReport;
 use crate::outcome::trade::NEVER_BILLED;
 use crate::support::trace::{self, Origin};
 
@@ -43,9 +42,9 @@ pub(super) fn simulate(
     scenario: &Scenario,
     shared: &Rc<Shared>,
     output: &OutputArgs,
-) -> io::Result<(RunReport, Option<Vec<SealedEpoch>>)> {
+) -> io::Result<(Report, Option<Vec<SealedEpoch>>)> {
     let mut epochs = None;
-    let run = output.record(scenario.case.seed, || {
+    let run = output.run(scenario.case.seed, || {
         let mut simulation = Simulation::start(scenario, shared)?;
         let mut ending = simulation.run_to_end()?;
         let run = simulation.finish(&mut ending)?;
@@ -294,11 +293,10 @@ impl<'a> Simulation<'a> {
     }
 
     /// Ends the programs, and collects what the checkers have found.
-    fn finish(mut self, ending: &mut Ending) -> io::Result<RunReport> {
+    fn finish(mut self, ending: &mut Ending) -> io::Result<Report> {
         let scenario = self.scenario;
         let cluster = &self.shared.cluster;
-        let mut run = self.wind_down(ending)?;
-        let report = &mut run.report;
+        let mut report = self.wind_down(ending)?;
         let at_ms = self.world.now_ms();
         let history = cluster.history.lock();
 
@@ -308,9 +306,7 @@ impl<'a> Simulation<'a> {
             // Orders and the programs' writes are checked against a replay of the log.
             trace::enter(at_ms, Origin::World);
             self.observer.watch.set_services(cluster.services.lock().clone());
-            let (conclusion, examined) =
-                self.observer
-                    .conclude_with_evidence(at_ms, &history, ending.is_certified());
+            let (conclusion, examined) = self.observer.conclude(at_ms, &history, ending.is_certified());
             violations = conclusion.violations;
             report.reached = conclusion.reached;
             evidence = examined;
@@ -328,7 +324,7 @@ impl<'a> Simulation<'a> {
             );
         }
         report.add_evidence(evidence);
-        ending.add_evidence(report);
+        ending.add_evidence(&mut report);
 
         report.violations = std::mem::take(&mut self.view.lock().violations);
         report.violations.extend(violations);
@@ -340,11 +336,11 @@ impl<'a> Simulation<'a> {
         for (what, n) in &history.counts {
             report.count(what, *n);
         }
-        Ok(run)
+        Ok(report)
     }
 
     /// Takes the last steps, and returns a report that has no verdicts yet.
-    fn wind_down(&mut self, ending: &mut Ending) -> io::Result<RunReport> {
+    fn wind_down(&mut self, ending: &mut Ending) -> io::Result<Report> {
         if ending.is_certified()
             && let (Some(sites), Some(epochs)) = (&self.sites, &mut ending.epochs)
         {
@@ -357,7 +353,7 @@ impl<'a> Simulation<'a> {
         }
         self.world.miss_armed();
 
-        let mut run = RunReport::from(Report::new(self.scenario.case.seed, &self.world));
+        let mut run = Report::new(self.scenario.case.seed, &self.world);
         run.add_programs(self.programs.finish(self.world.now_ms()));
         run.deliveries = std::mem::take(&mut self.observer.deliveries);
         for ppa in &mut run.deliveries.ppas {
@@ -373,7 +369,7 @@ impl<'a> Simulation<'a> {
 /// empty.
 fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::Result<ClusterSetup> {
     let mut setup =
-        ClusterSetup::of(&scenario.case, &scenario.case.joiners(), view).map_err(io::Error::other)?;
+        ClusterSetup::new(&scenario.case, &scenario.case.joiners(), view).map_err(io::Error::other)?;
 
     let cluster = &mut setup.cluster;
     cluster.epoch_ms = scenario.clock.quarter_ms;
@@ -400,10 +396,6 @@ fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::
         ..Archiving::default()
     };
 
-    setup.genesis = setup
-        .genesis
-        .clone()
-        .with_rules(ledger::state::rules_version::NEWEST);
     setup.genesis.epoch_ms = scenario.clock.quarter_ms;
     setup.genesis.created = Timestamp::new(origin_ms).unwrap_or_default();
     Ok(setup)

@@ -6,18 +6,18 @@ use std::time::Duration;
 
 /// The start of virtual time, in milliseconds since the Unix epoch: 2026-01-01T00:00:00Z. Any date that gives
 /// realistic epoch numbers would do.
-pub const EPOCH_MS: u64 = 1_767_225_600_000;
+pub(crate) const EPOCH_MS: u64 = 1_767_225_600_000;
 
 /// The time of a run: virtual time that the world advances, or real time in runs with real processes.
 #[derive(Clone, Debug, Default)]
-pub struct Time {
+pub(crate) struct Time {
     virtual_ms: Arc<AtomicU64>,
     real_since: Option<tokio::time::Instant>,
 }
 
 impl Time {
     /// Milliseconds since the run began.
-    pub fn now_ms(&self) -> u64 {
+    pub(crate) fn now_ms(&self) -> u64 {
         match self.real_since {
             Some(began) => u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX),
             None => self.virtual_ms.load(Ordering::Relaxed),
@@ -34,7 +34,7 @@ impl Time {
     }
 
     /// Real time, starting now. Only for runs with real processes, which are not reproducible.
-    pub fn real() -> Self {
+    pub(crate) fn real() -> Self {
         Time {
             real_since: Some(tokio::time::Instant::now()),
             ..Time::default()
@@ -54,7 +54,7 @@ impl Time {
 
 /// A machine's wall clock, which can be offset, drift and jump. It outlives the processes on the machine.
 #[derive(Clone, Debug)]
-pub struct WallClock {
+pub(crate) struct WallClock {
     time: Time,
     ahead_ms: Arc<AtomicI64>,
     drift_ppm: i64,
@@ -62,7 +62,7 @@ pub struct WallClock {
 
 impl WallClock {
     /// Creates a clock that is `ahead_ms` ahead of virtual time and gains `drift_ppm` parts per million.
-    pub fn new(time: Time, ahead_ms: i64, drift_ppm: i64) -> Self {
+    pub(crate) fn new(time: Time, ahead_ms: i64, drift_ppm: i64) -> Self {
         WallClock {
             time,
             ahead_ms: Arc::new(AtomicI64::new(ahead_ms)),
@@ -71,7 +71,7 @@ impl WallClock {
     }
 
     /// Milliseconds since the Unix epoch, according to this clock.
-    pub fn now_ms(&self) -> u64 {
+    pub(crate) fn now_ms(&self) -> u64 {
         let now = self.time.now_ms();
         let drift = i64::try_from(now)
             .unwrap_or(i64::MAX)
@@ -81,7 +81,7 @@ impl WallClock {
     }
 
     /// Moves the clock forward by `ms`, or back if `ms` is negative.
-    pub fn jump(&self, ms: i64) {
+    pub(crate) fn jump(&self, ms: i64) {
         self.ahead_ms.fetch_add(ms, Ordering::Relaxed);
     }
 }

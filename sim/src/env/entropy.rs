@@ -6,11 +6,11 @@ use crate::support::rng::Rng;
 
 /// A node's randomness.
 #[derive(Debug)]
-pub struct SimEntropy(Mutex<Rng>);
+pub(crate) struct SimEntropy(Mutex<Rng>);
 
 impl SimEntropy {
     /// Creates a source that draws from `rng`.
-    pub fn new(rng: Rng) -> Self {
+    pub(crate) fn new(rng: Rng) -> Self {
         SimEntropy(Mutex::new(rng))
     }
 }

@@ -26,10 +26,10 @@ use crate::support::warnings::without_commands;
 use crate::support::watchdog;
 
 /// The resolution of virtual time.
-pub const TICK: Duration = Duration::from_millis(1);
+pub(crate) const TICK: Duration = Duration::from_millis(1);
 
 /// The environment that a process receives when it starts: simulated implementations of its I/O interfaces.
-pub struct Machine {
+pub(crate) struct Machine {
     /// The node id.
     pub id: u64,
     /// The number of processes that this machine started before this one.
@@ -49,10 +49,10 @@ pub struct Machine {
 }
 
 /// The program that a machine runs. An error gives the reason why it exited on its own.
-pub type Program = Rc<dyn Fn(Machine) -> LocalBoxFuture<'static, Result<(), String>>>;
+pub(crate) type Program = Rc<dyn Fn(Machine) -> LocalBoxFuture<'static, Result<(), String>>>;
 
 /// A simulated machine.
-pub struct Host {
+pub(crate) struct Host {
     id: u64,
     origin: Origin,
     seed: u64,
@@ -89,17 +89,17 @@ struct Process {
 }
 
 /// Prefix of the exit reason of a livelocked process.
-pub const SPINS: &str = "livelocked";
+pub(crate) const SPINS: &str = "livelocked";
 
 /// Returns the IP address of a node's machine.
-pub fn ip(id: u64) -> IpAddr {
+pub(crate) fn ip(id: u64) -> IpAddr {
     let id = u32::try_from(id).unwrap_or(0) & 0xff_ffff;
     IpAddr::V4(Ipv4Addr::from(0x0a00_0000 | id))
 }
 
 impl Host {
     /// Creates a machine with an empty disk and no running process.
-    pub fn new(
+    pub(crate) fn new(
         seed: u64,
         origin: Origin,
         id: u64,
@@ -129,32 +129,32 @@ impl Host {
     }
 
     /// The node id.
-    pub fn id(&self) -> u64 {
+    pub(crate) fn id(&self) -> u64 {
         self.id
     }
 
     /// The machine's IP address.
-    pub fn ip(&self) -> IpAddr {
+    pub(crate) fn ip(&self) -> IpAddr {
         self.ip
     }
 
     /// The machine's disk.
-    pub fn disk(&self) -> &SimDisk {
+    pub(crate) fn disk(&self) -> &SimDisk {
         &self.disk
     }
 
     /// The machine's wall clock.
-    pub fn clock(&self) -> &WallClock {
+    pub(crate) fn clock(&self) -> &WallClock {
         &self.clock
     }
 
     /// Whether a process is running.
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         matches!(self.state, State::Running(_))
     }
 
     /// Whether a process is running and not paused.
-    pub fn is_awake(&self, now_ms: u64) -> bool {
+    pub(crate) fn is_awake(&self, now_ms: u64) -> bool {
         self.is_running() && self.paused_until_ms <= now_ms
     }
 
@@ -205,7 +205,7 @@ impl Host {
     }
 
     /// The result of the process, if it exited on its own.
-    pub fn exited(&self) -> Option<&Result<(), String>> {
+    pub(crate) fn exited(&self) -> Option<&Result<(), String>> {
         match &self.state {
             State::Exited(reason) => Some(reason),
             State::Off | State::Running(_) => None,
@@ -214,17 +214,17 @@ impl Host {
 
     /// Sets whether processes started from now on simulate a build that speaks the next version of the peer
     /// protocol. Returns whether the setting changed.
-    pub fn set_newer(&mut self, newer: bool) -> bool {
+    pub(crate) fn set_newer(&mut self, newer: bool) -> bool {
         std::mem::replace(&mut self.newer, newer) != newer
     }
 
     /// The value last set by [`Host::set_newer`].
-    pub fn is_newer(&self) -> bool {
+    pub(crate) fn is_newer(&self) -> bool {
         self.newer
     }
 
     /// Asks the process to shut down gracefully, as an operator would.
-    pub fn ask_to_end(&self) {
+    pub(crate) fn ask_to_end(&self) {
         if let State::Running(process) = &self.state {
             trace::enter(self.time.now_ms(), self.origin);
             process.stop.send_replace(true);
@@ -232,7 +232,7 @@ impl Host {
     }
 
     /// Starts a process, unless one is running.
-    pub fn start(&mut self) -> std::io::Result<()> {
+    pub(crate) fn start(&mut self) -> std::io::Result<()> {
         if self.is_running() {
             return Ok(());
         }
@@ -261,7 +261,7 @@ impl Host {
     }
 
     /// Fires the process's expired timers, and runs the tasks that are ready.
-    pub fn run(&mut self) {
+    pub(crate) fn run(&mut self) {
         let now_ms = self.time.now_ms();
         let State::Running(process) = &mut self.state else {
             return;
@@ -305,7 +305,7 @@ impl Host {
 
     /// Kills the process. `loss` decides what happens to its unsynced writes; with `None`, the machine and
     /// its page cache survive. A `silent` machine sends nothing more, not even connection resets.
-    pub fn crash(&mut self, silent: bool, loss: Option<Loss>) {
+    pub(crate) fn crash(&mut self, silent: bool, loss: Option<Loss>) {
         trace::enter(self.time.now_ms(), self.origin);
         match loss {
             Some(loss) => self.disk.crash(loss),
@@ -323,7 +323,7 @@ impl Host {
     }
 
     /// Suspends the process for `ms` milliseconds, or until a longer pause ends. Its clock keeps running.
-    pub fn pause(&mut self, ms: u64) {
+    pub(crate) fn pause(&mut self, ms: u64) {
         if self.has_started() {
             let until_ms = self.time.now_ms().saturating_add(ms);
             self.paused_until_ms = self.paused_until_ms.max(until_ms);

@@ -1,9 +1,9 @@
 //! The simulated environment: hosts with their clocks, disks, entropy and network.
 
-pub mod clock;
-pub mod disk;
-pub mod entropy;
+pub(crate) mod clock;
+pub(crate) mod disk;
+pub(crate) mod entropy;
 mod executor;
-pub mod host;
-pub mod network;
-pub mod world;
+pub(crate) mod host;
+pub(crate) mod network;
+pub(crate) mod world;

@@ -517,12 +517,12 @@ impl Fault {
 
     /// Whether this is an admin operation, which is sent to the cluster as a request. All other steps are
     /// injected directly.
-    pub fn is_order(&self) -> bool {
+    pub(crate) fn is_order(&self) -> bool {
         self.effect().kind() == Kind::Order
     }
 
     /// Returns the node that this fault may disable permanently.
-    pub fn risks(&self) -> Option<u64> {
+    pub(crate) fn risks(&self) -> Option<u64> {
         let fault = self.effect();
         match fault.kind() {
             Kind::Damage | Kind::RepairableDamage => fault.nodes().first().copied(),
@@ -544,7 +544,7 @@ impl Fault {
     }
 
     /// Returns the step that undoes this fault, if there is one.
-    pub fn undone_by(&self) -> Option<Fault> {
+    pub(crate) fn undone_by(&self) -> Option<Fault> {
         match self.how_it_ends() {
             End::Healed => Some(self.clone().ends()),
             End::Step(step) | End::Setting(step) => Some(step),
@@ -558,7 +558,7 @@ impl Fault {
 
     /// Whether this is a partition that lasts until it is ended or healed. Excludes [`Fault::IsolateLeader`],
     /// whose target is unknown until it is injected.
-    pub fn cuts(&self) -> bool {
+    pub(crate) fn cuts(&self) -> bool {
         matches!(self.how_it_ends(), End::Healed) && !self.needs_leader()
     }
 
@@ -605,7 +605,7 @@ impl Fault {
     }
 
     /// The nodes that the fault names.
-    pub fn nodes(&self) -> Vec<u64> {
+    pub(crate) fn nodes(&self) -> Vec<u64> {
         match self.clone().describe().target {
             Target::Cluster | Target::Leader => Vec::new(),
             Target::Node(node) => vec![*node],

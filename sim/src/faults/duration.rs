@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, de};
 
 /// An unparsed duration; see [`read_duration`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct DurationText(pub String);
+pub(crate) struct DurationText(pub String);
 
 impl<'de> Deserialize<'de> for DurationText {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
@@ -28,7 +28,7 @@ impl<'de> Deserialize<'de> for DurationText {
 
 /// Parses `300ms`, `5s`, `2m` or `1h` into milliseconds. A fraction is allowed if the result is a whole
 /// number of milliseconds.
-pub fn read_duration(text: &str) -> Result<u64, String> {
+pub(crate) fn read_duration(text: &str) -> Result<u64, String> {
     let expected = || {
         format!(
             "invalid duration `{text}`; expected a number and a unit, such as `5s`, `300ms`, `2m` or `1h`"
@@ -64,7 +64,7 @@ pub fn read_duration(text: &str) -> Result<u64, String> {
 }
 
 /// Formats milliseconds in the syntax of [`read_duration`].
-pub fn duration(ms: u64) -> String {
+pub(crate) fn duration(ms: u64) -> String {
     if ms.is_multiple_of(1_000) {
         format!("{}s", ms / 1_000)
     } else {

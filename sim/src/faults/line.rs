@@ -6,7 +6,6 @@ use super::duration::{duration, read_duration};
 
 /// What [`super::Fault::Line`] sets. The value 0 restores the default.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum LineProperty {
     /// The round-trip time in milliseconds.
     RoundTrip,

@@ -5,7 +5,7 @@
 
 pub(crate) mod clock;
 mod description;
-pub mod duration;
+pub(crate) mod duration;
 pub(crate) mod in_force;
 mod line;
 mod links;
@@ -13,16 +13,17 @@ pub(crate) mod moments;
 pub(crate) mod plan;
 pub(crate) mod shortage;
 pub(crate) mod spans;
-pub mod syntax;
-pub mod timeline;
+pub(crate) mod syntax;
+pub(crate) mod timeline;
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 pub(crate) use self::description::Mechanism;
-pub use self::line::LineProperty;
+pub(crate) use self::line::LineProperty;
 pub(crate) use self::line::scaled;
-pub use self::plan::{Plan, joiners};
+pub use self::plan::Plan;
+pub(crate) use self::plan::joiners;
 
 /// The node id that stands for the leader inside a [`Fault::OnLeader`].
 pub(crate) const LEADER: u64 = u64::MAX;
@@ -194,13 +195,11 @@ pub enum Fault {
     NoCallBacks(u64),
     /// Like [`Fault::Restart`]. A node that the case lists as dishonest is honest until then, and stays
     /// dishonest afterwards.
-    #[doc(hidden)]
     Wrong(u64),
 }
 
 /// A kind of durable file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum FileKind {
     /// A log segment.
     Log,
@@ -223,7 +222,7 @@ impl FileKind {
 
 impl Fault {
     /// A crash that resets the node's connections. `loss` decides what happens to unsynced writes.
-    pub fn crash(node: u64, loss: impl Into<Option<Loss>>) -> Fault {
+    pub(crate) fn crash(node: u64, loss: impl Into<Option<Loss>>) -> Fault {
         Fault::Crash {
             node,
             silent: false,
@@ -232,7 +231,7 @@ impl Fault {
     }
 
     /// A power cut: the machine goes silent without resetting its connections.
-    pub fn power_cut(node: u64, loss: Loss) -> Fault {
+    pub(crate) fn power_cut(node: u64, loss: Loss) -> Fault {
         Fault::Crash {
             node,
             silent: true,
@@ -241,28 +240,28 @@ impl Fault {
     }
 
     /// Returns the step that ends this partition.
-    pub fn ends(self) -> Fault {
+    pub(crate) fn ends(self) -> Fault {
         Fault::Ends(Box::new(self))
     }
 }
 
 /// How long the leader's disk stalls before [`Fault::BlinkLeader`] cuts the power: long enough for the
 /// followers to commit entries that the leader has not synced, but too short for a stalled sync to complete.
-pub const BLINK_MS: u64 = 100;
+pub(crate) const BLINK_MS: u64 = 100;
 
 /// How long [`Fault::HangLeader`] isolates the leader: long enough for the others to elect a new one.
-pub const HANG_CUT_MS: u64 = 1_500;
+pub(crate) const HANG_CUT_MS: u64 = 1_500;
 
 /// How long the follower in [`Fault::RestartFollower`] forwards requests that can't commit before it is shut
 /// down.
-pub const STALLED_MS: u64 = 800;
+pub(crate) const STALLED_MS: u64 = 800;
 
 /// How long the leader in [`Fault::StrandLeader`] can still send after it has stopped receiving.
-pub const STRAND_MS: u64 = 150;
+pub(crate) const STRAND_MS: u64 = 150;
 
 /// How long the leader in [`Fault::StrandLeader`] receives only delayed messages. TCP retransmits them within
 /// this time.
-pub const STRAND_HEALS_MS: u64 = 1_000;
+pub(crate) const STRAND_HEALS_MS: u64 = 1_000;
 
 /// The condition of one direction of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

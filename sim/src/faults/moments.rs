@@ -10,9 +10,8 @@ use super::clock::Clock;
 use super::duration::duration;
 
 /// Formats the moments of one run.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Moments(Option<Arc<Clock>>);
+pub(crate) struct Moments(Option<Arc<Clock>>);
 
 impl Moments {
     pub(crate) fn on(clock: Clock) -> Self {

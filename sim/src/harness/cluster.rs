@@ -27,14 +27,14 @@ use server::start::{NodeConfig, NodeOptions, start_node};
 use tokio::time::{sleep, timeout};
 
 use crate::clients::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};
-pub use crate::clients::workload::genesis::{key, node_key, peer, public};
+pub(crate) use crate::clients::workload::genesis::{key, node_key, peer, public};
 use crate::clients::workload::http::API_PORT;
 use crate::env::clock::EPOCH_MS;
 use crate::env::host::{Machine, Program, ip};
 use crate::faults::timeline::{self, EventKind, Role};
+use crate::scenario::RunSpec;
 use crate::scenario::mix::Service;
 use crate::scenario::settings::NodeSettings;
-use crate::scenario::{Case, RunSpec};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 
@@ -52,7 +52,7 @@ pub(crate) const IDLE_SAMPLE_INTERVAL_MS: u64 = 100;
 
 /// The internal state of the nodes, as sampled so far.
 #[derive(Default)]
-pub struct ClusterView {
+pub(crate) struct ClusterView {
     /// The running digests of the correct ledgers.
     states: StateDigests,
     /// The term and leader that each node last reported.
@@ -102,7 +102,7 @@ struct Divergence {
 }
 
 /// Shared by the nodes' processes and the world.
-pub type Shared = Arc<Mutex<ClusterView>>;
+pub(crate) type Shared = Arc<Mutex<ClusterView>>;
 
 /// Gives programs the gateways of the nodes whose ledgers compute correctly.
 pub(crate) fn sound_gateways(case: &RunSpec, view: &Shared) -> crate::clients::program::Gateways {
@@ -183,7 +183,7 @@ impl ClusterView {
     }
 
     /// The number of nodes with a corrupt ledger that have raised an alarm.
-    pub fn noticed(&self) -> usize {
+    pub(crate) fn noticed(&self) -> usize {
         self.divergences
             .values()
             .filter(|divergence| divergence.noticed)
@@ -192,12 +192,12 @@ impl ClusterView {
 
     /// A node's gateway, available from its start until its next restart. Only its host knows whether the
     /// process is still running.
-    pub fn gateway(&self, node: u64) -> Option<&Gateway> {
+    pub(crate) fn gateway(&self, node: u64) -> Option<&Gateway> {
         self.processes.get(&node).map(|process| &process.gateway)
     }
 
     /// The boot number of the process that [`Self::gateway`] belongs to.
-    pub fn life(&self, node: u64) -> u64 {
+    pub(crate) fn life(&self, node: u64) -> u64 {
         self.processes.get(&node).map_or(0, |process| process.boot)
     }
 
@@ -217,7 +217,7 @@ impl ClusterView {
     }
 
     /// The leader of the newest term that any node knows.
-    pub fn leader(&self) -> Option<u64> {
+    pub(crate) fn leader(&self) -> Option<u64> {
         let newest = self
             .leaders
             .values()
@@ -233,7 +233,7 @@ impl ClusterView {
 
     /// The leader, if it and at least one other node are in a joint configuration, which needs majorities of
     /// the old and the new voters.
-    pub fn leader_of_change(&self) -> Option<u64> {
+    pub(crate) fn leader_of_change(&self) -> Option<u64> {
         let leader = self.leader()?;
         let is_joint = |gateway: &Gateway| gateway.status().configs.len() > 1;
         let is_changing = is_joint(self.gateway(leader)?) && self.gateways_except(leader).any(is_joint);
@@ -242,7 +242,7 @@ impl ClusterView {
 
     /// The leader, if its newest block is not certified yet and another node has applied that block and is
     /// therefore about to sign it.
-    pub fn leader_of_signed(&self) -> Option<u64> {
+    pub(crate) fn leader_of_signed(&self) -> Option<u64> {
         let leader = self.leader()?;
         let (newest, certified) = {
             let ledger = self.gateway(leader)?.ledger().read();
@@ -276,7 +276,7 @@ const SMALL_BODY: usize = 8 << 10;
 
 /// The configuration, genesis and keys shared by all nodes of a run.
 #[derive(Clone)]
-pub struct ClusterSetup {
+pub(crate) struct ClusterSetup {
     seed: u64,
     /// The cluster configuration.
     pub cluster: Cluster,
@@ -294,11 +294,7 @@ pub struct ClusterSetup {
 impl ClusterSetup {
     /// Draws a configuration from the case's seed, for the founding nodes and for `joiners`, which may join
     /// later.
-    pub fn new(case: &Case, joiners: &BTreeSet<u64>, view: Shared) -> Result<Self, String> {
-        Self::of(&case.into(), joiners, view)
-    }
-
-    pub(crate) fn of(case: &RunSpec, joiners: &BTreeSet<u64>, view: Shared) -> Result<Self, String> {
+    pub(crate) fn new(case: &RunSpec, joiners: &BTreeSet<u64>, view: Shared) -> Result<Self, String> {
         let text = cluster_file(case, joiners);
         let mut cluster = Cluster::parse("the simulated cluster", &text).map_err(|e| e.to_string())?;
         if let Some(own) = case.timing {
@@ -318,18 +314,18 @@ impl ClusterSetup {
     }
 
     /// The grace period in epochs, if the leader seals automatically.
-    pub fn seals_after(&self) -> Option<u64> {
+    pub(crate) fn seals_after(&self) -> Option<u64> {
         let seal = &self.cluster.seal;
         seal.auto.then_some(seal.grace_epochs)
     }
 
     /// The cluster's id.
-    pub fn id(&self) -> Digest {
+    pub(crate) fn id(&self) -> Digest {
         self.genesis.cluster()
     }
 
     /// Gives a node a new key, in use from its next start on.
-    pub fn renew_key(&self, node: NodeId) {
+    pub(crate) fn renew_key(&self, node: NodeId) {
         *self.renewed.lock().entry(node).or_default() += 1;
     }
 
@@ -355,7 +351,7 @@ impl ClusterSetup {
     }
 
     /// The program that each node's machine runs.
-    pub fn program(&self) -> Program {
+    pub(crate) fn program(&self) -> Program {
         let setup = self.clone();
         Rc::new(move |machine| Box::pin(node(setup.clone(), machine)))
     }
@@ -473,13 +469,15 @@ fn genesis(case: &RunSpec) -> Genesis {
     if case.parties {
         genesis.admins = (0..3).map(|admin| public(&key(seed, "admin", admin))).collect();
         genesis.gateways.clear();
-        genesis = genesis.jointly(case.rules.unwrap_or(3));
-    } else if let Some(rules) = case.rules {
-        genesis = genesis
-            .with_rules(rules)
-            .keeping_log(case.mix.has(Service::Audit));
+        return genesis.jointly(case.rules);
     }
-    genesis
+
+    // Real clusters with rules 1 have a genesis that names no rules, but such a genesis can't keep the log.
+    let keeps_log = case.mix.has(Service::Audit);
+    if case.rules == 1 && !keeps_log {
+        return genesis;
+    }
+    genesis.with_rules(case.rules).keeping_log(keeps_log)
 }
 
 /// The values last recorded in the timeline for a node.

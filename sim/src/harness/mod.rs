@@ -8,15 +8,15 @@
 //! the same trace. That trace depends on the order of the random draws, spawns, timers and drops in these
 //! modules.
 
-pub mod cluster;
-pub mod disaster;
+pub(crate) mod cluster;
+pub(crate) mod disaster;
 mod dishonest;
 pub(crate) mod final_phase_faults;
 pub(crate) mod ledger_fuzz;
 mod misbehaviour;
-pub mod observer;
+pub(crate) mod observer;
 pub(crate) mod product;
-pub mod raft_only;
-pub mod run;
-pub mod scenario;
+pub(crate) mod raft_only;
+pub(crate) mod run;
+pub(crate) mod scenario;
 mod seal_follower;

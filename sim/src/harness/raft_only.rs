@@ -28,7 +28,7 @@ use crate::env::world::{Setup, World};
 use crate::faults::Plan;
 use crate::faults::timeline;
 use crate::outcome::Report;
-use crate::scenario::{Case, RunSpec};
+use crate::scenario::RunSpec;
 use crate::support::rng::Rng;
 use crate::support::trace;
 
@@ -488,11 +488,7 @@ fn evidence(oracle: &Oracle, excused: &BTreeSet<u64>, is_complete: bool) -> Evid
 
 /// Runs bare replicas under the faults that the seed draws, unless the case has no faults. With lying disks,
 /// the only fault is that all machines lose power half-way through.
-pub fn run(case: &Case) -> std::io::Result<Report> {
-    run_spec(&case.into())
-}
-
-pub(crate) fn run_spec(case: &RunSpec) -> std::io::Result<Report> {
+pub fn run(case: &RunSpec) -> std::io::Result<Report> {
     let &RunSpec {
         seed,
         nodes,

@@ -31,11 +31,10 @@ use crate::harness::final_phase_faults::FinalPhaseFaults;
 use crate::harness::ledger_fuzz;
 use crate::harness::observer::{CorrectableEpochs, Observer};
 use crate::harness::seal_follower::SealFollower;
-use crate::outcome::run_report::RunReport;
 use crate::outcome::trade::TradeResult;
 use crate::outcome::{PEER_BYTES, Report};
+use crate::scenario::RunSpec;
 use crate::scenario::timing::{BEYOND_TIMING, WIDE_AREA_GRACE_MS};
-use crate::scenario::{Case, RunSpec};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::{self, Origin};
 
@@ -67,21 +66,10 @@ const AFTER_VIOLATION_MS: u64 = 15_000;
 /// How often the run looks whether the final checks can stop waiting.
 const REST_INTERVAL_MS: u64 = 200;
 
-impl Case {
-    /// Runs the case until it ends or a checker reports a violation.
-    pub fn run(&self) -> io::Result<Report> {
-        run(self, &[])
-    }
-}
-
 /// Runs a case. If `expected_checkers` is empty, the first violation ends the run. Otherwise the run
 /// continues until one of those checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a
 /// planted bug, it matters which checker detects it.
-pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
-    run_spec(&case.into(), expected_checkers).map(Report::from)
-}
-
-pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result<RunReport> {
+pub fn run(case: &RunSpec, expected_checkers: &[&str]) -> io::Result<Report> {
     let mut run = Run::set_up(case)?;
     if run.dishonest.forges_log {
         return run.with_forged_log();
@@ -100,17 +88,17 @@ pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result
     run.step_until_done(awaited_checkers)?;
     run.check_at_rest();
 
-    let mut result = run.begin_report();
+    let mut report = run.begin_report();
     if let Some(own) = &run.trade {
-        result.trade = TradeResult::measure(case, &own.bills.lock(), &run.history.lock(), &mut result.report);
+        report.trade = TradeResult::measure(case, &own.bills.lock(), &run.history.lock(), &mut report);
     }
     if let (Some(follower), Some(trade)) = (&run.follower, &case.trade) {
-        result.followed_seal = follower.finish(trade, &run.history.lock());
+        report.followed_seal = follower.finish(trade, &run.history.lock());
     }
     run.check_encryption();
     run.count_coverage();
-    run.conclude(&mut result.report);
-    Ok(result)
+    run.conclude(&mut report);
+    Ok(report)
 }
 
 /// The state of a run. Fields are dropped in declaration order, and drops can appear in the trace: `world`
@@ -148,7 +136,7 @@ impl<'a> Run<'a> {
         let plan = case.plan();
         let roster = Roster::new(nodes, plan.orders().len());
         let mut observer = new_observer(case, &view, &roster);
-        let setup = ClusterSetup::of(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
+        let setup = ClusterSetup::new(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
         observer.correctable = CorrectableEpochs::new(setup.retention.policy(&setup.cluster.archive));
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster));
 
@@ -174,9 +162,9 @@ impl<'a> Run<'a> {
             extra_timeout: Duration::from_millis(2 * case.grace_ms().saturating_sub(WIDE_AREA_GRACE_MS)),
         };
         let clients = if case.parties {
-            parties::program_with(options, Arc::clone(&history), Arc::clone(&services), rest.clone())
+            parties::program(options, Arc::clone(&history), Arc::clone(&services), rest.clone())
         } else {
-            workload::program_with(
+            workload::program(
                 options,
                 settings,
                 Arc::clone(&history),
@@ -286,7 +274,7 @@ impl<'a> Run<'a> {
     }
 
     /// Runs a case whose leader forges the log to its end, without the final checks; see [`Dishonest`].
-    fn with_forged_log(mut self) -> io::Result<RunReport> {
+    fn with_forged_log(mut self) -> io::Result<Report> {
         let forgers = self.case.log_forgers();
         let mut violations = Vec::new();
         let mut have_disagreed = false;
@@ -304,12 +292,10 @@ impl<'a> Run<'a> {
             }
         }
 
-        let mut result = self.begin_report();
-        result
-            .report
-            .add_evidence(self.observer.evidence_of_forged_log(&forgers));
-        result.report.violations = violations;
-        Ok(result)
+        let mut report = self.begin_report();
+        report.add_evidence(self.observer.evidence_of_forged_log(&forgers));
+        report.violations = violations;
+        Ok(report)
     }
 
     /// Records the time of the first violation, and returns whether the run must end now; see [`run`].
@@ -339,19 +325,18 @@ impl<'a> Run<'a> {
     }
 
     /// Creates the report, with the violations found by sampling the nodes.
-    fn begin_report(&mut self) -> RunReport {
+    fn begin_report(&mut self) -> Report {
         // The report must include the faults that were still waiting for their trigger.
         self.world.miss_armed();
-        let mut result = RunReport::from(Report::new(self.case.seed, &self.world));
-        result.add_programs(self.programs.finish(self.world.now_ms()));
-        result.deliveries = std::mem::take(&mut self.observer.deliveries);
-        result.drawn_settings = self
+        let mut report = Report::new(self.case.seed, &self.world);
+        report.add_programs(self.programs.finish(self.world.now_ms()));
+        report.deliveries = std::mem::take(&mut self.observer.deliveries);
+        report.drawn_settings = self
             .case
             .drawn_settings(&self.setup.cluster, self.setup.retention);
 
-        let report = &mut result.report;
-        report.add_lasting(self.observer.lasting_periods(), &result.deliveries);
-        self.dishonest.add_to(report);
+        report.add_lasting(self.observer.lasting_periods());
+        self.dishonest.add_to(&mut report);
         report.count("rules", self.view.lock().rules());
         if let Some(bytes) = self.peer_bytes {
             report.count(PEER_BYTES, bytes);
@@ -366,7 +351,7 @@ impl<'a> Run<'a> {
         }
 
         report.violations = std::mem::take(&mut self.view.lock().violations);
-        result
+        report
     }
 
     /// Checks that no peer sent the watched asset id in plain text.
@@ -424,7 +409,7 @@ impl<'a> Run<'a> {
         // Both the checkers and the fuzzer apply logs to the ledger. If one of them panics, the panic is
         // recorded as a violation and the other still runs.
         let conclusion = catch_unwind(AssertUnwindSafe(|| {
-            observer.conclude_with_evidence(at_ms, &history, is_complete)
+            observer.conclude(at_ms, &history, is_complete)
         }));
         let seed = self.case.seed;
         let fuzz_findings = if self.case.mix.generated_logs {

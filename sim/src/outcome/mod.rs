@@ -1,28 +1,33 @@
 //! The raw result of a run, which the [harness](crate::harness) produces and the [reports](crate::report)
 //! judge and present.
 //!
-//! A [`Report`] has the violations, the counters and the timeline. `run_report` adds what that public type
-//! can't hold, such as the PPAs' `deliveries`, the bills of a `trade`, and a `followed_seal`.
+//! A [`Report`] has the violations, the counters, the timeline, the PPAs' `deliveries`, the bills of a
+//! `trade`, and a `followed_seal`.
 
 pub(crate) mod deliveries;
 pub(crate) mod followed_seal;
 pub(crate) mod only_simulated;
-pub(crate) mod run_report;
 pub(crate) mod trade;
 
 use std::collections::BTreeMap;
 
 use checkers::Violation;
+use checkers::checker;
 use checkers::consensus::lasting::Period;
 use checkers::evidence::Evidence;
 use serde::ser::SerializeMap as _;
 use serde::{Serialize, Serializer};
 
+use crate::action_logs::Recording;
 use crate::env::world::{AMID_BATCH, AMID_CHANGE, World};
 use crate::faults::timeline::program_report::ProgramReport;
 use crate::faults::timeline::{Event, EventKind, Timeline};
 use crate::outcome::deliveries::Deliveries;
+use crate::outcome::followed_seal::FollowedSeal;
+use crate::outcome::trade::TradeResult;
+use crate::scenario::settings::DrawnSetting;
 use crate::support::trace::{self, Origin};
+use crate::support::warnings::Warnings;
 
 /// The counters of a promise of progress.
 #[derive(Clone, Copy)]
@@ -85,18 +90,34 @@ pub struct Report {
     /// without planted bugs.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bugs: BTreeMap<&'static str, u64>,
-    /// The events that the text and HTML reports show. Only the programs' reports and the lasting situations
-    /// are serialized.
+    /// The events that the text and HTML reports show. Only the lasting situations are serialized.
     #[serde(flatten, serialize_with = "serialize_timeline")]
-    pub timeline: Timeline,
+    pub(crate) timeline: Timeline,
     /// The last lines of the trace.
     #[serde(skip)]
-    pub recent: Vec<String>,
+    pub(crate) recent: Vec<String>,
+    /// The exit code and output of each of the scenario's programs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) programs: Vec<ProgramReport>,
+    /// Only if the case [follows](crate::scenario::RunSpec::follows) a seal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) followed_seal: Option<FollowedSeal>,
+    #[serde(skip)]
+    pub(crate) deliveries: Deliveries,
+    #[serde(skip)]
+    pub(crate) warnings: Warnings,
+    #[serde(skip)]
+    pub(crate) trade: Option<TradeResult>,
+    #[serde(skip)]
+    pub(crate) drawn_settings: Vec<DrawnSetting>,
+    /// Only if the command shows the nodes' logs.
+    #[serde(skip)]
+    pub(crate) action_logs: Option<Recording>,
 }
 
 impl Report {
     /// Creates a report from the current state of `world`. The caller adds the checkers' violations.
-    pub fn new(seed: u64, world: &World) -> Self {
+    pub(crate) fn new(seed: u64, world: &World) -> Self {
         let mut report = Report::empty(seed, world.now_ms());
         report.story = world.story().to_vec();
 
@@ -152,6 +173,13 @@ impl Report {
             bugs: BTreeMap::new(),
             timeline: Timeline::default(),
             recent: Vec::new(),
+            programs: Vec::new(),
+            followed_seal: None,
+            deliveries: Deliveries::default(),
+            warnings: Warnings::new(),
+            trade: None,
+            drawn_settings: Vec::new(),
+            action_logs: None,
         }
     }
 
@@ -166,7 +194,7 @@ impl Report {
     }
 
     /// Adds `n` to the counter named `what`.
-    pub fn count(&mut self, what: &'static str, n: u64) {
+    pub(crate) fn count(&mut self, what: &'static str, n: u64) {
         *self.counts.entry(what).or_default() += n;
     }
 
@@ -179,10 +207,11 @@ impl Report {
     }
 
     /// Adds the situations that lasted long enough for the promises of progress.
-    pub(crate) fn add_lasting(&mut self, periods: Vec<Period>, deliveries: &Deliveries) {
-        let has_delivered = |period: &&Period| deliveries.during(period, &[]) > 0;
+    pub(crate) fn add_lasting(&mut self, periods: Vec<Period>) {
+        let has_delivered = |period: &&Period| self.deliveries.during(period, &[]) > 0;
+        let delivering = periods.iter().filter(has_delivered).count();
         self.count(LASTED, periods.len() as u64);
-        self.count(DELIVERED, periods.iter().filter(has_delivered).count() as u64);
+        self.count(DELIVERED, delivering as u64);
 
         for period in periods {
             for (progress, counters) in [
@@ -196,9 +225,20 @@ impl Report {
         }
     }
 
-    /// The exit code and output of each of the scenario's programs.
-    pub fn programs(&self) -> impl Iterator<Item = &ProgramReport> {
-        programs(&self.timeline)
+    /// Adds the programs' reports, and what they are evidence of.
+    pub(crate) fn add_programs(&mut self, programs: Vec<ProgramReport>) {
+        if programs.is_empty() {
+            return;
+        }
+
+        let succeeded = programs
+            .iter()
+            .filter(|program| program.exit_code == Some(0))
+            .count() as u64;
+        let requests = programs.iter().map(|program| program.requests).sum();
+        self.checked(checker::PROGRAM, succeeded, "program(s) exited with code 0");
+        self.checked(checker::LOCKSTEP, requests, "request(s) of programs relayed");
+        self.programs.extend(programs);
     }
 
     /// Records that the run ended early, so that these checkers could not finish.
@@ -248,7 +288,7 @@ impl Report {
     }
 
     /// Completes the report with the trace's summary and the elapsed real time, and sets `ok`.
-    pub fn finish(&mut self, summary: trace::Summary, wall_s: f64) {
+    pub(crate) fn finish(&mut self, summary: trace::Summary, wall_s: f64) {
         self.trace = summary.digest;
         self.events = summary.events;
         self.recent = summary.recent;
@@ -258,24 +298,13 @@ impl Report {
     }
 }
 
-fn programs(timeline: &Timeline) -> impl Iterator<Item = &ProgramReport> {
-    timeline.events.iter().filter_map(|event| match &event.what {
-        EventKind::Program(program) => Some(&**program),
-        _ => None,
-    })
-}
-
 fn serialize_timeline<S: Serializer>(timeline: &Timeline, serializer: S) -> Result<S::Ok, S::Error> {
-    let programs = Vec::from_iter(programs(timeline));
     let lasting = Vec::from_iter(timeline.events.iter().filter_map(|event| match &event.what {
         EventKind::Lasting(period) => Some(period),
         _ => None,
     }));
 
     let mut map = serializer.serialize_map(None)?;
-    if !programs.is_empty() {
-        map.serialize_entry("programs", &programs)?;
-    }
     if !lasting.is_empty() {
         map.serialize_entry("lasting", &lasting)?;
     }

@@ -17,7 +17,6 @@ use crate::faults::timeline::EventKind;
 use crate::faults::timeline::program_report::ProgramReport;
 use crate::faults::{Fault, LEADER};
 use crate::outcome::Report;
-use crate::outcome::run_report::RunReport;
 use crate::outcome::trade::{NO_BILLS, TradeResult};
 use crate::report::availability::{Availability, Wait};
 use crate::report::latency::Latency;
@@ -125,8 +124,7 @@ fn missed(case: &RunSpec, report: &Report) -> Vec<Missed> {
 
 impl<'a> Assessment<'a> {
     /// Assesses a scenario, which passes if its expectations are met. These may include a violation.
-    pub(crate) fn new(case: &RunSpec, run: &'a RunReport) -> Self {
-        let report = &run.report;
+    pub(crate) fn new(case: &RunSpec, report: &'a Report) -> Self {
         let guarantees = Guarantees::of(report);
         let expectations = case.verdicts(report);
 
@@ -157,13 +155,13 @@ impl<'a> Assessment<'a> {
             deadlines: deadlines.collect(),
             moments: Moments::of(&report.timeline.events),
             wrong_sealers: wrong_sealers.map(|(node, _)| *node).collect(),
-            programs: &run.programs,
-            trade: run.trade.as_ref(),
+            programs: &report.programs,
+            trade: report.trade.as_ref(),
             lacks_bills: case.lacks_bills(report),
-            drawn_settings: &run.drawn_settings,
-            availability: run.availability(case.trade.as_ref()),
-            latency: case.trade.is_some().then(|| run.latency(case.duration_ms)),
-            agreement: Agreement::of(&report.timeline, &guarantees.evidence, &run.deliveries),
+            drawn_settings: &report.drawn_settings,
+            availability: report.availability(case.trade.as_ref()),
+            latency: case.trade.is_some().then(|| report.latency(case.duration_ms)),
+            agreement: Agreement::of(&report.timeline, &guarantees.evidence, &report.deliveries),
             ok,
             only_simulated,
             guarantees,
@@ -173,9 +171,9 @@ impl<'a> Assessment<'a> {
     }
 
     /// Like [`Assessment::new`], except that even an expected violation fails the run.
-    pub(crate) fn strict(case: &RunSpec, run: &'a RunReport) -> Self {
+    pub(crate) fn strict(case: &RunSpec, run: &'a Report) -> Self {
         let mut assessment = Assessment::new(case, run);
-        assessment.ok &= run.report.violations.is_empty();
+        assessment.ok &= run.violations.is_empty();
         assessment
     }
 

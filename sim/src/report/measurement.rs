@@ -9,16 +9,15 @@ use super::waits;
 use super::waits::outage::{self, outages};
 use super::waits::sidelined::{Sidelined, overlap};
 use crate::faults::timeline::{Event, EventKind};
-use crate::outcome::run_report::RunReport;
+use crate::outcome::Report;
 use crate::report::availability::{Availability, Wait, WaitAtNode, Warning};
 use crate::report::latency::{Distribution, Latency};
 use crate::scenario::trade::Trade;
 
-impl RunReport {
+impl Report {
     pub(crate) fn availability(&self, trade: Option<&Trade>) -> Availability {
-        let report = &self.report;
-        let events = &self.report.timeline.events;
-        let end_ms = report.faults_end_ms();
+        let events = &self.timeline.events;
+        let end_ms = self.faults_end_ms();
 
         let sidelined = Sidelined::of(events);
         let longest_outage = waits::writes(events, end_ms).ok();
@@ -34,14 +33,14 @@ impl RunReport {
         }
 
         let certificates = waits::certificates(events, trade, end_ms).ok();
-        let certificates = certificates.map(|longest| longest.polled_if(report.is_real()));
+        let certificates = certificates.map(|longest| longest.polled_if(self.is_real()));
 
         Availability {
             longest_outage,
             test_writes: outage::has_test_writes(events),
             is_of_trade: trade.is_some(),
             longest_cut_off_wait: longest_sidelined(&sidelined, events, end_ms),
-            is_real: report.is_real(),
+            is_real: self.is_real(),
             outage_nodes,
             longest_certificate_wait: certificates.map(|longest| longest.wait.figure()),
             elections: elections(events, end_ms),
@@ -61,7 +60,7 @@ impl RunReport {
     /// The latencies of a trade's meter values and blocks that began before `until_ms`, however late they
     /// ended.
     pub(crate) fn latency(&self, until_ms: u64) -> Latency {
-        let events = &self.report.timeline.events;
+        let events = &self.timeline.events;
         let distribution = |waits: Vec<Wait>| {
             let counted = waits
                 .into_iter()
@@ -70,7 +69,7 @@ impl RunReport {
         };
 
         let mut certificate = distribution(waits::block_waits(events));
-        if self.report.is_real() {
+        if self.is_real() {
             certificate = certificate.polled();
         }
         Latency {

@@ -14,7 +14,7 @@ pub(crate) mod availability;
 mod client_write;
 mod expectations;
 pub(crate) mod guarantees;
-pub mod html;
+pub(crate) mod html;
 pub(crate) mod latency;
 pub(crate) mod log_timeline;
 mod measurement;
@@ -24,7 +24,7 @@ pub(crate) mod related;
 mod roles;
 #[cfg(test)]
 mod test_events;
-pub mod text;
+pub(crate) mod text;
 pub(crate) mod uncertified;
 pub(crate) mod verdict;
 mod waits;

@@ -36,12 +36,8 @@ impl RunSpec {
     }
 
     /// How to make the nodes of a scenario file more like real ones. A random run has no file to edit.
-    pub(crate) fn advice(&self) -> Vec<String> {
-        let mut advice = Vec::from_iter(self.rules_note());
-        if self.settings == NodeSettings::Drawn {
-            advice.push(settings::ADVICE.to_owned());
-        }
-        advice
+    pub(crate) fn advice(&self) -> Option<String> {
+        (self.settings == NodeSettings::Drawn).then(|| settings::ADVICE.to_owned())
     }
 
     /// A user who writes `for = "6s"` with a time of day may well mean virtual seconds.

@@ -104,9 +104,4 @@ impl Verdict {
             Verdict::OnlySimulated => self.status().to_owned(),
         }
     }
-
-    /// The reason why it is not met, as an error.
-    pub(crate) fn to_result(&self) -> Result<(), String> {
-        if self.is_met() { Ok(()) } else { Err(self.detail()) }
-    }
 }

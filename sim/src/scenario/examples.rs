@@ -212,7 +212,7 @@ pub(crate) fn warning_of_copy(name: &Path) -> Option<String> {
 
 /// Writes an example's files, or lists the examples if the name is empty. Fails instead of overwriting a file
 /// with different content.
-pub fn write(name: &str) -> io::Result<bool> {
+pub(crate) fn write(name: &str) -> io::Result<bool> {
     if name.is_empty() {
         outln!("{}", list());
         return Ok(true);
@@ -242,7 +242,7 @@ pub fn write(name: &str) -> io::Result<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::community::{Overrides, load};
+    use crate::community::{Settings, load};
 
     #[test]
     fn the_list_has_each_example_once_and_the_most_useful_first() {
@@ -276,7 +276,7 @@ mod tests {
             for ExampleFile { path, text } in &files {
                 std::fs::write(folder.path().join(path), text).unwrap();
             }
-            load(&folder.path().join(&files[0].path), Overrides::default()).unwrap();
+            load(&folder.path().join(&files[0].path), &Settings::default()).unwrap();
         }
     }
 }

@@ -12,7 +12,7 @@ impl RunSpec {
     pub(crate) fn with_forger(mut self) -> RunSpec {
         let rng = &mut Rng::fork(self.seed, "forger");
         let is_eligible = self.nodes >= 3
-            && self.rules >= Some(ledger::checkpoint::RULES)
+            && self.rules >= ledger::checkpoint::RULES
             && self.corrupt.is_empty()
             && self.plan().at_risk().is_empty();
         if !is_eligible || rng.chance(PerMillion::percent(50)) {

@@ -1,13 +1,11 @@
 //! The workload mix: the relative frequency of each kind of client operation, and the services in use.
 
 use std::collections::BTreeMap;
-use std::ops::{Index, IndexMut};
 
 use checkers::checker;
 use ledger::state::rules_version::NEWEST;
 use serde::Deserialize;
 
-use super::settings::NodeSettings;
 use crate::support::rng::Rng;
 
 /// A kind of operation, which clients draw by weight.
@@ -37,8 +35,8 @@ pub(crate) enum Operation {
     LateSettlements,
     /// A request that must be refused.
     InvalidRequest,
-    /// Features of rules 2: totals, dated terms and shared pools. A cluster without initial rules adopts
-    /// newer ones first, unless [`Operation::Adopt`] is enabled too.
+    /// Features of rules 2: totals, dated terms and shared pools. A cluster with rules 1 adopts newer
+    /// ones first, unless [`Operation::Adopt`] is enabled too.
     RulesV2,
     /// An adoption of newer rules.
     Adopt,
@@ -147,13 +145,10 @@ impl TryFrom<String> for Kind {
 /// The weight of each kind of operation. In a scenario file, a kind that is not listed has weight 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "BTreeMap<Kind, u64>")]
-pub struct Mix {
+pub(crate) struct Mix {
     weights: [u64; KINDS],
-    /// The initial rules of a public [`Case`](crate::scenario::Case), which has no field for them. Always
-    /// `None` within the simulator.
-    rules: Option<u32>,
-    /// The nodes' settings of a public case, for the same reason. Always `Drawn` within the simulator.
-    settings: NodeSettings,
+    /// Whether a client adopts the newest rules half-way through the workload.
+    pub(crate) adopts_newest: bool,
     /// Whether the run also tests the ledger alone on generated logs, as random seeds do.
     pub(crate) generated_logs: bool,
     /// Whether the final checks may cut power, keep a node down and leave the cluster idle, as those of
@@ -193,28 +188,19 @@ impl TryFrom<BTreeMap<Kind, u64>> for Mix {
     }
 }
 
-/// The released form, by the names of a scenario file. Our own code uses the enums.
-impl Index<&str> for Mix {
-    type Output = u64;
-
-    fn index(&self, name: &str) -> &u64 {
-        let Kind(index) = Kind::named(name).expect("a kind of the list");
-        &self.weights[index]
-    }
-}
-
-impl IndexMut<&str> for Mix {
-    fn index_mut(&mut self, name: &str) -> &mut u64 {
-        let Kind(index) = Kind::named(name).expect("a kind of the list");
-        &mut self.weights[index]
+/// The rules with which the cluster of a seed starts.
+pub(crate) fn initial_rules(seed: u64) -> u32 {
+    if Mix::of_seed(seed).adopts_newest {
+        1
+    } else {
+        NEWEST
     }
 }
 
 impl Mix {
     const EMPTY: Mix = Mix {
         weights: [0; KINDS],
-        rules: None,
-        settings: NodeSettings::Drawn,
+        adopts_newest: false,
         generated_logs: false,
         thorough: false,
         probes_from_ms: None,
@@ -222,11 +208,12 @@ impl Mix {
 
     /// The mix for a seed: the default weights, plus large batches (10% of seeds), the community week (10%),
     /// occasional (30%) or constant (20%) reads after writes, late values (20%), or many concurrent
-    /// settlements without keys (10%). Seven in ten seeds have the newest rules; the others adopt newer rules
-    /// first, adopt them during the run, or stay with rules 1. All use bills and events, and three in ten the
-    /// other services too, except `isolation`. All that can reach rules 4 have a market.
-    pub fn of_seed(seed: u64) -> Self {
+    /// settlements without keys (10%). One in ten seeds starts with rules 1, and adopts newer rules and at
+    /// last the newest. All use bills, events and a market, and three in ten the other services too, except
+    /// `isolation`.
+    pub(crate) fn of_seed(seed: u64) -> Self {
         let mut mix = Mix::standard();
+        mix.set(Service::Market, 1);
         mix.generated_logs = true;
         mix.thorough = true;
 
@@ -244,7 +231,7 @@ impl Mix {
             _ => mix.set(Operation::ConcurrentSettlements, 40),
         }
 
-        let rules = match Rng::fork(seed, "rules").below(10) {
+        match Rng::fork(seed, "rules").below(10) {
             0..3 => {
                 mix.set(Operation::RulesV2, 20);
                 for service in [
@@ -255,29 +242,16 @@ impl Mix {
                 ] {
                     mix.set(service, 1);
                 }
-                Some(NEWEST)
             }
-            3..6 => {
-                mix.set(Operation::RulesV2, 20);
-                Some(NEWEST)
-            }
-            6 => Some(NEWEST),
-            7 => {
-                mix.set(Operation::RulesV2, 20);
-                None
-            }
+            3..=5 | 7 => mix.set(Operation::RulesV2, 20),
             8 => {
                 mix.set(Operation::RulesV2, 15);
                 mix.set(Operation::Adopt, 1);
-                None
+                mix.adopts_newest = true;
             }
-            _ => None,
-        };
-
-        if mix.may_have_rules_4(rules) {
-            mix.set(Service::Market, 1);
+            _ => {}
         }
-        mix.with_rules(rules)
+        mix
     }
 
     pub(crate) fn weight(&self, kind: impl Into<Kind>) -> u64 {
@@ -292,26 +266,6 @@ impl Mix {
     fn set(&mut self, kind: impl Into<Kind>, weight: u64) {
         let Kind(index) = kind.into();
         self.weights[index] = weight;
-    }
-
-    /// The public form, which holds the initial rules.
-    pub(crate) fn with_rules(self, rules: Option<u32>) -> Self {
-        Mix { rules, ..self }
-    }
-
-    /// Takes the initial rules out of the public form.
-    pub(crate) fn split_rules(self) -> (Self, Option<u32>) {
-        (self.with_rules(None), self.rules)
-    }
-
-    /// The public form, which holds the nodes' settings.
-    pub(super) fn with_settings(self, settings: NodeSettings) -> Self {
-        Mix { settings, ..self }
-    }
-
-    /// Takes the nodes' settings out of the public form.
-    pub(super) fn split_settings(self) -> (Self, NodeSettings) {
-        (self.with_settings(NodeSettings::Drawn), self.settings)
     }
 
     /// The default operations with bills and events. The other services book far newer epochs, so that the
@@ -340,46 +294,39 @@ impl Mix {
         mix
     }
 
-    pub(crate) fn may_have_rules_4(&self, rules: Option<u32>) -> bool {
-        rules >= Some(4) || self.adopts_first(rules) || self.has(Operation::Adopt)
+    pub(crate) fn may_have_rules_4(&self, rules: u32) -> bool {
+        rules >= 4 || self.adopts_newest || self.adopts_first(rules) || self.has(Operation::Adopt)
     }
 
     /// Disables a kind, and the market if it depends on that.
-    pub(crate) fn disable(&mut self, kind: Kind, rules: Option<u32>) {
+    pub(crate) fn disable(&mut self, kind: Kind, rules: u32) {
         self.set(kind, 0);
+        self.disable_unusable_market(rules);
+    }
+
+    /// Disables the market if a cluster with these initial rules never gets one.
+    pub(crate) fn disable_unusable_market(&mut self, rules: u32) {
         if !self.may_have_rules_4(rules) {
             self.set(Service::Market, 0);
         }
     }
 
-    /// The mix of a scenario file, from its `[workload]` and `rules`. A file without either has the default
-    /// operations only.
-    pub(crate) fn of_scenario(listed: Option<Mix>, rules: Option<u32>) -> Result<Self, String> {
-        let mix = match (listed, rules) {
-            (Some(listed), _) => listed,
-            (None, Some(_)) => Mix::standard(),
-            (None, None) => Mix::default(),
-        };
-
-        if let Some(service) = mix.services().find(|service| !mix.can_run(*service, rules)) {
-            return Err(format!(
-                "`{}` needs newer rules; write `rules = {NEWEST}` at the top of the file",
-                service.name()
-            ));
+    /// Refuses a service that a cluster with these initial rules doesn't offer.
+    pub(super) fn check_services(&self, rules: u32) -> Result<(), String> {
+        match self.services().find(|service| !self.can_run(*service, rules)) {
+            Some(service) => Err(format!("`{}` needs newer rules; remove `rules`", service.name())),
+            None => Ok(()),
         }
-        Ok(mix)
     }
 
     /// Whether a cluster with these initial rules offers the service.
-    fn can_run(&self, service: Service, rules: Option<u32>) -> bool {
+    fn can_run(&self, service: Service, rules: u32) -> bool {
         match service {
-            Service::Bills | Service::Events | Service::Isolation => true,
-            // Only a genesis that names its rules can keep the log.
-            Service::Audit => rules >= Some(1),
-            Service::Readings => rules >= Some(2),
-            Service::Billing => rules >= Some(3),
+            Service::Bills | Service::Events | Service::Isolation | Service::Audit => true,
+            Service::Readings => rules >= 2,
+            Service::Billing => rules >= 3,
             Service::Market => self.may_have_rules_4(rules),
-            Service::Forward => rules >= Some(5),
+            Service::Forward => rules >= 5,
         }
     }
 
@@ -390,22 +337,17 @@ impl Mix {
     }
 
     /// Whether the mix includes requests of more than a few kilobytes.
-    pub fn is_large(&self) -> bool {
+    pub(crate) fn is_large(&self) -> bool {
         self.has(Operation::LargeBatch) || self.has(Operation::Week)
     }
 
-    /// Whether newer rules are adopted before anything else.
-    pub fn begins_with_newer_rules(&self) -> bool {
-        self.adopts_first(self.rules)
-    }
-
-    /// Like [`Mix::begins_with_newer_rules`], in a cluster whose genesis names these rules.
-    pub(crate) fn adopts_first(&self, rules: Option<u32>) -> bool {
-        rules.is_none() && self.has(Operation::RulesV2) && !self.has(Operation::Adopt)
+    /// Whether a cluster with these initial rules adopts newer ones before anything else.
+    pub(crate) fn adopts_first(&self, rules: u32) -> bool {
+        rules == 1 && self.has(Operation::RulesV2) && !self.has(Operation::Adopt)
     }
 
     /// Each kind's name and weight.
-    pub fn weights(&self) -> impl Iterator<Item = (&'static str, u64)> {
+    pub(crate) fn weights(&self) -> impl Iterator<Item = (&'static str, u64)> {
         Kind::all().map(Kind::name).zip(self.weights)
     }
 
@@ -425,7 +367,7 @@ impl Mix {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::parse;
+    use crate::scenario::RunSpec;
 
     #[test]
     fn the_tables_have_the_order_of_the_enums() {
@@ -440,13 +382,9 @@ mod tests {
     #[test]
     fn most_seeds_have_the_newest_rules_and_some_have_each_service() {
         let mixes: Vec<Mix> = (0..200).map(Mix::of_seed).collect();
-        let newest = mixes.iter().filter(|mix| mix.rules == Some(NEWEST)).count();
-        assert!((120..160).contains(&newest), "{newest}");
-        assert!(
-            mixes
-                .iter()
-                .any(|mix| mix.rules.is_none() && !mix.has(Operation::RulesV2))
-        );
+        let older = Vec::from_iter((0..200).filter(|seed| initial_rules(*seed) < NEWEST));
+        assert!((10..30).contains(&older.len()), "{older:?}");
+        assert!(older.iter().all(|seed| Mix::of_seed(*seed).adopts_newest));
 
         for (service, name) in SERVICES {
             // Seeds test isolation with reads after writes instead.
@@ -458,16 +396,15 @@ mod tests {
 
     #[test]
     fn a_scenario_has_the_rules_that_it_names() {
-        let mix = |text: &str| parse("my.toml", &format!("title = 'x'\n{text}")).map(|case| case.mix);
-        assert_eq!(mix(""), Ok(Mix::default()));
-        assert_eq!(mix("rules = 2"), Ok(Mix::standard().with_rules(Some(2))));
-        let listed = mix("rules = 3\n[workload]\nnewer = 1\nbilling = 1").unwrap();
-        // The released form, by name, still works.
-        assert_eq!(
-            (listed.rules, listed["bills"], listed["billing"]),
-            (Some(3), 0, 1)
-        );
-        assert!(!listed.begins_with_newer_rules());
+        let parse = |text: &str| RunSpec::parse("my.toml", &format!("title = 'x'\n{text}"));
+        assert_eq!(parse("").unwrap().mix, Mix::standard());
+        assert_eq!(parse("rules = 2").unwrap().mix, Mix::standard());
+
+        let listed = parse("rules = 3\n[workload]\nnewer = 1\nbilling = 1").unwrap();
+        assert_eq!(listed.rules, 3);
+        assert_eq!(Vec::from_iter(listed.mix.services()), [Service::Billing]);
+        assert!(!listed.mix.adopts_first(listed.rules));
+
         for (text, line, message) in [
             ("rules = 6", 2, "`rules` is 6; expected 1 to 5"),
             (
@@ -480,11 +417,19 @@ mod tests {
                 3,
                 "`billing` needs newer rules",
             ),
-            ("[workload]\nsettle = 1\naudit = 1", 2, "write `rules = 5`"),
-            ("[workload]\nsettle = 1\nmarket = 1", 2, "`market` needs newer"),
+            (
+                "rules = 4\n[workload]\nsettle = 1\nforward = 1",
+                3,
+                "remove `rules`",
+            ),
+            (
+                "rules = 1\n[workload]\nsettle = 1\nmarket = 1",
+                3,
+                "`market` needs newer",
+            ),
             ("[workload]\nbills = 1", 2, "at least one of settle"),
         ] {
-            let error = mix(text).unwrap_err();
+            let error = parse(text).unwrap_err();
             assert!(error.line == line && error.what.contains(message), "{error}");
         }
     }

@@ -3,12 +3,12 @@
 //! A *case* is the complete input of one run, as a TOML file with one `[[fault]]` per step. Scenarios,
 //! regression seeds and shrunk failures are all cases. The file determines the run exactly.
 //!
-//! `read` and `write` convert between that file and a `RunSpec`, whose public form is [`Case`]. The built-in
-//! scenarios are in [`examples`]. The reader of [communities](crate::community) shares `mistake`, `nodes` and
-//! `parameters`. Nothing here knows a run's result: [`crate::report`] judges the expectations.
+//! `read` and `write` convert between that file and a [`RunSpec`]. The built-in scenarios are in [`examples`].
+//! The reader of [communities](crate::community) shares `mistake`, `nodes` and `parameters`. Nothing here
+//! knows a run's result: [`crate::report`] judges the expectations.
 
-pub mod examples;
-pub mod expect;
+pub(crate) mod examples;
+pub(crate) mod expect;
 mod forger;
 pub(crate) mod mistake;
 pub(crate) mod mix;
@@ -16,7 +16,6 @@ pub(crate) mod nodes;
 pub(crate) mod parameters;
 pub(crate) mod program_spec;
 mod read;
-mod released;
 pub(crate) mod settings;
 mod star;
 mod steady_phase;
@@ -32,12 +31,11 @@ use std::path::PathBuf;
 use ledger::state::rules_version::NEWEST;
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
-pub use self::expect::Expect;
-pub use self::mistake::CaseError;
-pub use self::mix::Mix;
-pub use self::program_spec::ProgramSpec;
+pub(crate) use self::expect::Expect;
+pub(crate) use self::mistake::CaseError;
+pub(crate) use self::mix::Mix;
+pub(crate) use self::program_spec::ProgramSpec;
 pub(crate) use self::read::UNTITLED;
-pub use self::released::{Case, load, parse};
 use crate::faults::moments::Moments;
 use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, Plan};
@@ -47,16 +45,15 @@ use crate::scenario::trade::Trade;
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace::Origin;
 
-/// The input of one run, and the expectations for it. It is private so that it can gain fields; the public
-/// form is [`Case`].
+/// The input of one run, and the expectations for it.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct RunSpec {
+pub struct RunSpec {
     /// A short description of what the case tests.
     pub(crate) title: String,
     /// A longer explanation for the reader.
     pub(crate) about: String,
     /// The seed, which determines everything that the other fields leave open.
-    pub(crate) seed: u64,
+    pub seed: u64,
     /// The number of founding nodes.
     pub(crate) nodes: u64,
     /// The number of concurrent clients.
@@ -68,9 +65,9 @@ pub(crate) struct RunSpec {
     /// Whether faults generated from the seed are added to `steps`.
     pub(crate) drawn: bool,
     /// Whether every disk acknowledges syncs without performing them.
-    pub(crate) lying_disks: bool,
-    /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the rules and the
-    /// market apply.
+    pub lying_disks: bool,
+    /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the market
+    /// applies.
     pub(crate) parties: bool,
     /// The Byzantine nodes, each with its misbehaviour and the log index at which that starts.
     pub(crate) corrupt: BTreeMap<u64, ByzantineConfig>,
@@ -79,11 +76,11 @@ pub(crate) struct RunSpec {
     /// The keys of the client operations to skip.
     pub(crate) mute: BTreeSet<String>,
     /// The faults, each with its time in virtual milliseconds, in chronological order.
-    pub(crate) steps: Vec<(u64, Fault)>,
+    pub steps: Vec<(u64, Fault)>,
     /// The expectations, in addition to the implicit one that all guarantees hold.
-    pub(crate) expect: Vec<Expect>,
-    /// The rules that the genesis names. Without any, a cluster starts with rules 1.
-    pub(crate) rules: Option<u32>,
+    pub expect: Vec<Expect>,
+    /// The rules version with which the cluster starts.
+    pub(crate) rules: u32,
     /// The user's programs that take part.
     pub(crate) programs: Vec<ProgramSpec>,
     /// Without one, the cluster has the default timing of its network, and `settings` decides the request
@@ -114,7 +111,7 @@ impl SealChoice {
 }
 
 impl Default for RunSpec {
-    /// Returns a case of 30 virtual seconds without faults.
+    /// Returns a case of 30 virtual seconds without faults, with the newest rules and a real node's settings.
     fn default() -> Self {
         RunSpec {
             title: String::new(),
@@ -132,10 +129,10 @@ impl Default for RunSpec {
             mute: BTreeSet::new(),
             steps: Vec::new(),
             expect: Vec::new(),
-            rules: None,
+            rules: NEWEST,
             programs: Vec::new(),
             timing: None,
-            settings: NodeSettings::Drawn,
+            settings: NodeSettings::Default,
             trade: None,
             follows: None,
         }
@@ -165,9 +162,8 @@ impl RunSpec {
     }
 
     /// Generates the case for a seed, with every fault listed explicitly so that shrinking can remove it.
-    pub(crate) fn of_seed(seed: u64, nodes: u64, duration_ms: u64) -> Self {
+    pub fn of_seed(seed: u64, nodes: u64, duration_ms: u64) -> Self {
         let plan = Plan::draw_with_operations(seed, nodes, duration_ms);
-        let (mix, rules) = Mix::of_seed(seed).split_rules();
         RunSpec {
             title: format!("seed {seed}"),
             seed,
@@ -175,8 +171,9 @@ impl RunSpec {
             duration_ms,
             rough: true,
             corrupt: Self::draw_corrupt(seed, nodes, &plan),
-            mix,
-            rules,
+            mix: Mix::of_seed(seed),
+            rules: mix::initial_rules(seed),
+            settings: NodeSettings::Drawn,
             steps: plan.steps,
             ..RunSpec::default()
         }
@@ -230,7 +227,7 @@ impl RunSpec {
             rough: true,
             parties: true,
             mix: Mix::of_parties(),
-            rules: Some(NEWEST),
+            settings: NodeSettings::Drawn,
             steps,
             ..RunSpec::default()
         }
@@ -268,16 +265,6 @@ impl RunSpec {
 
         plan.finish(self.nodes);
         plan
-    }
-
-    /// A sentence for a scenario that leaves its cluster with the oldest rules by default.
-    pub(crate) fn rules_note(&self) -> Option<String> {
-        if self.rules.is_some() || self.parties {
-            return None;
-        }
-        Some(format!(
-            "The scenario has no `rules`, so the cluster starts with the oldest settlement rules. To test the current ones, write `rules = {NEWEST}` at its top."
-        ))
     }
 
     /// The time that the final checks get in addition for the trade.

@@ -14,7 +14,7 @@ const DEFAULT_STALL_TIMEOUT_MS: u64 = 30_000;
 
 /// A program that takes part in a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProgramSpec {
+pub(crate) struct ProgramSpec {
     /// Unique within the scenario.
     pub(crate) name: String,
     /// The executable and its arguments. Never empty.
@@ -49,7 +49,6 @@ pub(crate) struct ProgramTable {
     name: Option<String>,
     directory: Option<PathBuf>,
     pub(crate) site: Option<u64>,
-    #[serde(alias = "members")]
     member: Option<Members>,
     start: Option<DurationText>,
     timeout: Option<DurationText>,

@@ -44,19 +44,25 @@ struct Raw {
     probes_from: Option<Spanned<DurationText>>,
     #[serde(default)]
     rough: bool,
-    drawn: Option<bool>,
+    #[serde(default)]
+    drawn: bool,
     #[serde(default)]
     lying_disks: bool,
     parties: Option<Spanned<bool>>,
     #[serde(default)]
     generated_logs: bool,
-    thorough: Option<bool>,
-    corrupt: Option<Vec<Spanned<Corrupt>>>,
+    #[serde(default)]
+    thorough: bool,
+    #[serde(default)]
+    adopts_newest: bool,
+    #[serde(default)]
+    corrupt: Vec<Spanned<Corrupt>>,
     rules: Option<Spanned<u64>>,
     network: Option<Spanned<toml::Value>>,
     timing: Option<Spanned<toml::Value>>,
     workload: Option<Spanned<Mix>>,
-    mute: Option<Vec<Spanned<String>>>,
+    #[serde(default)]
+    mute: Vec<Spanned<String>>,
     #[serde(default, rename = "program")]
     programs: Vec<Spanned<ProgramTable>>,
     #[serde(default, rename = "fault")]
@@ -80,15 +86,6 @@ struct Raw {
     _parameters: IgnoredAny,
 }
 
-/// What a file gets that says nothing about the rules, the settings or the built-in clients' work.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum PlainDefaults {
-    /// The newest rules and a real node's settings.
-    RealCluster,
-    /// Rules 1 and drawn settings, which the public functions have always given.
-    Released,
-}
-
 /// The list `fault`, in virtual time.
 #[derive(Default)]
 struct Faults {
@@ -97,60 +94,44 @@ struct Faults {
 }
 
 impl RunSpec {
-    /// Reads and parses a case file.
-    pub(crate) fn load(path: &Path) -> Result<Self, CaseError> {
-        Self::load_with(path, None, &[])
-    }
-
-    /// Like [`RunSpec::load`], with the options `--nodes` and `--parameter`.
-    pub(crate) fn load_with(
+    /// Reads and parses a case file, with the options `--nodes` and `--parameter`.
+    pub(crate) fn load(
         path: &Path,
         nodes: Option<u64>,
         parameters: &[(String, String)],
     ) -> Result<Self, CaseError> {
         let file = path.display().to_string();
         let text = read_file(path)?;
-        parse(&file, &text, nodes, parameters, PlainDefaults::RealCluster)
+        parse(&file, &text, nodes, parameters)
     }
 
     /// Parses a case from `text`. `file` is the name to use in errors.
-    pub(crate) fn parse(file: &str, text: &str) -> Result<Self, CaseError> {
-        parse(file, text, None, &[], PlainDefaults::RealCluster)
+    pub fn parse(file: &str, text: &str) -> Result<Self, CaseError> {
+        parse(file, text, None, &[])
     }
 }
 
-pub(super) fn parse(
+fn parse(
     file: &str,
     text: &str,
     given_nodes: Option<u64>,
     given_parameters: &[(String, String)],
-    plain_defaults: PlainDefaults,
 ) -> Result<RunSpec, CaseError> {
     parameters::parse::<Raw>(text, given_parameters)
-        .and_then(|raw| raw.validate(Path::new(file), given_nodes, plain_defaults))
+        .and_then(|raw| raw.validate(Path::new(file), given_nodes))
         .map_err(|mistake| mistake.in_file(file, text))
 }
 
 impl Raw {
     /// Only the first mistake is reported, so the order of these steps decides which one a user sees.
-    fn validate(
-        self,
-        file: &Path,
-        given_nodes: Option<u64>,
-        plain_defaults: PlainDefaults,
-    ) -> Result<RunSpec, Mistake> {
+    fn validate(self, file: &Path, given_nodes: Option<u64>) -> Result<RunSpec, Mistake> {
         if self.has_trade() {
             self.check_keys_beside_trade()?;
         }
         let founders = read_founders(self.nodes.as_ref(), given_nodes)?;
         let clients = self.read_clients()?;
 
-        let mut rules = self.read_rules()?;
-        let mut default_settings = NodeSettings::Drawn;
-        if self.has_trade() || (self.is_plain() && plain_defaults == PlainDefaults::RealCluster) {
-            rules = rules.or(Some(NEWEST));
-            default_settings = NodeSettings::Default;
-        }
+        let rules = self.read_rules()?;
         let mut mix = self.read_mix(rules)?;
         let timing = self.read_timing()?;
 
@@ -181,7 +162,7 @@ impl Raw {
             clients,
             duration_ms,
             rough: self.rough,
-            drawn: self.drawn == Some(true),
+            drawn: self.drawn,
             lying_disks: self.lying_disks,
             corrupt: nodes.corrupt,
             mix,
@@ -191,7 +172,7 @@ impl Raw {
             rules,
             programs,
             timing,
-            settings: self.settings.unwrap_or(default_settings),
+            settings: self.settings.unwrap_or(NodeSettings::Default),
             trade,
             follows: None,
         })
@@ -205,23 +186,6 @@ impl Raw {
         self.parties.as_ref().is_some_and(|parties| *parties.get_ref())
     }
 
-    /// Whether the file has none of the keys whose effect depends on the rules and the settings.
-    fn is_plain(&self) -> bool {
-        let given = [
-            self.rules.is_some(),
-            self.settings.is_some(),
-            self.workload.is_some(),
-            self.corrupt.is_some(),
-            self.mute.is_some(),
-            self.thorough.is_some(),
-            self.drawn.is_some(),
-            self.parties.is_some(),
-            self.probes_from.is_some(),
-            !self.programs.is_empty(),
-        ];
-        !given.contains(&true)
-    }
-
     /// Refuses the keys that could change a trade's result.
     fn check_keys_beside_trade(&self) -> Result<(), Mistake> {
         let clients = self.clients.as_ref().filter(|clients| *clients.get_ref() > 0);
@@ -232,7 +196,7 @@ impl Raw {
             ("workload", self.workload.as_ref().map(Spanned::span)),
             ("probes_from", self.probes_from.as_ref().map(Spanned::span)),
             ("program", self.programs.first().map(Spanned::span)),
-            ("mute", self.mute.iter().flatten().next().map(Spanned::span)),
+            ("mute", self.mute.first().map(Spanned::span)),
         ] {
             if let Some(span) = span {
                 let what =
@@ -270,9 +234,9 @@ impl Raw {
         read_count("clients", given, MAX_CLIENTS)
     }
 
-    fn read_rules(&self) -> Result<Option<u32>, Mistake> {
+    fn read_rules(&self) -> Result<u32, Mistake> {
         let Some(given) = &self.rules else {
-            return Ok(None);
+            return Ok(NEWEST);
         };
 
         let rules = read_count("rules", given, NEWEST.into())?;
@@ -280,19 +244,23 @@ impl Raw {
             let what = "a cluster with `parties` has rules 3 or later; remove `rules`";
             return Err(Mistake::at(given, what));
         }
-        Ok(u32::try_from(rules).ok())
+        Ok(u32::try_from(rules).unwrap_or(NEWEST))
     }
 
-    fn read_mix(&self, rules: Option<u32>) -> Result<Mix, Mistake> {
+    fn read_mix(&self, rules: u32) -> Result<Mix, Mistake> {
         let mut mix = match &self.workload {
-            Some(listed) => {
-                Mix::of_scenario(Some(*listed.get_ref()), rules).map_err(|what| Mistake::at(listed, what))?
-            }
+            Some(listed) => *listed.get_ref(),
             None if self.has_trade() => Mix::of_trade(),
-            None => Mix::of_scenario(None, rules).map_err(Mistake::at_start)?,
+            None => Mix::standard(),
         };
         mix.generated_logs = self.generated_logs;
-        mix.thorough = self.thorough == Some(true);
+        mix.thorough = self.thorough;
+        mix.adopts_newest = self.adopts_newest;
+
+        if let Some(listed) = &self.workload {
+            mix.check_services(rules)
+                .map_err(|what| Mistake::at(listed, what))?;
+        }
         Ok(mix)
     }
 
@@ -349,10 +317,9 @@ impl Raw {
     }
 
     fn read_nodes(&self, founders: u64) -> Result<Nodes, Mistake> {
-        let corrupt = self.corrupt.as_deref().unwrap_or_default();
-        let nodes = Nodes::read(founders, &self.faults, corrupt, Misbehaviour::Books)?;
+        let nodes = Nodes::read(founders, &self.faults, &self.corrupt, Misbehaviour::Books)?;
 
-        for entry in corrupt {
+        for entry in &self.corrupt {
             let is_forger = entry.get_ref().what.is_some_and(Misbehaviour::forges_snapshots);
             if self.has_parties() && !is_forger {
                 let what = "with `parties`, a node in `corrupt` can only forge snapshots; expected a `what` such as `forged-balance`";
@@ -364,7 +331,7 @@ impl Raw {
 
     fn read_mute(&self) -> Result<BTreeSet<String>, Mistake> {
         let mut keys = BTreeSet::new();
-        for entry in self.mute.iter().flatten() {
+        for entry in &self.mute {
             let key = entry.get_ref();
             if !is_operation_key(key) {
                 let what = format!("invalid operation key `{key}`; expected the form `c1-17`");
@@ -633,7 +600,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plain_file_tests_a_real_cluster() {
+    fn a_file_tests_a_real_cluster_by_default() {
         let plain = "fault = [{ at = '2s', do = 'partition', node = 3 }]\nexpect = ['the nodes agree']";
         let in_full = format!("title = '{UNTITLED}'\nrules = {NEWEST}\nsettings = 'default'\n{plain}");
         let case = RunSpec::parse("my.toml", plain).unwrap();
@@ -643,28 +610,29 @@ mod tests {
     }
 
     #[test]
-    fn other_files_and_the_public_functions_keep_the_released_defaults() {
+    fn no_other_key_changes_the_rules_or_the_settings() {
+        let rules_and_settings = |keys: &str| {
+            let case = RunSpec::parse("my.toml", keys).unwrap();
+            (case.rules, case.settings)
+        };
+
         for key in [
-            "settings = 'drawn'",
             "workload = { settle = 1 }",
-            "corrupt = []",
-            "mute = []",
-            "thorough = false",
+            "corrupt = [{ node = 1, from_entry = 9 }]",
+            "mute = ['c1-1']",
+            "thorough = true",
             "drawn = true",
             "parties = true",
             "probes_from = '1s'",
             "program = [{ command = ['true'] }]",
         ] {
-            let case = RunSpec::parse("my.toml", key).unwrap();
-            assert_eq!((case.rules, case.settings), (None, NodeSettings::Drawn), "{key}");
+            assert_eq!(rules_and_settings(key), (NEWEST, NodeSettings::Default), "{key}");
         }
+        assert_eq!(rules_and_settings("rules = 1"), (1, NodeSettings::Default));
         assert_eq!(
-            RunSpec::parse("my.toml", "rules = 5").unwrap().settings,
-            NodeSettings::Drawn
+            rules_and_settings("settings = 'drawn'"),
+            (NEWEST, NodeSettings::Drawn)
         );
-
-        let released = crate::scenario::parse("my.toml", "title = ''").unwrap();
-        assert_eq!(RunSpec::from(&released), RunSpec::default());
     }
 
     #[test]

@@ -276,8 +276,6 @@ mod tests {
             let error = parse(keys).unwrap_err();
             assert!(parts.iter().all(|part| error.contains(part)), "{error}");
         }
-        let error = crate::scenario::parse("s.toml", "title = 't'\nnetwork = 'wan'").unwrap_err();
-        assert!(error.what.contains("can't hold"), "{error}");
     }
 
     #[test]

@@ -25,15 +25,12 @@ fn a_trade_has_the_newest_rules_and_default_settings_unless_it_says_otherwise() 
     let case = RunSpec::parse("s.toml", EXAMPLE).unwrap();
     assert_eq!(
         (case.rules, case.settings, case.clients),
-        (Some(5), NodeSettings::Default, 0)
+        (5, NodeSettings::Default, 0)
     );
 
     let case = RunSpec::parse("s.toml", &format!("rules = 4\nsettings = 'drawn'\n{EXAMPLE}")).unwrap();
-    assert_eq!((case.rules, case.settings), (Some(4), NodeSettings::Drawn));
+    assert_eq!((case.rules, case.settings), (4, NodeSettings::Drawn));
     assert_eq!(RunSpec::parse("s.toml", &case.to_toml()), Ok(case));
-
-    let refusal = super::parse("s.toml", EXAMPLE).unwrap_err().what;
-    assert!(refusal.contains("can't hold"), "{refusal}");
 }
 
 #[test]
@@ -272,7 +269,7 @@ fn with_file(day: &str, file: &str, fields: &str, keys: &str) -> Result<RunSpec,
     ] {
         std::fs::write(folder.path().join(name), text).unwrap();
     }
-    RunSpec::load(&folder.path().join("s.toml")).map_err(|error| error.what)
+    RunSpec::load(&folder.path().join("s.toml"), None, &[]).map_err(|error| error.what)
 }
 
 fn values(case: RunSpec) -> Vec<i64> {

@@ -1,4 +1,4 @@
-//! Serializes a case to TOML that [`super::parse`] reads back unchanged.
+//! Serializes a case to TOML that [`RunSpec::parse`] reads back unchanged.
 
 use std::path::Path;
 
@@ -7,11 +7,10 @@ use server::byzantine::{ByzantineConfig, Misbehaviour};
 
 use super::RunSpec;
 use crate::faults::duration::duration;
-use crate::scenario::Mix;
 
 impl RunSpec {
     /// Returns the case as the text of a TOML file that works anywhere on this machine.
-    pub(crate) fn to_toml(&self) -> String {
+    pub fn to_toml(&self) -> String {
         self.to_toml_in(None)
     }
 
@@ -26,8 +25,7 @@ impl RunSpec {
         let mut lines = self.single_values();
         lines.extend(self.lists());
 
-        // A file with `rules` has another default workload.
-        if self.trade.is_none() && (self.mix != Mix::default() || self.rules.is_some()) {
+        if self.trade.is_none() {
             lines.push("\n[workload]".to_owned());
             for (name, weight) in self.mix.weights() {
                 lines.push(format!("{name} = {weight}"));
@@ -50,9 +48,7 @@ impl RunSpec {
         lines.push(format!("seed = {}", self.seed));
         lines.push(format!("nodes = {}", self.nodes));
         lines.push(format!("clients = {}", self.clients));
-        if let Some(rules) = self.rules {
-            lines.push(format!("rules = {rules}"));
-        }
+        lines.push(format!("rules = {}", self.rules));
         lines.push(format!("duration = \"{}\"", duration(self.duration_ms)));
         lines.push(format!("settings = {}", json!(self.settings)));
         if let Some(timing) = self.timing {
@@ -73,6 +69,7 @@ impl RunSpec {
             ("parties", self.parties),
             ("generated_logs", self.mix.generated_logs),
             ("thorough", self.mix.thorough),
+            ("adopts_newest", self.mix.adopts_newest),
         ] {
             if is_set {
                 lines.push(format!("{name} = true"));

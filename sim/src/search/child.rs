@@ -19,15 +19,12 @@ use crate::report::agreement::LastingDeliveries;
 use crate::report::availability::Availability;
 use crate::report::latency::Latency;
 
-#[doc(hidden)]
-pub use crate::compat::child_names::*;
-
 /// The interval at which a child is polled for its exit.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// A violation, as reported by a child.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub struct Violation {
+pub(crate) struct Violation {
     /// The virtual time at which it was detected, in milliseconds.
     pub at_ms: u64,
     /// The name of the checker that detected it.
@@ -38,7 +35,7 @@ pub struct Violation {
 
 /// A child's report of its run.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     /// SHA-256 over all events.
     pub trace: String,
     /// The elapsed virtual time in seconds.
@@ -67,14 +64,6 @@ impl Outcome {
         let first = self.violations.first()?;
         (first.checker == checker::THE_COMMAND).then_some(first.what.as_str())
     }
-}
-
-/// Runs a simulator with these arguments and `--json`.
-///
-/// A child that crashes or exceeds `limit` also yields an outcome, with a violation of the guarantee that
-/// runs terminate.
-pub fn run(program: &Path, args: &[OsString], limit: Duration) -> io::Result<Outcome> {
-    run_case(program, args, limit).map(|judged| judged.outcome)
 }
 
 /// What `replay` reports.
@@ -149,7 +138,10 @@ pub(crate) struct ProgramOutcome {
     pub(crate) output: Vec<OutputLine>,
 }
 
-/// [`run`], with the failed expectations.
+/// Runs a simulator with these arguments and `--json`.
+///
+/// A child that crashes or exceeds `limit` also yields an outcome, with a violation of the guarantee that
+/// runs terminate.
 pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io::Result<CaseOutcome> {
     let mut child = Command::new(program)
         .args(args)
@@ -232,7 +224,7 @@ pub(crate) fn cores() -> u64 {
 ///
 /// # Errors
 /// Returns the error of the first failed item in item order.
-pub fn each<I: Send, T: Send>(
+pub(crate) fn each<I: Send, T: Send>(
     items: impl IntoIterator<Item = I, IntoIter: Send>,
     jobs: usize,
     work: impl Fn(I) -> io::Result<T> + Sync,

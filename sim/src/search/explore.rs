@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io;
 use std::ops::Range;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use checkers::checker;
@@ -15,6 +16,7 @@ use crate::faults::moments::Moments;
 use crate::faults::syntax;
 use crate::outcome::{PROMISE_COUNTERS, PromiseCounters};
 use crate::report::availability::Worst;
+use crate::scenario::parameters::read_parameter;
 use crate::search::child::{self, Outcome};
 use crate::support::program;
 use crate::support::progress::Counter;
@@ -22,9 +24,15 @@ use crate::support::progress::Counter;
 /// With at least this many seeds, an exploration fails unless it reaches every fault and state.
 const FULL_COVERAGE_SEEDS: u64 = 200;
 
-/// Explores seeds.
+/// Arguments of `sim explore`.
 #[derive(Args, Clone, Debug)]
-pub struct ExploreArgs {
+pub(crate) struct ExploreArgs {
+    /// A scenario file or a built-in example. Without one, each seed generates its own faults.
+    #[arg(conflicts_with_all = ["virtual_s", "disasters", "parties"])]
+    pub(crate) file: Option<PathBuf>,
+    /// Replaces a value in the scenario's table `parameters`. May be repeated.
+    #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter, requires = "file", conflicts_with_all = ["virtual_s", "disasters", "parties"])]
+    pub(crate) parameters: Vec<(String, String)>,
     /// The seed range: `0..200` is 0 to 199.
     #[arg(long, value_parser = read_range)]
     pub seeds: Range<u64>,
@@ -64,7 +72,7 @@ pub(crate) fn read_range(text: &str) -> Result<Range<u64>, String> {
 
 /// A seed that failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct FailedSeed {
+pub(crate) struct FailedSeed {
     /// The seed.
     pub seed: u64,
     /// The checker that reported the first violation.
@@ -93,7 +101,7 @@ impl fmt::Display for FailedSeed {
 
 /// The combined result of all seeds.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Exploration {
+pub(crate) struct Exploration {
     /// Whether no seed failed and the required coverage was reached.
     pub ok: bool,
     /// The number of seeds that ran.
@@ -224,7 +232,7 @@ impl fmt::Display for Exploration {
 
 /// Runs all seeds and combines their results. `states` lists the states to reach. Progress goes to standard
 /// error.
-pub fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
+pub(crate) fn run(args: &ExploreArgs, states: &[&str]) -> io::Result<Exploration> {
     #[expect(clippy::disallowed_methods, reason = "wall time is reported, never acted on")]
     let began = std::time::Instant::now();
     let seeds = args.seeds.clone().count();

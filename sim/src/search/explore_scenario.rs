@@ -4,11 +4,10 @@
 use std::ffi::OsString;
 use std::fmt;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use checkers::checker;
-use clap::Args;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::json;
@@ -18,26 +17,12 @@ use crate::community;
 use crate::faults::moments::Moments;
 use crate::report::availability::Worst;
 use crate::scenario::examples::Source;
-use crate::scenario::parameters::read_parameter;
 use crate::scenario::settings::{self, NodeSettings};
 use crate::scenario::{Expect, RunSpec};
 use crate::search::child::{self, CaseOutcome};
 use crate::search::explore::{ExploreArgs, FailedSeed};
 use crate::support::program;
 use crate::support::progress::Counter;
-
-/// Arguments of `sim explore`.
-#[derive(Args, Clone, Debug)]
-pub(crate) struct Arguments {
-    /// A scenario file or a built-in example. Without one, each seed generates its own faults.
-    #[arg(conflicts_with_all = ["virtual_s", "disasters", "parties"])]
-    pub(crate) file: Option<PathBuf>,
-    /// Replaces a value in the scenario's table `parameters`. May be repeated.
-    #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter, requires = "file", conflicts_with_all = ["virtual_s", "disasters", "parties"])]
-    pub(crate) parameters: Vec<(String, String)>,
-    #[command(flatten)]
-    pub(crate) explore: ExploreArgs,
-}
 
 /// The combined result of all seeds.
 #[derive(Debug, Serialize)]
@@ -160,24 +145,25 @@ impl fmt::Display for Summary {
 /// Validates the file before the first run, and returns its case.
 fn load(file: &Path, nodes: Option<u64>, parameters: &[(String, String)]) -> io::Result<RunSpec> {
     let case = if community::is_scenario(file) {
-        let overrides = community::Overrides {
+        let settings = community::Settings {
             nodes,
-            ..community::Overrides::default()
+            parameters: parameters.to_vec(),
+            ..community::Settings::default()
         };
-        community::load_with(file, overrides, &community::Settings::of_parameters(parameters))
+        community::load(file, &settings)
             .inspect(community::Scenario::print_warnings)
             .map(community::Scenario::into_case)
     } else {
-        RunSpec::load_with(file, nodes, parameters)
+        RunSpec::load(file, nodes, parameters)
     };
     case.map_err(io::Error::other)
 }
 
 /// Runs a scenario with every seed, prints the summary, and returns whether all seeds passed. Progress goes
 /// to standard error.
-pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String)]) -> io::Result<bool> {
+pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
     let source = Source::open(file)?;
-    let case = load(&source.file, args.nodes, parameters)?;
+    let case = load(&source.file, args.nodes, &args.parameters)?;
     // The child processes' own announcements are not shown.
     case.print_source_notes();
     case.programs.iter().for_each(crate::clients::program::announce);
@@ -188,7 +174,7 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
         if let Some(nodes) = args.nodes {
             words.extend(["--nodes".to_owned(), nodes.to_string()]);
         }
-        for (name, value) in parameters {
+        for (name, value) in &args.parameters {
             words.push(format!("--parameter={name}={value}"));
         }
         words
@@ -234,7 +220,6 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
     let mut note = String::new();
     if !community::is_scenario(&source.file) {
         note.extend(case.timing_notes().into_iter().map(|note| note + "\n"));
-        note.extend(case.rules_note().map(|note| note + "\n"));
         if case.settings == NodeSettings::Drawn {
             note += &format!(
                 "Each seed chose its own settings for the nodes, which `replay` lists. {}\n",

@@ -6,10 +6,10 @@
 //! - [`shrink`] minimizes a failing case.
 //! - [`mutants`] shows that the checkers detect planted bugs.
 
-pub mod child;
+pub(crate) mod child;
 pub(crate) mod exhaust;
-pub mod explore;
+pub(crate) mod explore;
 pub(crate) mod explore_scenario;
-pub mod mutants;
-pub mod shrink;
-pub mod sweep;
+pub(crate) mod mutants;
+pub(crate) mod shrink;
+pub(crate) mod sweep;

@@ -18,13 +18,13 @@ use clap::Args;
 use crate::faults::Fault;
 use crate::report::overwrite;
 use crate::scenario::mix::{Kind, Operation};
-use crate::scenario::{Case, Expect, RunSpec};
+use crate::scenario::{Expect, RunSpec};
 use crate::search::child::{self, CaseOutcome, Judgement, ProgramOutcome};
 use crate::support::output;
 
 /// Minimizes a failing seed or case.
 #[derive(Args, Clone, Debug)]
-pub struct ShrinkArgs {
+pub(crate) struct ShrinkArgs {
     /// A failing case file, or the name of a built-in example.
     #[arg(required_unless_present = "seed")]
     pub file: Option<PathBuf>,
@@ -57,14 +57,9 @@ pub struct ShrinkArgs {
 
 impl ShrinkArgs {
     /// Returns the case to shrink, loaded from the file or generated from the seed.
-    pub fn case(&self) -> io::Result<Case> {
-        let file = self.file.clone().unwrap_or_default();
-        Case::of_file(&file.display().to_string(), self.spec()?).map_err(io::Error::other)
-    }
-
-    fn spec(&self) -> io::Result<RunSpec> {
+    fn case(&self) -> io::Result<RunSpec> {
         match (&self.file, self.seed) {
-            (Some(file), _) => RunSpec::load(file).map_err(io::Error::other),
+            (Some(file), _) => RunSpec::load(file, None, &[]).map_err(io::Error::other),
             (None, seed) => {
                 let seed = seed.unwrap_or(0);
                 let nodes = self.nodes.unwrap_or_else(|| RunSpec::founders(seed));
@@ -79,13 +74,6 @@ impl ShrinkArgs {
                 .with_steady_phase())
             }
         }
-    }
-
-    /// Shrinks the case, writes the result to a file, and returns both the result and the path. Returns
-    /// `None` if the case doesn't fail.
-    pub fn run(&self) -> io::Result<Option<(Case, PathBuf)>> {
-        self.case()?;
-        Ok(self.shrink()?.map(|(case, out)| (Case::of(case), out)))
     }
 
     /// Chooses the file for the result, and checks that it can be written and is none of the case's inputs.
@@ -109,8 +97,10 @@ impl ShrinkArgs {
         Ok(out)
     }
 
+    /// Shrinks the case, writes the result to a file, and returns both the result and the path. Returns
+    /// `None` if the case doesn't fail.
     pub(crate) fn shrink(&self) -> io::Result<Option<(RunSpec, PathBuf)>> {
-        let mut case = self.spec()?;
+        let mut case = self.case()?;
         let out = self.output_file(&case)?;
 
         // Any name beside the output could be that of a user's file.
@@ -349,11 +339,6 @@ fn run_candidate(case: &RunSpec, draft: &Path, limit: Duration) -> io::Result<Ca
 /// Minimizes a case that fails at `at_ms` and performs `operations` client operations. `fails` runs a
 /// candidate and returns the time at which it shows the same failure, if it does. To stop the search, `fails`
 /// can return `None` from then on: no further candidate is accepted, so the search ends quickly.
-pub fn smaller(case: Case, at_ms: u64, operations: u64, fails: &mut dyn FnMut(&Case) -> Option<u64>) -> Case {
-    let mut fails = |candidate: &RunSpec| fails(&Case::of(candidate.clone()));
-    Case::of(minimize_case((&case).into(), at_ms, operations, &mut fails))
-}
-
 fn minimize_case(
     mut case: RunSpec,
     at_ms: u64,
@@ -469,6 +454,10 @@ impl Shrinker<'_> {
         self.try_edit("no Byzantine node", |case| {
             case.corrupt.clear();
             case.steps.retain(|(_, fault)| !matches!(fault, Fault::Wrong(_)));
+        });
+        self.try_edit("no adoption of the newest rules", |case| {
+            case.mix.adopts_newest = false;
+            case.mix.disable_unusable_market(case.rules);
         });
         for kind in Kind::all().filter(|kind| *kind != Operation::Settle.into()) {
             self.try_edit(&format!("no {}", kind.name()), |case| {
@@ -705,8 +694,8 @@ mod tests {
 
     #[test]
     fn a_case_is_unchanged_if_no_smaller_one_fails() {
-        let case = Case::of_seed(5, 5, 30_000);
-        assert_eq!(smaller(case.clone(), 100, 5, &mut |_| None), case);
+        let case = RunSpec::of_seed(5, 5, 30_000);
+        assert_eq!(minimize_case(case.clone(), 100, 5, &mut |_| None), case);
     }
 
     #[test]

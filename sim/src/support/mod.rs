@@ -3,13 +3,10 @@
 
 pub(crate) mod cargo;
 pub(crate) mod output;
-pub mod program;
+pub(crate) mod program;
 pub(crate) mod progress;
-pub mod rng;
+pub(crate) mod rng;
 pub(crate) mod terminal;
-pub mod trace;
+pub(crate) mod trace;
 pub(crate) mod warnings;
-pub mod watchdog;
-
-#[doc(hidden)]
-pub use crate::compat::support_names::*;
+pub(crate) mod watchdog;

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 /// Checks that an output file can be written, so that a long run doesn't fail at its end.
-pub fn can_write(path: Option<&Path>) -> io::Result<()> {
+pub(crate) fn can_write(path: Option<&Path>) -> io::Result<()> {
     let Some(path) = path else { return Ok(()) };
     let is_new = !path.exists();
     let mut result = File::options().create(true).append(true).open(path).map(drop);

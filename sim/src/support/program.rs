@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 
 /// Returns the name by which the program was invoked, quoted for a shell.
-pub fn name() -> String {
+pub(crate) fn name() -> String {
     let called = std::env::args_os().next();
     called.map_or_else(|| "sim".to_owned(), |called| quoted(&called.to_string_lossy()))
 }
 
 /// Quotes a word for a shell, if necessary.
-pub fn quoted(word: &str) -> String {
+pub(crate) fn quoted(word: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "/._-+:,@%=".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
         word.to_owned()
@@ -20,7 +20,7 @@ pub fn quoted(word: &str) -> String {
 
 /// Whether the program or the working directory is inside the checkout that the program was built from. An
 /// installed program must not touch that path, even where it exists.
-pub fn is_in_checkout() -> bool {
+pub(crate) fn is_in_checkout() -> bool {
     let Ok(root) = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize() else {
         return false;
     };

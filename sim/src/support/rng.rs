@@ -29,11 +29,7 @@ impl Rng {
     }
 
     /// The next 64 bits.
-    #[expect(
-        clippy::should_implement_trait,
-        reason = "an endless source is no iterator to be collected by mistake"
-    )]
-    pub fn next(&mut self) -> u64 {
+    pub(crate) fn next(&mut self) -> u64 {
         self.0.next_u64()
     }
 
@@ -56,7 +52,7 @@ impl Rng {
     }
 
     /// Returns true with probability `p`.
-    pub fn chance(&mut self, p: PerMillion) -> bool {
+    pub(crate) fn chance(&mut self, p: PerMillion) -> bool {
         p.0 != 0 && self.below(1_000_000) < u64::from(p.0)
     }
 
@@ -73,7 +69,7 @@ impl Rng {
     }
 
     /// Fills `bytes` with random data.
-    pub fn fill(&mut self, bytes: &mut [u8]) {
+    pub(crate) fn fill(&mut self, bytes: &mut [u8]) {
         for chunk in bytes.chunks_mut(8) {
             chunk.copy_from_slice(&self.next().to_le_bytes()[..chunk.len()]);
         }
@@ -89,17 +85,17 @@ impl Rng {
 
 /// A probability in parts per million, so that no decision depends on floating point.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PerMillion(pub u32);
+pub(crate) struct PerMillion(pub u32);
 
 impl PerMillion {
     /// Never.
-    pub const NEVER: PerMillion = PerMillion(0);
+    pub(crate) const NEVER: PerMillion = PerMillion(0);
 
     /// Always.
-    pub const ALWAYS: PerMillion = PerMillion(1_000_000);
+    pub(crate) const ALWAYS: PerMillion = PerMillion(1_000_000);
 
     /// A probability of `p` percent.
-    pub const fn percent(p: u32) -> Self {
+    pub(crate) const fn percent(p: u32) -> Self {
         PerMillion(p * 10_000)
     }
 }

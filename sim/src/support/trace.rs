@@ -37,7 +37,7 @@ struct Trace {
 
 /// The source of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Origin {
+pub(crate) enum Origin {
     /// The simulated world itself.
     World,
     /// A node, by id.
@@ -58,7 +58,7 @@ impl fmt::Display for Origin {
 
 /// The summary of a finished trace.
 #[derive(Clone, Debug)]
-pub struct Summary {
+pub(crate) struct Summary {
     /// SHA-256 over all events, in hexadecimal.
     pub digest: String,
     /// The number of hashed events.
@@ -68,7 +68,7 @@ pub struct Summary {
 }
 
 /// Starts a trace on this thread, replacing any other. Every line is copied to `log`, if there is one.
-pub fn begin(log: Option<Box<dyn std::io::Write>>) {
+pub(crate) fn begin(log: Option<Box<dyn std::io::Write>>) {
     CURRENT.with(|current| {
         *current.borrow_mut() = Some(Trace {
             hash: Sha256::new(),
@@ -84,7 +84,7 @@ pub fn begin(log: Option<Box<dyn std::io::Write>>) {
 }
 
 /// Ends the trace of this thread.
-pub fn end() -> Option<Summary> {
+pub(crate) fn end() -> Option<Summary> {
     let mut trace = CURRENT.with(|current| current.borrow_mut().take())?;
     if let Some(log) = &mut trace.log {
         let _ = log.flush();
@@ -97,7 +97,7 @@ pub fn end() -> Option<Summary> {
 }
 
 /// Sets the time and origin of subsequent events.
-pub fn enter(now_ms: u64, who: Origin) {
+pub(crate) fn enter(now_ms: u64, who: Origin) {
     planted::enter(match who {
         Origin::Node(node) => Some(node),
         _ => None,
@@ -136,7 +136,7 @@ fn current_without_trace() -> (u64, Origin) {
 }
 
 /// Returns the current virtual time in milliseconds and the current origin.
-pub fn current() -> (u64, Origin) {
+pub(crate) fn current() -> (u64, Origin) {
     CURRENT.with(|current| {
         current
             .borrow()
@@ -146,7 +146,7 @@ pub fn current() -> (u64, Origin) {
 }
 
 /// Adds an event.
-pub fn record(what: fmt::Arguments<'_>) {
+pub(crate) fn record(what: fmt::Arguments<'_>) {
     add(Audience::All, |line| line.write_fmt(what));
 }
 
@@ -222,7 +222,7 @@ fn add(audience: Audience, write: impl FnOnce(&mut String) -> fmt::Result) {
 /// Feeds log lines of the code under test into the trace. Spans are left out, since they only give context.
 /// openraft's lines are kept for failure reports but not hashed, because they contain real clock readings.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Layer;
+pub(crate) struct Layer;
 
 impl<S: Subscriber> tracing_subscriber::Layer<S> for Layer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {

@@ -11,9 +11,6 @@ use serde_json::json;
 
 use crate::support::trace::Origin;
 
-#[doc(hidden)]
-pub use crate::compat::watchdog_names::*;
-
 /// The wall-clock limit for one turn of one simulated machine. Even under load a turn takes only
 /// milliseconds.
 const TURN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -28,7 +25,7 @@ static MACHINE: AtomicU64 = AtomicU64::new(NO_MACHINE);
 const NO_MACHINE: u64 = u64::MAX;
 
 /// Records the start of a machine's turn.
-pub fn turn(now_ms: u64, who: Origin) {
+pub(crate) fn turn(now_ms: u64, who: Origin) {
     // Only the simulation's thread counts, so the increment needn't be atomic.
     TURNS.store(TURNS.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
     NOW_MS.store(now_ms, Ordering::Relaxed);
@@ -41,18 +38,18 @@ pub fn turn(now_ms: u64, who: Origin) {
 }
 
 /// Records that no turn is in progress.
-pub fn rest() {
+pub(crate) fn rest() {
     MACHINE.store(NO_MACHINE, Ordering::Relaxed);
 }
 
 /// A guard that keeps the watchdog thread running until it is dropped.
-pub struct Watchdog {
+pub(crate) struct Watchdog {
     _alive: mpsc::Sender<()>,
 }
 
 /// Starts the watchdog. If a turn exceeds the limit, the process prints a report, as JSON or text, and exits
 /// with status 1.
-pub fn begin(seed: u64, json: bool) -> Watchdog {
+pub(crate) fn begin(seed: u64, json: bool) -> Watchdog {
     let (alive, dropped) = mpsc::channel();
     std::thread::spawn(move || {
         let mut turns = 0;

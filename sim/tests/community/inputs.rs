@@ -19,7 +19,7 @@ fn no_output_replaces_an_input() {
             "title = 'Plain'\n[[program]]\nname = 'own'\ncommand = ['sh', 'own.sh']\n",
         ),
         ("own.sh", "true"),
-        ("bare.toml", "title = 'Bare'\nrules = 5\n"),
+        ("bare.toml", "title = 'Bare'\n"),
         ("3-voters-intact.toml", "title = 'Failed'\nnodes = 3\n"),
         ("cluster.toml", CLUSTER),
         ("old/.fault-free-runs/noon.toml", &hidden),

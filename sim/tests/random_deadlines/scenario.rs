@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sim::support::rng::Rng;
+use sim::testing::Rng;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Load {
@@ -144,10 +144,7 @@ impl Scenario {
         let load = match self.load {
             Load::Trade => trade,
             Load::Day => format!("day = 2025-05-06\ntime_zone = 'UTC'\n{trade}"),
-            Load::Clients => {
-                "clients = 3\nrules = 5\nsettings = 'default'\nworkload = { settle = 2, seal_epoch = 1 }"
-                    .to_owned()
-            }
+            Load::Clients => "clients = 3\nworkload = { settle = 2, seal_epoch = 1 }".to_owned(),
         };
 
         let expect = Vec::from_iter(limits.iter().map(|(deadline, ms)| deadline.sentence(*ms)));

@@ -1,4 +1,4 @@
-//! The counters of a random run's faults, under their released names.
+//! The counters of a random run's faults.
 
 use crate::faults::timeline::EventKind;
 use crate::faults::{Fault, LineProperty};

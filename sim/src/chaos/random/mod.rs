@@ -8,7 +8,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ledger::state::rules_version::NEWEST;
 use serde_json::json;
 use server::base::config::{Cluster, Timing};
 use server::{errln, outln};
@@ -46,7 +45,7 @@ pub(super) async fn main(options: &Options) -> io::Result<bool> {
     case.steps = syntax::steps(&faults);
 
     let mut outcome = scenario::run(&case, given, &mut testbed, options).await?;
-    counters::add_to(&mut outcome.result.report);
+    counters::add_to(&mut outcome.result);
 
     let mut saved = None;
     if let Some(kept) = &outcome.kept {
@@ -54,7 +53,7 @@ pub(super) async fn main(options: &Options) -> io::Result<bool> {
             let command = replay_command(&file, options, &testbed);
             output::replace(&file, &scenario_text(&case, &faults, &command))?;
             errln!("the scenario is saved; to inject its faults again, run\n  {command}");
-            if let Err(error) = RunSpec::load(&file) {
+            if let Err(error) = RunSpec::load(&file, None, &[]) {
                 errln!("warning: this run exceeds a limit of scenarios, so edit the file first: {error}");
             }
             io::Result::Ok(file)
@@ -77,8 +76,8 @@ fn calm_scenario(options: &Options, given: Option<&Cluster>) -> io::Result<RunSp
         nodes: options.nodes.unwrap_or(5),
         clients: options.clients,
         duration_ms: duration_ms.max(1_000),
-        rules: Some(NEWEST),
         timing: Some(OwnTiming(Timing::default())),
+        settings: NodeSettings::Drawn,
         ..RunSpec::default()
     };
     let Some(given) = given else { return Ok(case) };
@@ -156,7 +155,7 @@ fn print(
     let result = &outcome.result;
     let mut notes = testbed.notes.clone();
     if !options.json {
-        let counts = result.report.counts.iter().map(|(what, n)| format!("{what} {n}"));
+        let counts = result.counts.iter().map(|(what, n)| format!("{what} {n}"));
         notes.push(format!("Kinds of faults: {}.", class_names(testbed).join(", ")));
         notes.push(format!("Counters: {}.", Vec::from_iter(counts).join(", ")));
         return scenario_report::print(
@@ -173,7 +172,7 @@ fn print(
         .unavailable
         .iter()
         .map(|(class, why)| (class.to_string(), why));
-    notes.extend(case.notes(&result.report));
+    notes.extend(case.notes(result));
 
     let assessment = Assessment::new(case, result);
     let mut object = assessment.added_to(json!(result));
@@ -200,7 +199,6 @@ mod tests {
                 seed,
                 nodes,
                 duration_ms: 60_000,
-                rules: Some(NEWEST),
                 timing: Some(OwnTiming(Timing::default())),
                 steps: syntax::steps(&faults),
                 ..RunSpec::default()

@@ -25,7 +25,7 @@ use super::testbed::Testbed;
 use crate::clients::workload::OwnTrade;
 use crate::community;
 use crate::harness::cluster::ClusterSetup;
-use crate::outcome::run_report::RunReport;
+use crate::outcome::Report;
 use crate::report::assessment::Assessment;
 use crate::report::text::findings::Detail;
 use crate::report::text::scenario_report;
@@ -36,7 +36,7 @@ use crate::scenario::settings::NodeSettings;
 use crate::scenario::timing::ClusterFile;
 
 pub(super) struct Outcome {
-    pub(super) result: RunReport,
+    pub(super) result: Report,
     /// The data directory, if the run failed.
     pub(super) kept: Option<PathBuf>,
 }
@@ -81,8 +81,7 @@ fn load(name: &Path, options: &Options) -> io::Result<RunSpec> {
         return Err(refusal(supported::refusal("a `[community]`")));
     }
 
-    let case =
-        RunSpec::load_with(&source.file, options.nodes, &options.parameters).map_err(io::Error::other)?;
+    let case = RunSpec::load(&source.file, options.nodes, &options.parameters).map_err(io::Error::other)?;
     supported::check(&case).map_err(refusal)?;
     Ok(case)
 }
@@ -98,7 +97,7 @@ pub(super) async fn run(
     let cluster = match given {
         Some(given) => given,
         None => {
-            ClusterSetup::of(case, &BTreeSet::new(), Arc::default())
+            ClusterSetup::new(case, &BTreeSet::new(), Arc::default())
                 .map_err(io::Error::other)?
                 .cluster
         }

@@ -31,7 +31,6 @@ use crate::clients::workload::{self, ClusterSettings, OwnTrade};
 use crate::env::clock::Time;
 use crate::faults::timeline;
 use crate::harness::scenario::count_history;
-use crate::outcome::run_report::RunReport;
 use crate::outcome::trade::TradeResult;
 use crate::outcome::{REAL_PROCESSES, Report, only_simulated};
 use crate::scenario::RunSpec;
@@ -74,7 +73,7 @@ impl Run<'_> {
         nodes: Nodes,
         network: Arc<dyn raft::Network>,
         prints_steps: bool,
-    ) -> io::Result<RunReport> {
+    ) -> io::Result<Report> {
         let layout = &self.testbed.layout;
         let collector = LogCollector::new(layout);
 
@@ -85,7 +84,7 @@ impl Run<'_> {
         let log = EventLog::new(time.clone(), prints_steps);
         log.record("the nodes are ready");
 
-        // Both names are released.
+        // The documented reports of a random run and of a scenario name different checkers.
         let exit_checker = if self.is_random {
             checker::STAYS_UP
         } else {
@@ -152,7 +151,7 @@ impl Run<'_> {
             is_real: true,
         };
 
-        let clients = workload::run_with(
+        let clients = workload::run(
             load,
             settings,
             self.testbed.layout.gateway_key()?,
@@ -254,7 +253,7 @@ impl Run<'_> {
     }
 
     /// Adds the trade's result and the timeline.
-    fn finish(&self, mut report: Report) -> RunReport {
+    fn finish(&self, mut report: Report) -> Report {
         let history = self.history.lock();
         count_history(&mut report, &history);
         report.count(REAL_PROCESSES, self.case.nodes);
@@ -278,12 +277,9 @@ impl Run<'_> {
         report.timeline = timeline;
         report.wall_s = report.virtual_s;
         report.ok = report.violations.is_empty();
-
-        RunReport {
-            trade,
-            deliveries: self.seen.take().deliveries,
-            drawn_settings: self.case.drawn_settings(&self.cluster, Retention::default()),
-            ..report.into()
-        }
+        report.trade = trade;
+        report.deliveries = self.seen.take().deliveries;
+        report.drawn_settings = self.case.drawn_settings(&self.cluster, Retention::default());
+        report
     }
 }

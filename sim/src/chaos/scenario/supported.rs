@@ -99,8 +99,8 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
             found.insert(format!("`{key}`"));
         }
     }
-    if case.rules != Some(NEWEST) {
-        found.insert(format!("older rules (write `rules = {NEWEST}`)"));
+    if case.rules != NEWEST {
+        found.insert("older rules (remove `rules`)".to_owned());
     }
 
     // The other services rely on the simulated clock, keys or genesis.
@@ -174,7 +174,7 @@ mod tests {
                 };
                 let is_refused = |at: &str, node: u64| {
                     let text = format!(
-                        "title = 't'\nrules = {NEWEST}\nfault = [{{ at = '1s', do = '{first}', node = 1, for = '2s' }}, \
+                        "title = 't'\nfault = [{{ at = '1s', do = '{first}', node = 1, for = '2s' }}, \
                          {{ at = '{at}', do = '{second}', node = {node}{lasts} }}]"
                     );
                     check(&RunSpec::parse("s.toml", &text).unwrap()).is_err()

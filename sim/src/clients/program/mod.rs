@@ -38,7 +38,7 @@ use parking_lot::Mutex;
 use self::lockstep::Running;
 pub(crate) use self::service::SiteApi;
 use crate::env::world::World;
-pub use crate::faults::timeline::program_report::{OutputLine, ProgramReport};
+pub(crate) use crate::faults::timeline::program_report::ProgramReport;
 use crate::scenario::ProgramSpec;
 use crate::support::trace::{self, Origin};
 

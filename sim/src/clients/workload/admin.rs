@@ -66,7 +66,7 @@ fn new_key(node: u64, key: &SigningKey) -> Action {
 }
 
 /// The administrator.
-pub struct Admin {
+pub(crate) struct Admin {
     /// The source of its random choices.
     pub rng: Rng,
     /// Its HTTP client.
@@ -87,7 +87,7 @@ pub struct Admin {
 
 impl Admin {
     /// Executes all orders, and submits some that must be refused when the faults end.
-    pub async fn work(&mut self) {
+    pub(crate) async fn work(&mut self) {
         let renewed = self.execute_orders().await;
 
         // If these followed the last order at once, a late order would change what happens before it.
@@ -217,7 +217,7 @@ impl Admin {
     }
 
     /// While one of three voters is down, tries to remove a running one, which must be refused.
-    pub async fn remove_the_wrong_node(&mut self) {
+    pub(crate) async fn remove_the_wrong_node(&mut self) {
         if self.load.nodes != 3 {
             return;
         }
@@ -289,7 +289,7 @@ impl Admin {
     }
 
     /// Registers a node that is never started.
-    pub async fn expect_guest(&mut self) {
+    pub(crate) async fn expect_guest(&mut self) {
         let key = node_key(self.load.seed, ABSENT_NODE, 0);
         let action = new_node(ABSENT_NODE, &key, peer(ABSENT_NODE));
         if self.submit(action, "a node was registered that never came").await {
@@ -298,19 +298,13 @@ impl Admin {
     }
 
     /// Removes the node that [`Self::expect_guest`] registered.
-    pub async fn forget_guest(&mut self) {
+    pub(crate) async fn forget_guest(&mut self) {
         self.remove(ABSENT_NODE, "a node was removed that never came")
             .await;
     }
 
     /// Orders each of these healthy nodes to take a snapshot, and gives them time to purge the log that it
-    /// covers.
-    pub async fn tidy(&mut self, nodes: Vec<u64>) -> Result<(), String> {
-        self.compact(nodes, &Rest::default()).await.map(drop)
-    }
-
-    /// Like [`Admin::tidy`], but waits only until the nodes are seen to have finished. Returns whether they
-    /// were.
+    /// covers. Returns whether they were seen to have finished, which ends the wait early.
     pub(super) async fn compact(&mut self, nodes: Vec<u64>, rest: &Rest) -> Result<bool, String> {
         // An order can cause a checkpoint, and thus a newer snapshot on the nodes that have already purged.
         for _ in 0..MAX_ATTEMPTS {

@@ -29,7 +29,7 @@ const SHORT_LIFETIME_MS: u64 = 3_000;
 const FAR_MS: u64 = 3 * 24 * 3_600_000;
 
 /// The malicious client.
-pub struct Adversary {
+pub(crate) struct Adversary {
     /// The source of its random choices.
     pub rng: Rng,
     /// Its HTTP client.
@@ -48,7 +48,7 @@ pub struct Adversary {
 
 impl Adversary {
     /// Sends attacks until the virtual time `until_ms`.
-    pub async fn work(mut self, until_ms: u64) {
+    pub(crate) async fn work(mut self, until_ms: u64) {
         let mut attempt = 0;
         while self.time.now_ms() < until_ms {
             tokio::time::sleep(Duration::from_millis(self.rng.within(500..=2_500))).await;

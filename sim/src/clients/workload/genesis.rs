@@ -15,7 +15,7 @@ pub(crate) const PARTIES_EPOCH_LENGTH_MS: u64 = 2_000;
 pub(super) const OTHER_CLUSTER: Digest = Digest([0xee; 32]);
 
 /// A node's signing key after `renewed` key rotations.
-pub fn node_key(seed: u64, node: NodeId, renewed: u64) -> SigningKey {
+pub(crate) fn node_key(seed: u64, node: NodeId, renewed: u64) -> SigningKey {
     match renewed {
         0 => key(seed, "node", node),
         n => key(seed, &format!("node, renewed {n} times,"), node),
@@ -23,17 +23,17 @@ pub fn node_key(seed: u64, node: NodeId, renewed: u64) -> SigningKey {
 }
 
 /// A node's peer address.
-pub fn peer(node: NodeId) -> String {
+pub(crate) fn peer(node: NodeId) -> String {
     format!("{}:{PEER_PORT}", ip(node))
 }
 
 /// Derives a key from the seed. `owner` and `id` are `node` and a node id, `gateway` and 0, or `admin` and 0
 /// to 2.
-pub fn key(seed: u64, owner: &str, id: u64) -> SigningKey {
+pub(crate) fn key(seed: u64, owner: &str, id: u64) -> SigningKey {
     SigningKey::from_bytes(&Rng::fork(seed, &format!("key of {owner} {id}")).bytes())
 }
 
 /// The public key of a signing key.
-pub fn public(key: &SigningKey) -> PublicKey {
+pub(crate) fn public(key: &SigningKey) -> PublicKey {
     PublicKey(key.verifying_key().to_bytes())
 }

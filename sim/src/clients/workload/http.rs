@@ -26,7 +26,7 @@ use crate::clients::history_file;
 use crate::env::host::ip;
 
 /// The port nodes serve HTTP on.
-pub const API_PORT: u16 = 3000;
+pub(crate) const API_PORT: u16 = 3000;
 
 /// The status as the node itself knows it, which needs no leader.
 pub(super) const LOCAL_STATUS: &str = "cluster.status?consistency=local";
@@ -36,7 +36,7 @@ const DISPLAYED_BYTES: usize = 200;
 
 /// An HTTP response.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Response {
+pub(crate) struct Response {
     /// The HTTP status code.
     pub status: u16,
     /// The body; null if it was empty.
@@ -135,7 +135,7 @@ pub(crate) fn outcome_of(answer: &Response) -> Outcome {
 
 /// Why a request got no response. Unless it was not sent, it may have taken effect or may still do so.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NoResponse {
+pub(crate) enum NoResponse {
     /// No connection could be made, so the request was certainly not sent.
     NotSent(String),
     /// The deadline passed.
@@ -161,7 +161,7 @@ impl fmt::Display for NoResponse {
 }
 
 /// An HTTP client for all nodes of a cluster.
-pub struct Http {
+pub(crate) struct Http {
     /// The client's name in the history file.
     pub(super) client: String,
     /// Whether its requests belong in that file.
@@ -174,7 +174,7 @@ pub struct Http {
 
 impl Http {
     /// A client without connections.
-    pub fn new(network: Arc<dyn Network>) -> Self {
+    pub(crate) fn new(network: Arc<dyn Network>) -> Self {
         Http::named(network, "client")
     }
 
@@ -204,7 +204,7 @@ impl Http {
 
     /// Calls `service.action` on a node. A body with `rows` is sent as a packed batch, any other as JSON or
     /// in an equivalent encoding.
-    pub async fn call(
+    pub(crate) async fn call(
         &mut self,
         node: u64,
         action: &str,
@@ -260,12 +260,12 @@ impl Http {
     }
 
     /// Whether a node reports ready on `/readyz`, as a load balancer would ask.
-    pub async fn is_ready(&mut self, node: u64, timeout: Duration) -> Result<bool, NoResponse> {
+    pub(crate) async fn is_ready(&mut self, node: u64, timeout: Duration) -> Result<bool, NoResponse> {
         Ok(self.get(node, "/readyz", timeout).await?.status == 200)
     }
 
     /// A node's metrics by name.
-    pub async fn metrics(
+    pub(crate) async fn metrics(
         &mut self,
         node: u64,
         timeout: Duration,
@@ -316,7 +316,7 @@ impl Http {
     ///
     /// # Errors
     /// The stream could not be opened, which is always [`NoResponse::NotSent`].
-    pub async fn stream(&self, node: u64, timeout: Duration) -> Result<StreamClient, NoResponse> {
+    pub(crate) async fn stream(&self, node: u64, timeout: Duration) -> Result<StreamClient, NoResponse> {
         let addr = SocketAddr::new(ip(node), API_PORT).to_string();
         let opened = async { StreamClient::over(self.network.dial(&addr).await?, &addr).await };
         let opened = tokio::time::timeout(timeout, opened).await;
@@ -411,12 +411,7 @@ fn form(body: &Value) -> Option<String> {
 }
 
 fn escaped(text: &str) -> String {
-    let byte = |byte| match byte {
-        b' ' => "+".to_owned(),
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' => char::from(byte).to_string(),
-        _ => format!("%{byte:02X}"),
-    };
-    text.bytes().map(byte).collect()
+    form_urlencoded::byte_serialize(text.as_bytes()).collect()
 }
 
 /// Converts `{roster, epoch, label, rows: [[place, Wh, g CO2], …]}` to a packed batch.

@@ -9,23 +9,23 @@
 //! After the faults, [`run`] checks that every node accepts writes, everything can be sealed and every block
 //! is certified, and records each node's final state.
 
-pub mod admin;
-pub mod adversary;
+pub(crate) mod admin;
+pub(crate) mod adversary;
 mod client;
 mod community;
 mod final_checks;
 mod full_disks;
 pub(crate) mod genesis;
-pub mod http;
+pub(crate) mod http;
 mod journal_read;
 mod operations;
 mod own_trade;
-pub mod parties;
+pub(crate) mod parties;
 mod probes;
 mod readiness;
 mod repeatable;
 pub(crate) mod rest;
-pub mod roster;
+pub(crate) mod roster;
 mod services;
 mod settlements;
 mod stand_in;
@@ -78,12 +78,12 @@ const IN_FLIGHT_MS: u64 = 2_000;
 const TRANSFER_TIMEOUT: Duration = Duration::from_millis(22_500);
 
 /// The name of the phase in which nothing changes any more and the clients read the final state.
-pub const AT_REST: &str = "every node shows the same";
+pub(crate) const AT_REST: &str = "every node shows the same";
 /// The name of the last phase.
 pub(crate) const DONE: &str = "done";
 
 /// The maximum length of the idle period, in runs that have one.
-pub const IDLE: Duration = Duration::from_secs(45);
+pub(crate) const IDLE: Duration = Duration::from_secs(45);
 
 /// The lifetime of envelopes and reader tokens, in milliseconds, unless a client tests their expiry.
 const LIFETIME_MS: u64 = 600_000;
@@ -93,7 +93,7 @@ const POOL_SIZE: usize = 8;
 
 /// How the clients behave.
 #[derive(Clone, Debug, Default)]
-pub struct Options {
+pub(crate) struct Options {
     /// The seed of all random choices.
     pub seed: u64,
     /// The cluster's id.
@@ -172,11 +172,11 @@ impl Options {
     }
 }
 
-/// What the clients need to know of the cluster, besides the public [`Options`].
+/// What the clients need to know of the cluster, besides the [`Options`].
 #[derive(Clone)]
 pub(crate) struct ClusterSettings {
-    /// The rules that the genesis names.
-    pub(crate) rules: Option<u32>,
+    /// The rules version with which the cluster starts.
+    pub(crate) rules: u32,
     /// How much longer than usual the final checks wait for a leader. The usual time suffices for
     /// `network = "wan"`.
     pub(crate) extra_timeout: Duration,
@@ -187,26 +187,9 @@ pub(crate) struct ClusterSettings {
     pub(crate) is_real: bool,
 }
 
-impl ClusterSettings {
-    fn of(options: &Options) -> Self {
-        ClusterSettings {
-            rules: options.mix.split_rules().1,
-            extra_timeout: Duration::ZERO,
-            trade: None,
-            is_real: false,
-        }
-    }
-}
-
-/// The program of the clients' machine, which runs all clients in one process.
-pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
-    let settings = ClusterSettings::of(&options);
-    program_with(options, settings, history, Arc::default(), Rest::default())
-}
-
-/// Like [`program`], and records the responses of the services. The harness ends the final waits through
-/// `rest`.
-pub(crate) fn program_with(
+/// The program of the clients' machine, which runs all clients in one process and records the responses of the
+/// services. The harness ends the final waits through `rest`.
+pub(crate) fn program(
     options: Options,
     settings: ClusterSettings,
     history: Arc<Mutex<History>>,
@@ -234,19 +217,7 @@ pub(crate) fn program_with(
 ///
 /// # Errors
 /// A final check got no response or a wrong one.
-pub async fn run(
-    load: Arc<Options>,
-    gateway: ed25519_dalek::SigningKey,
-    network: Arc<dyn raft::Network>,
-    time: Time,
-    history: Arc<Mutex<History>>,
-) -> Result<(), String> {
-    let settings = ClusterSettings::of(&load);
-    run_phases(Workload::new(load, settings, gateway, network, time, history)).await
-}
-
-/// Like [`run`], for a scenario. It also records the responses of the services.
-pub(crate) async fn run_with(
+pub(crate) async fn run(
     load: Options,
     settings: ClusterSettings,
     gateway: ed25519_dalek::SigningKey,
@@ -467,6 +438,7 @@ impl Workload {
             futures::future::join_all(clients),
             self.run_stand_ins(&activity),
             self.run_probes(),
+            self.run_upgrader(),
             adversary.work(load.busy_until_ms()),
             self.client("balancer").probe_readiness(load.busy_until_ms()),
             self.run_admin()
@@ -493,6 +465,16 @@ impl Workload {
             Box::pin(admin.work_with_early_mistakes()).await;
         }
         Some(admin)
+    }
+
+    /// Adopts the newest rules half-way through the workload, if the mix asks for that.
+    async fn run_upgrader(&self) {
+        if !self.load.mix.adopts_newest {
+            return;
+        }
+
+        tokio::time::sleep(self.time.until(self.load.busy_until_ms() / 2)).await;
+        self.client("upgrader").adopt_newest().await;
     }
 
     /// The nodes that are or will be members.

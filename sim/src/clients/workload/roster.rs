@@ -9,11 +9,11 @@ use serde_json::Value;
 use super::http::items;
 
 /// Shared by the clients, the admin and the harness.
-pub type Shared = Arc<Mutex<Roster>>;
+pub(crate) type Shared = Arc<Mutex<Roster>>;
 
 /// The membership that results from the admin's orders so far.
 #[derive(Clone, Debug, Default)]
-pub struct Roster {
+pub(crate) struct Roster {
     /// The voters and learners.
     pub members: BTreeSet<u64>,
     /// The removed nodes. Their processes may still be running.
@@ -31,7 +31,7 @@ pub struct Roster {
 
 impl Roster {
     /// A roster of the nodes `1..=founders`, with `open` admin orders to come.
-    pub fn new(founders: u64, open: usize) -> Shared {
+    pub(crate) fn new(founders: u64, open: usize) -> Shared {
         Arc::new(Mutex::new(Roster {
             members: (1..=founders).collect(),
             left: BTreeSet::new(),

@@ -6,7 +6,7 @@ use super::{SimDisk, split};
 
 impl SimDisk {
     /// A counter that increases whenever the durable contents may have changed.
-    pub fn durable_version(&self) -> u64 {
+    pub(crate) fn durable_version(&self) -> u64 {
         self.0.lock().durable_version
     }
 }

@@ -32,14 +32,14 @@ use tokio::sync::Notify;
 
 use self::directory::{Directory, FileId};
 use self::file::File;
-pub use self::mount::Mount;
+pub(crate) use self::mount::Mount;
 pub(crate) use self::written_view::WrittenView;
-pub use crate::faults::Loss;
+pub(crate) use crate::faults::Loss;
 use crate::support::rng::{PerMillion, Rng};
 
 /// A disk's fault settings and latencies.
 #[derive(Clone, Debug)]
-pub struct DiskFaults {
+pub(crate) struct DiskFaults {
     /// The latency of a sync in milliseconds. With 0 it completes immediately.
     pub sync_ms: RangeInclusive<u64>,
     /// The latency of a read in milliseconds. With 0 it completes immediately, as from the page cache.
@@ -81,7 +81,7 @@ impl Default for DiskFaults {
 
 /// Counts the injected faults that a process actually hit.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct FaultStats {
+pub(crate) struct FaultStats {
     /// The files and directories whose sync failed, in order.
     pub unsynced: Vec<Box<str>>,
     /// The number of operations that failed because the disk was full.
@@ -95,7 +95,7 @@ const FAILS_AFTER_MS: [RangeInclusive<u64>; 2] = [0..=0, 10..=1_000];
 
 /// A machine's disk.
 #[derive(Clone)]
-pub struct SimDisk(Arc<Mutex<DiskState>>);
+pub(crate) struct SimDisk(Arc<Mutex<DiskState>>);
 
 struct DiskState {
     rng: Rng,
@@ -137,7 +137,7 @@ struct DiskState {
 
 /// Damage to a file, applied to both its durable and its cached contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Damage {
+pub(crate) enum Damage {
     /// One bit flips.
     Flip {
         /// The offset of the byte.
@@ -195,7 +195,7 @@ const MAX_TRAP_STEPS: [u64; 3] = [3, 12, 40];
 
 impl SimDisk {
     /// Creates an empty disk that draws its faults and latencies from `rng`.
-    pub fn new(rng: Rng) -> Self {
+    pub(crate) fn new(rng: Rng) -> Self {
         SimDisk(Arc::new(Mutex::new(DiskState {
             rng,
             faults: DiskFaults::default(),
@@ -224,7 +224,7 @@ impl SimDisk {
     }
 
     /// Mounts the disk for a new process and invalidates all earlier mounts.
-    pub fn mount(&self) -> Mount {
+    pub(crate) fn mount(&self) -> Mount {
         let mut state = self.0.lock();
         state.mounts += 1;
         state.locked = false;
@@ -237,7 +237,7 @@ impl SimDisk {
 
     /// Invalidates the current mount. The machine keeps running, so unsynced writes stay in the page cache
     /// until the next process syncs them or the power is cut.
-    pub fn unmount(&self) {
+    pub(crate) fn unmount(&self) {
         let mut state = self.0.lock();
         state.mounts += 1;
         state.locked = false;
@@ -247,7 +247,7 @@ impl SimDisk {
     }
 
     /// Simulates a power cut: invalidates the current mount and applies `loss` to all unsynced changes.
-    pub fn crash(&self, loss: Loss) {
+    pub(crate) fn crash(&self, loss: Loss) {
         let state = &mut *self.0.lock();
         state.durable_version += 1;
         state.mounts += 1;
@@ -262,7 +262,7 @@ impl SimDisk {
     }
 
     /// Replaces the disk with an empty one and invalidates the current mount.
-    pub fn wipe(&self) {
+    pub(crate) fn wipe(&self) {
         let mut state = self.0.lock();
         state.mounts += 1;
         state.locked = false;
@@ -273,7 +273,7 @@ impl SimDisk {
 
     /// Replaces the contents with a copy of the cached contents of `other`, syncs all files, and invalidates
     /// the current mount.
-    pub fn copy_of(&self, other: &SimDisk) {
+    pub(crate) fn copy_of(&self, other: &SimDisk) {
         let (dirs, files, next_file) = {
             let other = other.0.lock();
             (other.dirs.clone(), other.files.clone(), other.next_file)
@@ -292,23 +292,23 @@ impl SimDisk {
     }
 
     /// Changes the fault settings.
-    pub fn change(&self, change: impl FnOnce(&mut DiskFaults)) {
+    pub(crate) fn change(&self, change: impl FnOnce(&mut DiskFaults)) {
         change(&mut self.0.lock().faults);
     }
 
     /// Returns the current fault settings.
-    pub fn faults(&self) -> DiskFaults {
+    pub(crate) fn faults(&self) -> DiskFaults {
         self.0.lock().faults.clone()
     }
 
     /// Makes the next sync fail.
-    pub fn fail_next_sync(&self) {
+    pub(crate) fn fail_next_sync(&self) {
         self.0.lock().fail_next_sync = Some(SyncTarget::Any);
     }
 
     /// Picks a random directory other than `dir` and makes its next sync fail. Does nothing if there is no
     /// other directory.
-    pub fn fail_next_sync_beside(&self, dir: &str) {
+    pub(crate) fn fail_next_sync_beside(&self, dir: &str) {
         let mut state = self.0.lock();
         let others = state.dirs.keys().filter(|name| !name.is_empty() && **name != dir);
         let others: Vec<Box<str>> = others.map(|name| name.as_str().into()).collect();
@@ -361,7 +361,7 @@ impl SimDisk {
     /// Sets a crash point (a trap) at one of the next file operations in a random directory. In the directory
     /// `log`, which is written constantly, only operations on names count. The trap triggers either before
     /// the operation has any effect, or after it completes but before the process sees the result.
-    pub fn set_trap(&self, log: &str) {
+    pub(crate) fn set_trap(&self, log: &str) {
         let mut state = self.0.lock();
         let dirs = state.dirs.keys().filter(|name| !name.is_empty());
         let dirs: Vec<Box<str>> = dirs.map(|name| name.as_str().into()).collect();
@@ -393,14 +393,14 @@ impl SimDisk {
     }
 
     /// Returns the path at which the current process triggered a trap, if it did.
-    pub fn sprung(&self) -> Option<Box<str>> {
+    pub(crate) fn sprung(&self) -> Option<Box<str>> {
         let state = self.0.lock();
         let (mount, path) = state.triggered_trap.as_ref()?;
         (*mount == state.mounts).then(|| path.clone())
     }
 
     /// Cancels a pending sync failure and a pending crash trap.
-    pub fn disarm_faults(&self) {
+    pub(crate) fn disarm_faults(&self) {
         let mut state = self.0.lock();
         state.fail_next_sync = None;
         state.fail_dir_sync = None;
@@ -408,34 +408,34 @@ impl SimDisk {
     }
 
     /// Whether a sync of the current process has failed.
-    pub fn sync_failed(&self) -> bool {
+    pub(crate) fn sync_failed(&self) -> bool {
         let state = self.0.lock();
         state.failed_mount == Some(state.mounts)
     }
 
     /// Whether the last process hit a fault: a failed sync, a full disk, or a [damaged](SimDisk::harm) file.
-    pub fn fault_was_hit(&self) -> bool {
+    pub(crate) fn fault_was_hit(&self) -> bool {
         self.0.lock().fault_hit
     }
 
     /// The faults hit so far.
-    pub fn fault_stats(&self) -> FaultStats {
+    pub(crate) fn fault_stats(&self) -> FaultStats {
         self.0.lock().fault_stats.clone()
     }
 
     /// Flips a bit in a file's durable and cached contents. Returns false if there is no such byte.
-    pub fn rot(&self, path: &str, offset: u64, bit: u8) -> bool {
+    pub(crate) fn rot(&self, path: &str, offset: u64, bit: u8) -> bool {
         self.damage(path, offset, |file| file.rot(offset, bit))
     }
 
     /// Makes the page that contains a byte unreadable. Returns false if there is no such byte.
-    pub fn spoil(&self, path: &str, offset: u64) -> bool {
+    pub(crate) fn spoil(&self, path: &str, offset: u64) -> bool {
         self.damage(path, offset, |file| file.spoil(offset))
     }
 
     /// Damages a file. A process that then reads it, or tries to open it after its deletion, counts as having
     /// hit a fault. Returns false if there is no such file or byte.
-    pub fn harm(&self, path: &str, damage: Damage) -> bool {
+    pub(crate) fn harm(&self, path: &str, damage: Damage) -> bool {
         let (Damage::Flip { at, .. } | Damage::Cut { at }) = damage else {
             return self.lose(path);
         };
@@ -464,7 +464,7 @@ impl SimDisk {
     }
 
     /// Returns a file's contents if both they and its name are durable, so that no power cut can change them.
-    pub fn settled(&self, path: &str) -> Option<Bytes> {
+    pub(crate) fn settled(&self, path: &str) -> Option<Bytes> {
         let state = self.0.lock();
         let (dir, name) = split(path);
         let id = state.find(path)?;
@@ -487,7 +487,7 @@ impl SimDisk {
     }
 
     /// Returns the paths and lengths of all files as a process would see them, in order.
-    pub fn files(&self) -> Vec<(String, u64)> {
+    pub(crate) fn files(&self) -> Vec<(String, u64)> {
         let state = self.0.lock();
         let mut files = Vec::new();
         for (dir, names) in &state.dirs {
@@ -508,7 +508,7 @@ impl SimDisk {
     }
 
     /// Returns the number of syncs so far and the bytes that they covered.
-    pub fn work(&self) -> (u64, u64) {
+    pub(crate) fn work(&self) -> (u64, u64) {
         let state = self.0.lock();
         (state.syncs, state.synced_bytes)
     }

@@ -20,7 +20,7 @@ const POLL_MS: u64 = 10;
 
 /// The disk as one process sees it.
 #[derive(Clone)]
-pub struct Mount {
+pub(crate) struct Mount {
     pub(super) state: Arc<Mutex<DiskState>>,
     pub(super) id: u64,
 }

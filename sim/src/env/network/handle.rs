@@ -10,7 +10,7 @@ use super::{ACCEPTER, Backlog, Conn, DIALER, End, PacketKind, SimNet};
 
 /// One process's handle to the network.
 #[derive(Clone)]
-pub struct NetHandle {
+pub(crate) struct NetHandle {
     pub(super) net: SimNet,
     pub(super) ip: IpAddr,
     pub(super) boot: u64,

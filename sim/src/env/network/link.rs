@@ -12,7 +12,7 @@ const RETRANSMIT_MAX_MS: u64 = 5_000;
 
 /// The latency and fault rates of a link.
 #[derive(Clone, Debug)]
-pub struct Quality {
+pub(crate) struct Quality {
     /// The one-way latency in milliseconds; at least 1.
     pub latency_ms: RangeInclusive<u64>,
     /// The probability that a segment is delayed by `spike_ms`.
@@ -78,7 +78,7 @@ pub(super) fn retransmit_ms(since: u64, now: u64) -> u64 {
 }
 
 /// Draws a random link quality: usually good, sometimes slow, lossy or prone to resets.
-pub fn draw_quality(rng: &mut Rng) -> Quality {
+pub(crate) fn draw_quality(rng: &mut Rng) -> Quality {
     let mut quality = Quality {
         latency_ms: 1..=*rng.pick(&[1, 2, 5, 20]),
         split: PerMillion::percent(5),

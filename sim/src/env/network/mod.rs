@@ -31,10 +31,10 @@ use std::{fmt, io};
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-pub use self::handle::NetHandle;
+pub(crate) use self::handle::NetHandle;
 use self::lines::Lines;
 use self::link::Link;
-pub use self::link::{Quality, draw_quality};
+pub(crate) use self::link::{Quality, draw_quality};
 pub(crate) use self::mtu::Tunnel;
 use crate::action_logs::{self, Socket};
 use crate::faults::LineProperty;
@@ -48,7 +48,7 @@ const RETRY_MS: u64 = 1_000;
 
 /// The simulated network, including all packets in flight.
 #[derive(Clone)]
-pub struct SimNet(Arc<Mutex<NetState>>);
+pub(crate) struct SimNet(Arc<Mutex<NetState>>);
 
 type ConnId = u64;
 
@@ -207,7 +207,7 @@ enum PacketKind {
 
 impl SimNet {
     /// Creates an empty network that draws its delays and faults from `rng`.
-    pub fn new(rng: Rng) -> Self {
+    pub(crate) fn new(rng: Rng) -> Self {
         SimNet(Arc::new(Mutex::new(NetState {
             now: 0,
             rng,
@@ -251,7 +251,7 @@ impl SimNet {
 
     /// Returns the handle for a new process on this machine and invalidates earlier ones. For `newer` see
     /// [`version_skew`].
-    pub fn attach(&self, ip: IpAddr, newer: bool) -> NetHandle {
+    pub(crate) fn attach(&self, ip: IpAddr, newer: bool) -> NetHandle {
         self.with(|state| {
             let machine = state.machines.entry(ip).or_default();
             machine.boots += 1;
@@ -268,12 +268,12 @@ impl SimNet {
     /// Kills the process on a machine. Normally its kernel resets its connections. With `power_cut` the
     /// machine goes silent instead, and peers notice only through a timeout, or through a reset once the
     /// machine is back.
-    pub fn crash(&self, ip: IpAddr, power_cut: bool) {
+    pub(crate) fn crash(&self, ip: IpAddr, power_cut: bool) {
         self.with(|state| state.crash(ip, power_cut));
     }
 
     /// Delivers everything due by `now`.
-    pub fn advance(&self, now: u64) {
+    pub(crate) fn advance(&self, now: u64) {
         self.with(|state| {
             state.now = now;
             while let Some(entry) = state.queue.first_entry() {
@@ -294,7 +294,7 @@ impl SimNet {
     }
 
     /// Cuts the link from `from` to `to`, in that direction only. Packets already in flight still arrive.
-    pub fn cut(&self, from: IpAddr, to: IpAddr) {
+    pub(crate) fn cut(&self, from: IpAddr, to: IpAddr) {
         self.with(|state| {
             state.cuts_version += 1;
             state.link(from, to).cut = true;
@@ -302,12 +302,12 @@ impl SimNet {
     }
 
     /// A counter of cuts and heals. While it is unchanged, so is [`SimNet::cuts`].
-    pub fn cuts_version(&self) -> u64 {
+    pub(crate) fn cuts_version(&self) -> u64 {
         self.0.lock().cuts_version
     }
 
     /// Returns the cut links as `(from, to)` pairs.
-    pub fn cuts(&self) -> BTreeSet<(IpAddr, IpAddr)> {
+    pub(crate) fn cuts(&self) -> BTreeSet<(IpAddr, IpAddr)> {
         let state = self.0.lock();
         let cut = state.links.iter().filter(|(_, link)| link.cut);
         cut.map(|(direction, _)| *direction).collect()
@@ -315,7 +315,7 @@ impl SimNet {
 
     /// Heals the links for which `heals(from, to)` is true. Held packets are sent at their next TCP
     /// retransmission time.
-    pub fn heal(&self, heals: impl Fn(IpAddr, IpAddr) -> bool) {
+    pub(crate) fn heal(&self, heals: impl Fn(IpAddr, IpAddr) -> bool) {
         self.with(|state| {
             state.cuts_version += 1;
             for ((from, to), link) in &mut state.links {
@@ -372,7 +372,7 @@ impl SimNet {
     }
 
     /// Resets every link to the default quality.
-    pub fn restore_quality(&self) {
+    pub(crate) fn restore_quality(&self) {
         self.with(|state| {
             state.lines = Lines::default();
             for link in state.links.values_mut() {
@@ -383,12 +383,12 @@ impl SimNet {
     }
 
     /// Sets the quality of the link from `from` to `to`, in that direction only.
-    pub fn set_quality(&self, from: IpAddr, to: IpAddr, quality: Quality) {
+    pub(crate) fn set_quality(&self, from: IpAddr, to: IpAddr, quality: Quality) {
         self.with(|state| state.link(from, to).quality = quality);
     }
 
     /// Resets every connection between two machines.
-    pub fn reset(&self, a: IpAddr, b: IpAddr) {
+    pub(crate) fn reset(&self, a: IpAddr, b: IpAddr) {
         self.with(|state| {
             let between = state.conns.iter().filter(|(_, conn)| conn.is_between(a, b));
             let ids: Vec<ConnId> = between.map(|(id, _)| *id).collect();
@@ -400,7 +400,7 @@ impl SimNet {
 
     /// Silently drops all connections between two machines, as a restarted firewall would. Data sent on them
     /// from now on is discarded, and neither end is notified.
-    pub fn lose(&self, a: IpAddr, b: IpAddr) {
+    pub(crate) fn lose(&self, a: IpAddr, b: IpAddr) {
         self.with(|state| {
             let between = state.conns.values_mut().filter(|conn| conn.is_between(a, b));
             between.for_each(|conn| conn.lost = true);
@@ -408,7 +408,7 @@ impl SimNet {
     }
 
     /// Starts counting the segments that contain `text` on connections to `port`.
-    pub fn watch(&self, port: u16, text: &'static str) {
+    pub(crate) fn watch(&self, port: u16, text: &'static str) {
         self.0.lock().watched = Some((port, text));
     }
 
@@ -418,12 +418,12 @@ impl SimNet {
     }
 
     /// Returns the number of segments that matched [`SimNet::watch`].
-    pub fn sightings(&self) -> u64 {
+    pub(crate) fn sightings(&self) -> u64 {
         self.0.lock().sightings
     }
 
     /// Returns the number of segments delivered so far and their total size in bytes.
-    pub fn work(&self) -> (u64, u64) {
+    pub(crate) fn work(&self) -> (u64, u64) {
         let state = self.0.lock();
         (state.segments, state.bytes.values().sum())
     }

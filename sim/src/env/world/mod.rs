@@ -31,19 +31,19 @@ use crate::support::watchdog;
 const SHUTDOWN_TIMEOUT_MS: u64 = 10_000;
 
 /// The entry in [`World::cut_short`] for a leader that crashed during a membership change.
-pub const AMID_CHANGE: &str = "a change of voters";
+pub(crate) const AMID_CHANGE: &str = "a change of voters";
 /// The entry in [`World::cut_short`] for a node that lost power while several epochs' archive files were
 /// unfinished.
 pub(crate) const AMID_BATCH: &str = "a batch of archive files";
 
 /// The id of the clients' machine, well above all node ids.
-pub const CLIENTS: u64 = 200;
+pub(crate) const CLIENTS: u64 = 200;
 
 /// One direction of a link: `(from, to)`.
 type Direction = (IpAddr, IpAddr);
 
 /// A cluster, its clients and the faults injected into them.
-pub struct World {
+pub(crate) struct World {
     /// Nodes that run only every ten milliseconds.
     slow: BTreeSet<u64>,
     time: Time,
@@ -92,7 +92,7 @@ pub struct World {
 
 /// An archive file that was intact and was corrupted by an injected fault.
 #[derive(Clone, Debug)]
-pub struct Corruption {
+pub(crate) struct Corruption {
     /// The node whose disk holds the file.
     pub node: u64,
     /// The file's name in the archive directory.
@@ -103,7 +103,7 @@ pub struct Corruption {
 
 /// A process that exited on its own.
 #[derive(Clone, Debug)]
-pub struct Stop {
+pub(crate) struct Stop {
     /// The virtual time of the exit in milliseconds.
     pub at_ms: u64,
     /// The node id.
@@ -117,7 +117,7 @@ pub struct Stop {
 }
 
 /// The configuration of a [`World`].
-pub struct Setup {
+pub(crate) struct Setup {
     /// The seed from which all random choices derive.
     pub seed: u64,
     /// The number of founding nodes, numbered from 1. The plan gives the ids of nodes that join later.
@@ -140,7 +140,7 @@ pub struct Setup {
 
 impl World {
     /// Creates a world at time 0 and starts the founding nodes and the clients.
-    pub fn new(setup: Setup) -> io::Result<World> {
+    pub(crate) fn new(setup: Setup) -> io::Result<World> {
         let Setup {
             seed,
             nodes,
@@ -236,22 +236,22 @@ impl World {
     }
 
     /// Milliseconds since the run began.
-    pub fn now_ms(&self) -> u64 {
+    pub(crate) fn now_ms(&self) -> u64 {
         self.time.now_ms()
     }
 
     /// When the last fault ends.
-    pub fn quiet_from_ms(&self) -> u64 {
+    pub(crate) fn quiet_from_ms(&self) -> u64 {
         self.quiet_from_ms
     }
 
     /// The nodes.
-    pub fn nodes(&self) -> &[Host] {
+    pub(crate) fn nodes(&self) -> &[Host] {
         &self.nodes
     }
 
     /// The network.
-    pub fn net(&self) -> &SimNet {
+    pub(crate) fn net(&self) -> &SimNet {
         &self.net
     }
 
@@ -268,17 +268,17 @@ impl World {
     }
 
     /// The injected faults and process exits so far, as text with their times.
-    pub fn story(&self) -> &[(u64, String)] {
+    pub(crate) fn story(&self) -> &[(u64, String)] {
         &self.fault_log
     }
 
     /// The processes that exited on their own, in order.
-    pub fn stops(&self) -> &[Stop] {
+    pub(crate) fn stops(&self) -> &[Stop] {
         &self.stops
     }
 
     /// The archive files corrupted so far, in order.
-    pub fn corruptions(&self) -> &[Corruption] {
+    pub(crate) fn corruptions(&self) -> &[Corruption] {
         &self.corruptions
     }
 
@@ -292,30 +292,30 @@ impl World {
     }
 
     /// The number of graceful shutdowns that completed in time.
-    pub fn ended(&self) -> u64 {
+    pub(crate) fn ended(&self) -> u64 {
         self.clean_shutdowns
     }
 
     /// What each targeted crash interrupted, in order: the path of a file or directory, or [`AMID_CHANGE`]. A
     /// power cut amid a batch of archive files is listed too.
-    pub fn cut_short(&self) -> &[Box<str>] {
+    pub(crate) fn cut_short(&self) -> &[Box<str>] {
         &self.cut_short
     }
 
     /// Schedules a fault in addition to the plan.
-    pub fn schedule(&mut self, at_ms: u64, fault: Fault) {
+    pub(crate) fn schedule(&mut self, at_ms: u64, fault: Fault) {
         self.scheduled.push((at_ms, fault));
     }
 
     /// Whether the clients' program has ended.
-    pub fn clients_done(&self) -> bool {
+    pub(crate) fn clients_done(&self) -> bool {
         self.clients
             .as_ref()
             .is_none_or(|clients| clients.exited().is_some())
     }
 
     /// Why the clients' program failed, if it did.
-    pub fn clients_failed(&self) -> Option<String> {
+    pub(crate) fn clients_failed(&self) -> Option<String> {
         match self.clients.as_ref()?.exited()? {
             Ok(()) => None,
             Err(why) => Some(why.clone()),
@@ -323,7 +323,7 @@ impl World {
     }
 
     /// Advances the simulation by one millisecond.
-    pub fn step(&mut self) -> io::Result<()> {
+    pub(crate) fn step(&mut self) -> io::Result<()> {
         let now = self.time.now_ms() + 1;
         self.time.set(now);
         trace::enter(now, Origin::World);

@@ -43,7 +43,7 @@ impl Plan {
     /// Every plan has at least one partition that leaves a majority connected and later heals, and at least
     /// one crash. The seed's enabled fault classes add the rest. If the plan has a [`Fault::CornerLeader`],
     /// that may be its only partition.
-    pub fn draw(seed: u64, nodes: u64, end_ms: u64) -> Self {
+    pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let rng = &mut Rng::fork(seed, "faults");
         let swarm = Swarm::draw(rng);
         let mut plan = Plan {
@@ -171,7 +171,7 @@ impl Plan {
 
     /// Like [`Plan::draw`], with admin operations: membership changes, leader transfers, key rotations and
     /// restarts. Nodes may also lose files or large packets, or become undiallable.
-    pub fn draw_with_operations(seed: u64, nodes: u64, end_ms: u64) -> Self {
+    pub(crate) fn draw_with_operations(seed: u64, nodes: u64, end_ms: u64) -> Self {
         let mut plan = Plan::draw(seed, nodes, end_ms);
 
         // The order matters, because a generator looks at the nodes that the earlier ones put at risk.
@@ -186,7 +186,7 @@ impl Plan {
 
     /// Adds a node that joins, is promoted, and then gets a new key, which it uses only after a restart. Some
     /// seeds stop before the promotion or the key rotation.
-    pub fn add_joiner(&mut self, seed: u64, nodes: u64) {
+    pub(crate) fn add_joiner(&mut self, seed: u64, nodes: u64) {
         admin_orders::joiner(self, seed, nodes);
         self.finish(nodes);
     }

@@ -29,7 +29,7 @@ pub struct Plan {
 }
 
 /// The nodes that join in these steps.
-pub fn joiners(steps: &[(u64, Fault)]) -> BTreeSet<u64> {
+pub(crate) fn joiners(steps: &[(u64, Fault)]) -> BTreeSet<u64> {
     let joiners = steps.iter().filter_map(|(_, fault)| match fault {
         Fault::Join(node) => Some(*node),
         _ => None,
@@ -55,19 +55,19 @@ impl Plan {
     }
 
     /// The nodes that join during the run.
-    pub fn joiners(&self) -> BTreeSet<u64> {
+    pub(crate) fn joiners(&self) -> BTreeSet<u64> {
         joiners(&self.steps)
     }
 
     /// The admin operations, in time order.
-    pub fn orders(&self) -> Vec<(u64, Fault)> {
+    pub(crate) fn orders(&self) -> Vec<(u64, Fault)> {
         let orders = self.steps.iter().filter(|(_, fault)| fault.is_order());
         orders.cloned().collect()
     }
 
     /// The nodes whose disk loses or corrupts synced data. Such a node must halt rather than serve that data,
     /// and may never return under its old id, so it need not recover after the fault phase.
-    pub fn damaged(&self) -> BTreeSet<u64> {
+    pub(crate) fn damaged(&self) -> BTreeSet<u64> {
         self.steps
             .iter()
             .filter_map(|(_, fault)| fault.damages())
@@ -76,13 +76,13 @@ impl Plan {
 
     /// The nodes that may never recover: [`Plan::damaged`], plus those with a damaged archive file. The
     /// latter must pass all checks unless they halt because no node has an intact copy.
-    pub fn at_risk(&self) -> BTreeSet<u64> {
+    pub(crate) fn at_risk(&self) -> BTreeSet<u64> {
         self.steps.iter().filter_map(|(_, fault)| fault.risks()).collect()
     }
 
     /// Sorts the steps and appends those that heal all partitions and restore all nodes at the end.
     /// Idempotent.
-    pub fn finish(&mut self, nodes: u64) {
+    pub(crate) fn finish(&mut self, nodes: u64) {
         // Sort first, because the recovery depends on what happened to each node last.
         self.steps.sort_by_key(|(at, _)| *at);
 

@@ -12,7 +12,7 @@ use self::Arguments::{
     ClockJump, Crash, CrashAtFile, Direction, File, Line, NoFields, Node, Nodes, Pair, Pause, Side, SlowDisk,
     SlowLink, Time, Tunnel,
 };
-pub use self::step::{MOST, Step, TimedFault, steps};
+pub(crate) use self::step::{Step, TimedFault, steps};
 use super::duration::duration;
 use super::{Fault, FileKind, LEADER, LineProperty, LinkKind};
 
@@ -155,8 +155,8 @@ impl Arguments {
             Direction(_) => "from, to",
             SlowLink => "from, to, by",
             Tunnel => "nodes, by",
-            Crash { .. } | File(_) => "node or nodes, loses",
-            CrashAtFile => "node or nodes, file",
+            Crash { .. } => "node or nodes, loses",
+            File(_) | CrashAtFile => "node or nodes, file",
             Pause => "node or nodes, for",
             SlowDisk | ClockJump | Line(_) => "node or nodes, by",
         }
@@ -203,7 +203,7 @@ impl Fault {
     }
 
     /// Formats the fault as a step of a scenario file, without the `[[fault]]` header.
-    pub fn to_step(&self, at_ms: u64) -> String {
+    pub(crate) fn to_step(&self, at_ms: u64) -> String {
         if let Fault::Ends(cut) = self {
             let step = cut.to_step(at_ms);
             return step.replacen("do = \"", &format!("do = \"{END_PREFIX}"), 1);
@@ -246,11 +246,11 @@ impl Fault {
     fn detail_field(&self) -> Option<(&'static str, String)> {
         match self {
             Fault::Line(_, property, value) => Some(("by", property.format(*value))),
-            Fault::LoseFile(_, file) | Fault::ShortenFile(_, file) | Fault::FailDirSync(_, file) => {
-                Some(("loses", file.dir().into()))
-            }
+            Fault::LoseFile(_, file)
+            | Fault::ShortenFile(_, file)
+            | Fault::FailDirSync(_, file)
+            | Fault::CrashAtFileKind(_, file) => Some(("file", file.dir().into())),
             Fault::TunnelMtu(_, bytes) => Some(("by", LineProperty::Mtu.format(*bytes))),
-            Fault::CrashAtFileKind(_, file) => Some(("file", file.dir().into())),
             Fault::LateDisk(_, ms) | Fault::Link(.., LinkKind::Delayed(ms)) => Some(("by", duration(*ms))),
             Fault::Clock(_, ms) => {
                 let sign = if *ms < 0 { "-" } else { "" };

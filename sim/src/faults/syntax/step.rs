@@ -17,7 +17,7 @@ use crate::faults::{Fault, FileKind, LEADER, LineProperty, LinkKind, Loss};
 /// A step of a scenario file, as written. The node `"leader"` is read as `u64::MAX`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Step {
+pub(crate) struct Step {
     /// The time of the step, such as `5s` or `300ms`.
     pub at: DurationText,
     /// The fault's name.
@@ -44,15 +44,15 @@ pub struct Step {
     /// The offset of a clock jump (`1h` or `-300ms`), the latency of a slow disk or link, or the value of a
     /// line property.
     pub by: Option<String>,
-    /// Which unsynced writes a crash loses (`everything`, `some` or `nothing`), or the kind of file that the
-    /// fault affects.
-    #[serde(alias = "file")]
+    /// Which unsynced writes a crash loses (`everything`, `some` or `nothing`).
     pub loses: Option<String>,
+    /// The kind of file that the fault affects.
+    pub file: Option<String>,
 }
 
 impl Step {
     /// The nodes that this step adds to the cluster.
-    pub fn joiners(&self) -> impl Iterator<Item = u64> {
+    pub(crate) fn joiners(&self) -> impl Iterator<Item = u64> {
         let named = self.node.iter().chain(self.nodes.iter().flatten());
         named
             .copied()
@@ -63,7 +63,7 @@ impl Step {
     ///
     /// # Errors
     /// Returns a message that says what is invalid and what was expected.
-    pub fn read(&self, nodes: u64, joiners: &BTreeSet<u64>) -> Result<Vec<TimedFault>, String> {
+    pub(crate) fn read(&self, nodes: u64, joiners: &BTreeSet<u64>) -> Result<Vec<TimedFault>, String> {
         let at_ms = read_duration(&self.at.0).map_err(|e| format!("`at`: {e}"))?;
         if let Some(founder) = self
             .joiners()
@@ -134,7 +134,7 @@ impl Step {
 
 /// A fault with its start and optional end.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TimedFault {
+pub(crate) struct TimedFault {
     /// The start in virtual milliseconds.
     pub at_ms: u64,
     /// The fault.
@@ -146,7 +146,7 @@ pub struct TimedFault {
 /// Returns the faults and the steps that undo them, in time order. If two overlapping faults have the same
 /// effect on a node, it is undone when the later one ends. A setting that a shorter one replaced is repeated
 /// when that one ends.
-pub fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
+pub(crate) fn steps(timed: &[TimedFault]) -> Vec<(u64, Fault)> {
     let mut listed = Vec::from_iter(timed);
     listed.sort_by_key(|timed| timed.at_ms);
 
@@ -205,7 +205,7 @@ impl TimedFault {
 const MAX_LATENCY_MS: u64 = 10_000;
 
 /// The highest allowed node id.
-pub const MOST: u64 = 20;
+pub(super) const MOST: u64 = 20;
 
 /// Reads and checks the fields of a step, for a cluster of `nodes` founders and these `joiners`.
 struct Fields<'a> {
@@ -365,13 +365,13 @@ impl Fields<'_> {
         }
     }
 
-    /// Reads the kind of file from `field`.
-    fn file(&self, field: &str) -> Result<FileKind, String> {
-        let name = self.step.loses.as_deref().unwrap_or("log");
+    /// Reads `file` as a kind of file.
+    fn file(&self) -> Result<FileKind, String> {
+        let name = self.step.file.as_deref().unwrap_or("log");
         let mut kinds = [FileKind::Log, FileKind::Snapshot, FileKind::Signed].into_iter();
         kinds
             .find(|file| file.dir() == name)
-            .ok_or_else(|| format!("`{field}` is `{name}`; expected `log`, `snapshot` or `signed`"))
+            .ok_or_else(|| format!("`file` is `{name}`; expected `log`, `snapshot` or `signed`"))
     }
 
     /// Rejects fields that this fault does not take.
@@ -384,14 +384,13 @@ impl Fields<'_> {
             ("from", step.from.is_some()),
             ("to", step.to.is_some()),
             ("by", step.by.is_some()),
-            // `file` is another name for `loses`.
-            ("loses", step.loses.is_some() && !takes.ends_with("file")),
+            ("loses", step.loses.is_some()),
+            ("file", step.file.is_some()),
         ];
 
         for (field, _) in given.into_iter().filter(|(_, given)| *given) {
             if !takes.split([',', ' ']).any(|word| word == field) {
                 let takes = if takes.is_empty() { "no fields" } else { takes };
-                let field = field.replace("loses", "loses` or `file");
                 return Err(format!("`{}` has no `{field}`; it takes {takes}", step.name));
             }
         }
@@ -513,12 +512,12 @@ impl Fields<'_> {
                 self.each(fault)
             }
             File(fault) => {
-                let file = self.file("loses")?;
+                let file = self.file()?;
                 self.each(|node| fault(node, file))
             }
-            CrashAtFile if step.loses.is_none() => self.each(Fault::CrashAtFile),
+            CrashAtFile if step.file.is_none() => self.each(Fault::CrashAtFile),
             CrashAtFile => {
-                let file = self.file("file")?;
+                let file = self.file()?;
                 self.each(|node| Fault::CrashAtFileKind(node, file))
             }
             Pause => {

@@ -35,7 +35,7 @@ fn example_fields(takes: &Arguments) -> &'static [&'static str] {
         Line(LineProperty::PacketLoss) => &["node = 1\nby = '1%'"],
         Line(LineProperty::Bandwidth) => &["node = 1\nby = '2Mbit/s'"],
         Line(LineProperty::Mtu) => &["node = 1\nby = '600 bytes'"],
-        File(_) => &["node = 1\nloses = 'signed'"],
+        File(_) => &["node = 1\nfile = 'signed'"],
     }
 }
 

@@ -16,7 +16,6 @@ use checkers::evidence::Evidence;
 
 use crate::faults::Fault;
 use crate::faults::moments::Moments;
-use crate::faults::timeline::program_report::ProgramReport;
 use crate::support::trace::{self, Origin};
 
 /// Successful syncs that are faster than this are not recorded.
@@ -25,7 +24,7 @@ const SLOW_SYNC_MS: u64 = 20;
 /// The content of an event.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
-pub enum EventKind {
+pub(crate) enum EventKind {
     /// A fault was injected.
     Fault(Fault),
     /// The node that [`Fault::IsolateLeader`] isolated.
@@ -99,8 +98,6 @@ pub enum EventKind {
     },
     /// Checkers report what they have examined.
     Checked(Box<Evidence>),
-    /// A program's exit code and output, at the end of a public [`Report`](crate::outcome::Report).
-    Program(Box<ProgramReport>),
     /// A node's status first shows that it has refused a snapshot or an archive file of this sender.
     Refuses { sender: u64, notice: String },
     /// The voters, or the paths between the nodes, have changed.
@@ -109,35 +106,27 @@ pub enum EventKind {
     /// [`EventKind::Attempt`].
     ProgramCall(Attempt),
     /// At the end of the run: a period in which the nodes and their links stayed as they were.
-    #[doc(hidden)]
     Lasting(Box<Period>),
     /// The test writes of the tick at this time are sent. The creation of the PPAs counts as the first tick.
-    #[doc(hidden)]
     TickSent(u64),
     /// A test write of the tick at this time is confirmed, and none of a later tick was before.
-    #[doc(hidden)]
     TickConfirmed(u64),
     /// A dishonest node falsifies or withholds something for the first time.
-    #[doc(hidden)]
     Misbehaves,
     /// A simulated node is the first to have this block's certificate. Unlike [`EventKind::Certified`], it is
     /// not sampled.
-    #[doc(hidden)]
     FirstCertified(u64),
     /// A node confirms a trade's meter values of one epoch.
-    #[doc(hidden)]
     ValuesConfirmed { epoch: u64, due_ms: u64, count: usize },
     /// Faults leave too few `sound` voters for a certificate, or there are enough again.
-    #[doc(hidden)]
     SoundVoters { sound: usize, voters: usize },
     /// The first event of a run with a `day`: how reports give its moments.
-    #[doc(hidden)]
     Day(Moments),
 }
 
 /// Which nodes vote, and which can work together, whatever the nodes believe.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Topology {
+pub(crate) struct Topology {
     /// One set of voters, or two during a change.
     pub(crate) voters: Vec<BTreeSet<u64>>,
     /// The nodes that are down or paused, or whose disk hangs.
@@ -163,7 +152,7 @@ impl Topology {
 
 /// A node's Raft role, as the node itself sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Role {
+pub(crate) enum Role {
     /// The node is the leader.
     Leads,
     /// The node follows a known leader.
@@ -185,7 +174,7 @@ impl Role {
 
 /// A client request and its result. The event's time is that of the result.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Attempt {
+pub(crate) struct Attempt {
     /// The operation's idempotency key.
     pub key: String,
     /// The node that the request was sent to.
@@ -209,7 +198,7 @@ impl Attempt {
 
 /// The result of one request, as the client saw it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AttemptResult {
+pub(crate) enum AttemptResult {
     /// The request succeeded.
     Done,
     /// The request was refused, with this HTTP status and error code.
@@ -222,7 +211,7 @@ pub enum AttemptResult {
 
 /// An event with its time and origin.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Event {
+pub(crate) struct Event {
     /// The virtual time in milliseconds.
     pub at_ms: u64,
     /// The source of the event.
@@ -233,7 +222,7 @@ pub struct Event {
 
 /// All events of a run, in the order in which they happened.
 #[derive(Clone, Debug, Default)]
-pub struct Timeline {
+pub(crate) struct Timeline {
     /// The events in time order.
     pub events: Vec<Event>,
     /// Every process start, as node id and time in milliseconds. They are kept separately because they are
@@ -243,7 +232,7 @@ pub struct Timeline {
 
 impl Timeline {
     /// Counts the injected faults by kind.
-    pub fn faults(&self) -> BTreeMap<&'static str, u64> {
+    pub(crate) fn faults(&self) -> BTreeMap<&'static str, u64> {
         let mut counts = BTreeMap::new();
         for event in &self.events {
             if let EventKind::Fault(fault) = &event.what {
@@ -254,7 +243,7 @@ impl Timeline {
     }
 
     /// Returns the ids of the founders and of the nodes that joined, in order.
-    pub fn nodes(&self, founders: u64) -> Vec<u64> {
+    pub(crate) fn nodes(&self, founders: u64) -> Vec<u64> {
         let mut nodes: BTreeSet<u64> = (1..=founders).collect();
         nodes.extend(self.events.iter().filter_map(|event| match event.what {
             EventKind::Fault(Fault::Join(node)) => Some(node),
@@ -265,7 +254,7 @@ impl Timeline {
 
     /// Returns a node's phases up to `end_ms`, in order. There is a gap from each process start until its
     /// first reported role.
-    pub fn life(&self, node: u64, end_ms: u64) -> Vec<(Range<u64>, NodePhase)> {
+    pub(crate) fn life(&self, node: u64, end_ms: u64) -> Vec<(Range<u64>, NodePhase)> {
         let mut life = Vec::new();
         let mut current = Some((0, NodePhase::Off("not started yet".into())));
         for event in self.of(node) {
@@ -301,7 +290,7 @@ impl Timeline {
     }
 
     /// The events of a node.
-    pub fn of(&self, node: u64) -> impl Iterator<Item = &Event> {
+    pub(crate) fn of(&self, node: u64) -> impl Iterator<Item = &Event> {
         self.events
             .iter()
             .filter(move |event| event.who == Origin::Node(node))
@@ -310,7 +299,7 @@ impl Timeline {
 
 /// A node's state during an interval.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NodePhase {
+pub(crate) enum NodePhase {
     /// No process is running, for this reason.
     Off(String),
     /// The node reports this role in this term.
@@ -319,7 +308,7 @@ pub enum NodePhase {
 
 /// A partition and its duration.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Cut {
+pub(crate) struct Cut {
     /// The interval in virtual milliseconds.
     pub lasts: Range<u64>,
     /// The fault that caused the partition.
@@ -329,7 +318,7 @@ pub struct Cut {
 }
 
 /// Returns all partitions, in the order in which they ended.
-pub fn cuts(events: &[Event]) -> Vec<Cut> {
+pub(crate) fn cuts(events: &[Event]) -> Vec<Cut> {
     let mut open: Vec<Cut> = Vec::new();
     let mut closed: Vec<Cut> = Vec::new();
     for event in events {
@@ -371,13 +360,13 @@ thread_local! {
 }
 
 /// Starts a timeline on this thread, replacing any other.
-pub fn begin() {
+pub(crate) fn begin() {
     CURRENT.with(|current| *current.borrow_mut() = Some(Timeline::default()));
     WRONG.take();
 }
 
 /// Ends the timeline of this thread.
-pub fn end() -> Timeline {
+pub(crate) fn end() -> Timeline {
     WRONG.take();
     CURRENT
         .with(|current| current.borrow_mut().take())
@@ -385,7 +374,7 @@ pub fn end() -> Timeline {
 }
 
 /// Adds an event with the trace's current time and origin.
-pub fn note(what: EventKind) {
+pub(crate) fn note(what: EventKind) {
     let (at_ms, who) = trace::current();
     add(at_ms, who, what);
 }
@@ -443,13 +432,13 @@ pub(crate) fn read(look: impl FnOnce(&Timeline)) {
 }
 
 /// Returns how many times a node's process has started.
-pub fn starts(node: u64) -> usize {
+pub(crate) fn starts(node: u64) -> usize {
     started(&mut 0).iter().filter(|(begun, _)| *begun == node).count()
 }
 
 /// Returns the process starts from index `cursor` on, as node id and time in milliseconds, and advances
 /// `cursor` past them.
-pub fn started(cursor: &mut usize) -> Vec<(u64, u64)> {
+pub(crate) fn started(cursor: &mut usize) -> Vec<(u64, u64)> {
     CURRENT.with(|current| {
         let current = current.borrow();
         let begun = current.as_ref().map_or(&[][..], |timeline| &timeline.begun);
@@ -497,7 +486,7 @@ pub(crate) fn read_new(cursor: &mut usize, read: impl FnMut(&Event)) {
 }
 
 /// Records a sync if it was slow or failed.
-pub fn sync(ms: u64, failed: bool) {
+pub(crate) fn sync(ms: u64, failed: bool) {
     if failed || ms >= SLOW_SYNC_MS {
         note(EventKind::Sync { ms, failed });
     }

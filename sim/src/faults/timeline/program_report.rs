@@ -10,8 +10,7 @@ const SHOWN_CHARACTERS: usize = 300;
 
 /// A program's part in a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
-pub struct ProgramReport {
+pub(crate) struct ProgramReport {
     /// Its name in the scenario; by default its command.
     pub name: String,
     /// The executable and its arguments.
@@ -30,8 +29,7 @@ pub struct ProgramReport {
 
 /// A line of a program's output.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct OutputLine {
+pub(crate) struct OutputLine {
     /// The virtual time at which it was written, in milliseconds.
     pub at_ms: u64,
     /// The line, without its end.

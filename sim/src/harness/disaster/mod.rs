@@ -31,12 +31,14 @@ use crate::env::world::{Setup, World};
 use crate::faults::{Fault, Plan};
 use crate::harness::cluster::ClusterSetup;
 use crate::outcome::Report;
+use crate::scenario::mix::initial_rules;
+use crate::scenario::settings::NodeSettings;
 use crate::scenario::{Mix, RunSpec};
 use crate::support::rng::{PerMillion, Rng};
 use crate::support::trace;
 
 /// The coverage states that 200 seeds must reach between them.
-pub const STATES: &[&str] = &[
+pub(crate) const STATES: &[&str] = &[
     "a majority lost its disks",
     "a majority lost its disks and its record of earlier runs",
     "a minority was restored from copies",
@@ -58,7 +60,7 @@ const LIMIT_MS: u64 = 300_000;
 const DEADLINE: Duration = Duration::from_secs(1);
 
 /// Runs the disasters that a seed draws. Partitions and crashes end after `duration_ms`.
-pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report> {
+pub(crate) fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report> {
     let mut rng = Rng::fork(seed, "disasters");
     // The size is drawn even if it is given, so that the next draw stays the same.
     let drawn_nodes = *rng.pick(&[3, 3, 4, 5]);
@@ -72,16 +74,17 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     plan.steps
         .retain(|(_, fault)| rough && is_partition_or_crash(fault));
 
-    let (_, rules) = Mix::of_seed(seed).split_rules();
+    let rules = initial_rules(seed);
     let case = RunSpec {
         seed,
         nodes,
         mix: Mix::standard(),
         rules,
+        settings: NodeSettings::Drawn,
         ..RunSpec::default()
     }
     .with_forger();
-    let setup = ClusterSetup::of(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
+    let setup = ClusterSetup::new(&case, &BTreeSet::new(), Arc::default()).map_err(io::Error::other)?;
     let site = Rc::new(RefCell::new(Site::new(seed, nodes, setup)));
 
     let for_nodes = Rc::clone(&site);
@@ -114,7 +117,7 @@ pub fn run(seed: u64, nodes: Option<u64>, duration_ms: u64) -> io::Result<Report
     }
 
     let mut report = Report::new(seed, &world);
-    report.count("rules", rules.unwrap_or(1).into());
+    report.count("rules", rules.into());
     let at_ms = world.now_ms();
     report.count(
         "a node of an earlier generation stopped",
@@ -187,8 +190,7 @@ async fn operator_and_client(site: SharedSite, rough: bool, machine: Machine) ->
     let services = Arc::clone(&site.borrow().market.services);
     let mut trader = Trader::new(Arc::new(load), http, machine.time, Arc::default(), services);
 
-    let (_, rules) = Mix::of_seed(seed).split_rules();
-    let has_markets = rules >= Some(4);
+    let has_markets = initial_rules(seed) >= 4;
     tokio::select! {
         biased;
         done = operator.run() => done,

@@ -72,7 +72,7 @@ const LINK_SAMPLE_INTERVAL_MS: u64 = 100;
 const RETENTION_INTERVAL_MS: u64 = 1_000;
 
 /// Samples a [`World`] and passes the observations to a [`Monitor`].
-pub struct Observer {
+pub(crate) struct Observer {
     /// The monitor that receives the observations.
     pub watch: Monitor,
     /// What a correct clock shows at virtual time 0.
@@ -152,7 +152,7 @@ struct LedgerSample {
 impl Observer {
     /// Creates an observer. `excused` nodes have a damaged disk and `corrupt_ledgers` a corrupt ledger; see
     /// [`Monitor::new`].
-    pub fn new(
+    pub(crate) fn new(
         excused: BTreeSet<u64>,
         corrupt_ledgers: BTreeSet<u64>,
         cluster_view: Shared,
@@ -206,7 +206,7 @@ impl Observer {
     }
 
     /// Checks everything that may have changed since the last call. Call it after every step of the world.
-    pub fn look(&mut self, world: &World) {
+    pub(crate) fn look(&mut self, world: &World) {
         let now = world.now_ms();
         let has_news = self.changes.look(world);
         let full_check = self.changes.take_due(now, has_news);
@@ -407,13 +407,8 @@ impl Observer {
         }
     }
 
-    /// Runs the checks that need the whole run; see [`Monitor::conclude`].
-    pub fn conclude(self, at_ms: u64, history: &History) -> Conclusion {
-        self.conclude_with_evidence(at_ms, history, true).0
-    }
-
-    /// See [`Monitor::conclude_with_evidence`].
-    pub(crate) fn conclude_with_evidence(
+    /// Runs the checks that need the whole run, and returns their result with its evidence.
+    pub(crate) fn conclude(
         mut self,
         at_ms: u64,
         history: &History,

@@ -108,7 +108,7 @@ impl Observer {
 
     /// Checks that healthy members take snapshots and purge their logs on their own. Call it before the
     /// admin's final snapshot orders.
-    pub fn look_left_alone(&mut self, world: &World, log: &config::Log) {
+    pub(crate) fn look_left_alone(&mut self, world: &World, log: &config::Log) {
         let violations = self.overdue_compactions(world, log);
         self.watch.complain(world.now_ms(), checker::UPKEEP, violations);
     }
@@ -126,7 +126,7 @@ impl Observer {
 
     /// Checks the disks and memory of healthy members that were ordered to take a snapshot and have been idle
     /// since.
-    pub fn look_at_rest(&mut self, world: &World, cluster: &Cluster) {
+    pub(crate) fn look_at_rest(&mut self, world: &World, cluster: &Cluster) {
         let now = world.now_ms();
         for (host, gateway) in self.healthy_nodes(world) {
             let violations = leftovers(

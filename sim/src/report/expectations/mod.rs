@@ -21,12 +21,12 @@ use crate::faults::timeline::EventKind;
 use crate::outcome::trade::NO_BILLS;
 use crate::outcome::{Report, only_simulated};
 use crate::scenario::expect::{Claim, CommunityExpectation};
-use crate::scenario::{Case, Expect, RunSpec};
+use crate::scenario::{Expect, RunSpec};
 
 impl RunSpec {
     /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees
     /// hold is left out.
-    pub(crate) fn unmet(&self, report: &Report) -> Vec<String> {
+    pub fn unmet(&self, report: &Report) -> Vec<String> {
         let mut unmet = Vec::new();
         for expect in &self.expect {
             let verdict = expect.verdict(self, report);
@@ -75,33 +75,8 @@ impl RunSpec {
     }
 }
 
-impl Case {
-    /// Returns the unmet expectations, each with its reason. The implicit expectation that all guarantees
-    /// hold is left out.
-    pub fn unmet(&self, report: &Report) -> Vec<String> {
-        RunSpec::from(self).unmet(report)
-    }
-
-    /// Returns the text of each expectation, and the reason if it is violated or was not checked. The first
-    /// is the implicit one, that no unexpected violation occurred.
-    pub fn judge(&self, report: &Report) -> Vec<(String, Result<(), String>)> {
-        let verdicts = RunSpec::from(self).verdicts(report).into_iter();
-        verdicts
-            .map(|(what, verdict)| (what, verdict.to_result()))
-            .collect()
-    }
-}
-
 impl Expect {
     /// Evaluates the expectation against the report of a run.
-    ///
-    /// # Errors
-    /// The expectation is violated or was not checked; the error gives the reason.
-    pub fn judge(&self, case: &Case, report: &Report) -> Result<(), String> {
-        self.verdict(&case.into(), report).to_result()
-    }
-
-    /// Like [`Expect::judge`], with the evidence.
     pub(crate) fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
         if let Expect::AtLeast(_, counter) | Expect::AtMost(_, counter) = self
             && report.is_real()
@@ -145,7 +120,7 @@ impl Expect {
             // It has already taken an early end into account.
             Expect::Community(_) => true,
             // These are about the final state.
-            Expect::Certified | Expect::Program(_) => false,
+            Expect::Certified => false,
         }
     }
 
@@ -158,7 +133,6 @@ impl Expect {
             }
             Expect::Breaks(checker) => check_breaks(guarantees, checker),
             Expect::NothingLost => guarantees.verdict(checker::DURABILITY),
-            Expect::Program(_) => guarantees.verdict(checker::PROGRAM),
             Expect::Agreement | Expect::NodesAgree => guarantees.verdict(checker::AGREEMENT),
             Expect::Certified => check_all_certified(case, events),
             Expect::Leader(limit_ms)

@@ -16,11 +16,10 @@ use checkers::checker;
 use checkers::wording;
 
 use crate::outcome::Report;
-use crate::outcome::run_report::RunReport;
 use crate::report::assessment::Assessment;
 use crate::report::text;
 use crate::report::text::findings::{self as text_findings, Detail};
-use crate::scenario::{Case, RunSpec};
+use crate::scenario::RunSpec;
 use crate::support::output::write_error;
 
 /// The style sheet. Its colours are distinguishable with colour blindness.
@@ -36,28 +35,17 @@ pub(crate) struct Additions {
     pub(crate) section: String,
 }
 
-/// Returns the HTML report of a run.
-pub fn page(case: &Case, report: &Report) -> String {
-    page_with(&case.into(), &report.clone().into(), &case.to_toml(), None)
-}
-
 /// Writes the HTML report of a run to a file.
-pub(crate) fn write(path: &Path, case: &RunSpec, run: &RunReport) -> io::Result<()> {
-    let page = page_with(case, run, &case.to_toml_for(path), None);
+pub(crate) fn write(path: &Path, case: &RunSpec, run: &Report) -> io::Result<()> {
+    let page = page(case, run, &case.to_toml_for(path), None);
     std::fs::write(path, page).map_err(|error| write_error(path, &error))
 }
 
-/// Like [`page`], with the text of a scenario file that repeats the run, and the additions of a scenario with
-/// a community.
-pub(crate) fn page_with(
-    case: &RunSpec,
-    run: &RunReport,
-    source: &str,
-    additions: Option<&Additions>,
-) -> String {
+/// Returns the HTML report of a run. `source` is the text of a scenario file that repeats the run, and a
+/// scenario with a community has `additions`.
+pub(crate) fn page(case: &RunSpec, report: &Report, source: &str, additions: Option<&Additions>) -> String {
     let mut out = String::new();
-    let report = &run.report;
-    let assessment = Assessment::new(case, run);
+    let assessment = Assessment::new(case, report);
     let mut add = |text: &str| push_line(&mut out, text);
     add("<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">");
     add("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">");
@@ -72,7 +60,7 @@ pub(crate) fn page_with(
     }
     add(&headline(&assessment));
     let axis = additions.map(|additions| &additions.axis[..]);
-    add(&overview::draw(case, run, &assessment, axis));
+    add(&overview::draw(case, report, &assessment, axis));
     add(&format!("<p class=\"about\">{}</p>", describe_run(case, report)));
 
     // A community has other clients and timeouts than those that the notes describe.
@@ -93,13 +81,13 @@ pub(crate) fn page_with(
         .agreement
         .as_ref()
         .map_or(&[][..], |agreement| &agreement.faults);
-    let timeline = svg::draw(case, run, faults, axis) + LEGEND;
+    let timeline = svg::draw(case, report, faults, axis) + LEGEND;
     add(&folded("Timeline", !assessment.ok, &timeline));
     additions.iter().for_each(|additions| add(&additions.section));
     add(&findings::agreement(&assessment));
     add(&findings::availability(&assessment));
     add(&findings::verdicts(&assessment));
-    for program in &run.programs {
+    for program in &report.programs {
         add(&format!("<pre>{}</pre>", escaped(&program.to_string())));
     }
     add("<h2>Injected faults</h2>\n<table>");
@@ -120,7 +108,7 @@ pub(crate) fn page_with(
         "<details><summary>as text</summary><pre>{}</pre></details>",
         escaped(&format!(
             "{}\n{}",
-            text::course_with(case, report, run.action_logs.as_ref()),
+            text::course(case, report, report.action_logs.as_ref()),
             text_findings::render(&assessment, Detail::Full)
         ))
     ));
@@ -130,7 +118,7 @@ pub(crate) fn page_with(
         escaped(source)
     ));
 
-    if let Some(recording) = &run.action_logs {
+    if let Some(recording) = &report.action_logs {
         out.insert_str(logs_at, &logs::draw(case, report, recording, out.len()));
     }
     out

@@ -16,7 +16,7 @@ use crate::faults::Fault;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::program_report::ProgramReport;
 use crate::faults::timeline::{Attempt, AttemptResult, Cut, EventKind, NodePhase, Role, Timeline, cuts};
-use crate::outcome::run_report::RunReport;
+use crate::outcome::Report;
 use crate::report::agreement::AroundFault;
 use crate::report::text::findings::{self, shortened};
 use crate::report::text::label;
@@ -48,18 +48,18 @@ const RESPONSE_WIDTH: f64 = 1.5;
 /// page however long the run is.
 pub(super) fn draw(
     case: &RunSpec,
-    run: &RunReport,
+    run: &Report,
     faults: &[AroundFault],
     labels: Option<&[(u64, String)]>,
 ) -> String {
-    let violations = run.report.violations.iter().map(|violation| violation.at_ms);
-    let events = run.report.timeline.events.iter().map(|event| event.at_ms);
+    let violations = run.violations.iter().map(|violation| violation.at_ms);
+    let events = run.timeline.events.iter().map(|event| event.at_ms);
     let end_ms = events.chain(violations.clone()).max().unwrap_or(0).max(1_000);
     let picture = |window| picture(case, run, faults, labels, window, end_ms);
     if labels.is_some() || end_ms <= case.duration_ms {
         return picture(0..=end_ms);
     }
-    let moments = Moments::of(&run.report.timeline.events);
+    let moments = Moments::of(&run.timeline.events);
     format!(
         "{}<details{}><summary>the final checks, from {} to {}</summary>\n{}</details>",
         picture(0..=case.duration_ms),
@@ -77,14 +77,13 @@ pub(super) fn draw(
 /// Draws the part of a run within a window of virtual milliseconds.
 fn picture(
     case: &RunSpec,
-    run: &RunReport,
+    report: &Report,
     faults: &[AroundFault],
     labels: Option<&[(u64, String)]>,
     window: RangeInclusive<u64>,
     end_ms: u64,
 ) -> String {
-    let report = &run.report;
-    let timeline = &run.report.timeline;
+    let timeline = &report.timeline;
     let second_width = if labels.is_some() { 0.0 } else { MIN_SECOND_WIDTH };
     let width =
         (to_f64(window.end() - window.start()) / 1_000.0 * second_width).max(WIDTH - LEFT_MARGIN - 20.0);
@@ -92,7 +91,7 @@ fn picture(
     let lanes_y = 34.0 + ROW_HEIGHT * to_f64(LABEL_ROWS as u64);
     let nodes = timeline.nodes(case.nodes);
     let programs_y = lanes_y + to_f64(nodes.len() as u64) * (LANE_HEIGHT + LANE_GAP);
-    let seals_y = programs_y + to_f64(run.programs.len() as u64) * PROGRAM_HEIGHT;
+    let seals_y = programs_y + to_f64(report.programs.len() as u64) * PROGRAM_HEIGHT;
     let mut canvas = Canvas {
         out: String::new(),
         moments: Moments::of(&timeline.events),
@@ -125,7 +124,7 @@ fn picture(
         canvas.cut_off(timeline, node);
         canvas.requests(timeline, node);
     }
-    for (position, program) in (0..).zip(&run.programs) {
+    for (position, program) in (0..).zip(&report.programs) {
         canvas.program(timeline, program, programs_y + to_f64(position) * PROGRAM_HEIGHT);
     }
     canvas.seals(timeline);

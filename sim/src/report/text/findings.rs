@@ -22,7 +22,7 @@ pub(crate) const DELIVERIES_COMPARED: &str =
 
 /// How the guarantees are shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Detail {
+pub enum Detail {
     /// One line counts them, and the many faults of a random run are not listed either.
     Brief,
     /// One line counts them.

@@ -17,10 +17,9 @@ use crate::faults::Fault;
 use crate::faults::moments::{Moments, seconds};
 use crate::faults::timeline::{AttemptResult, Event, EventKind, NodePhase, Role};
 use crate::outcome::Report;
-use crate::outcome::run_report::RunReport;
 use crate::report::assessment::Assessment;
 use crate::report::related::Line;
-use crate::scenario::{Case, RunSpec};
+use crate::scenario::RunSpec;
 use crate::support::trace::Origin;
 
 /// The number of trace lines that are shown after a seeded run has failed.
@@ -29,54 +28,42 @@ const TRACE_LINES: usize = 60;
 const NOTE_INDENT: usize = 20;
 
 /// Renders the report. Its last line is the verdict, which any violation fails.
-pub fn render(case: &Case, report: &Report) -> String {
-    render_with(&case.into(), &report.clone().into(), Detail::Summary)
-}
-
-pub(crate) fn render_with(case: &RunSpec, run: &RunReport, detail: Detail) -> String {
+pub(crate) fn render(case: &RunSpec, run: &Report, detail: Detail) -> String {
     let findings = findings::render(&Assessment::strict(case, run), detail);
-    let mut notes = case.notes(&run.report).join("\n");
+    let mut notes = case.notes(run).join("\n");
     if !notes.is_empty() {
         notes += "\n\n";
     }
 
-    let course = course_with(case, &run.report, run.action_logs.as_ref());
+    let course = course(case, run, run.action_logs.as_ref());
     format!("{course}\n{notes}{findings}\n")
 }
 
 impl Report {
     /// Formats the counters and the findings; after a failure also the faults and the last events. The last
     /// line is the verdict.
-    pub fn to_text(&self) -> String {
-        RunReport::from(self.clone()).to_text(Detail::Full, true)
-    }
-}
-
-impl RunReport {
-    /// Like [`Report::to_text`]. A run that passed fits on one screen if it is [`Detail::Brief`] and has no
-    /// counters.
-    pub(crate) fn to_text(&self, detail: Detail, has_counters: bool) -> String {
-        let report = &self.report;
-        let seed = report.seed;
-        let speed = report.virtual_s / report.wall_s.max(0.001);
+    /// A run that passed fits on one screen if it is [`Detail::Brief`] and has no counters.
+    pub fn to_text(&self, detail: Detail, has_counters: bool) -> String {
+        let seed = self.seed;
+        let speed = self.virtual_s / self.wall_s.max(0.001);
         let mut out = format!(
             "seed {seed}: {:.1} virtual seconds in {:.1} s ({speed:.0} ×), {} events, trace {}\n{}\n",
-            report.virtual_s,
-            report.wall_s,
-            report.events,
-            report.trace,
-            fault_summary(report)
+            self.virtual_s,
+            self.wall_s,
+            self.events,
+            self.trace,
+            fault_summary(self)
         );
         if has_counters {
             out += "\nCounters\n";
-            out.extend(report.counts.iter().map(|(what, n)| format!("{n:>11}  {what}\n")));
+            out.extend(self.counts.iter().map(|(what, n)| format!("{n:>11}  {what}\n")));
         }
-        if !report.ok {
+        if !self.ok {
             out += "\nInjected faults\n";
-            let fault_log = report.story.iter();
+            let fault_log = self.story.iter();
             out.extend(fault_log.map(|(at_ms, what)| format!("{:>11}  {what}\n", seconds(*at_ms))));
             out += "\nEnd of the trace\n";
-            let last = &report.recent[report.recent.len().saturating_sub(TRACE_LINES)..];
+            let last = &self.recent[self.recent.len().saturating_sub(TRACE_LINES)..];
             out.extend(last.iter().map(|line| format!("{line}\n")));
         }
         let findings = findings::render(&Assessment::strict(&RunSpec::default(), self), detail);
@@ -110,13 +97,9 @@ fn fault_summary(report: &Report) -> String {
     }
 }
 
-/// Renders the setup, the timeline and a summary per node.
-pub(crate) fn course(case: &RunSpec, report: &Report) -> String {
-    course_with(case, report, None)
-}
-
-/// Like [`course`], and with the elections and the repairs of logs if there is a recording.
-pub(crate) fn course_with(case: &RunSpec, report: &Report, recording: Option<&Recording>) -> String {
+/// Renders the setup, the timeline and a summary per node. With a recording, the timeline also has the
+/// elections and the repairs of logs.
+pub(crate) fn course(case: &RunSpec, report: &Report, recording: Option<&Recording>) -> String {
     let mut out = String::new();
     let mut line = |text: String| {
         out.push_str(text.trim_end());
@@ -344,8 +327,6 @@ pub(crate) fn label(fault: &Fault) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
     use crate::faults::timeline::Timeline;
     use crate::report::test_events;
@@ -376,34 +357,26 @@ mod tests {
             event(9_000, Origin::Clients, attempt("c1-8", AttemptResult::NoResponse)),
         ];
         let report = Report {
-            seed: 9,
             ok: false,
-            trace: String::new(),
-            events: 0,
-            virtual_s: 9.0,
             wall_s: 0.1,
             violations: vec![Violation {
                 at_ms: 8_000,
                 checker: "durability",
                 what: "c1-7 is gone".into(),
             }],
-            counts: BTreeMap::new(),
-            story: Vec::new(),
-            reached: BTreeMap::new(),
-            faults: BTreeMap::new(),
-            bugs: BTreeMap::new(),
             timeline: Timeline {
                 events,
                 begun: Vec::new(),
             },
             recent: vec!["   8.000 n1 the last".into()],
+            ..Report::empty(9, 9_000)
         };
-        let case = Case {
+        let case = RunSpec {
             title: "an example".into(),
             seed: 9,
             nodes: 1,
             clients: 1,
-            ..Case::default()
+            ..RunSpec::default()
         };
         let expected = "\
 an example (seed 9)
@@ -438,7 +411,7 @@ Guarantees
 
 FAILED: durability violated
 ";
-        assert_eq!(render(&case, &report), expected);
+        assert_eq!(render(&case, &report, Detail::Summary), expected);
 
         let second_leader = |nodes: [u64; 2], lying_disks: bool| {
             let leads = |node| {

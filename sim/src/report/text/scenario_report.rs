@@ -6,7 +6,7 @@ use serde_json::json;
 use server::outln;
 
 use super::findings::{self, Detail};
-use crate::outcome::run_report::RunReport;
+use crate::outcome::Report;
 use crate::report::assessment::Assessment;
 use crate::report::text;
 use crate::scenario::{RunSpec, examples};
@@ -16,26 +16,25 @@ use crate::scenario::{RunSpec, examples};
 pub(crate) fn print(
     file: &Path,
     case: &RunSpec,
-    run: &RunReport,
+    report: &Report,
     mut notes: Vec<String>,
     as_json: bool,
     detail: Detail,
 ) -> bool {
-    let assessment = Assessment::new(case, run);
+    let assessment = Assessment::new(case, report);
     let mut warnings = case.warnings();
     warnings.extend(examples::warning_of_copy(file));
     let file = file.display().to_string();
     let title = &case.title;
-    notes.extend(case.notes(&run.report));
+    notes.extend(case.notes(report));
     notes.extend(case.advice());
     if as_json {
         let object =
-            json!({"file": file, "title": title, "notes": notes, "warnings": warnings, "report": run});
+            json!({"file": file, "title": title, "notes": notes, "warnings": warnings, "report": report});
         outln!("{}", assessment.added_to(object));
         return assessment.ok;
     }
 
-    let report = &run.report;
     if report.is_real() {
         outln!("\n{file}: {title} ({:.1} s on real processes)", report.wall_s);
     } else {
@@ -46,7 +45,7 @@ pub(crate) fn print(
         );
     }
     if !assessment.ok {
-        outln!("\n{}", text::course(case, report).trim_end());
+        outln!("\n{}", text::course(case, report, None).trim_end());
     } else if !case.about.is_empty() {
         outln!("{}", case.about.trim_end());
     }

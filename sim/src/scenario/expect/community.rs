@@ -7,7 +7,6 @@ use super::Expect;
 
 /// An expectation about a community's trades, or with times on its clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CommunityExpectation {
     /// The expectation as written.
     pub(crate) sentence: String,

@@ -4,15 +4,12 @@ mod community;
 
 use std::fmt;
 
-use checkers::checker;
-
 pub(crate) use self::community::Claim;
-pub use self::community::CommunityExpectation;
+pub(crate) use self::community::CommunityExpectation;
 use crate::faults::duration::{duration, read_duration};
-use crate::scenario::ProgramSpec;
 
-/// The templates of the basic expectations. Words in capitals are placeholders.
-pub const SENTENCES: [&str; 15] = [
+/// The templates of the expectations. Words in capitals are placeholders.
+const SENTENCES: &[&str] = &[
     "every promise holds",
     "breaks CHECKER",
     "no acknowledged write is lost",
@@ -28,10 +25,14 @@ pub const SENTENCES: [&str; 15] = [
     "node N catches up within TIME",
     "node N leads at TIME",
     "at least N of COUNT",
+    "the nodes agree",
+    "at most N of COUNT",
+    "node N refuses a forgery of node N",
+    "writes resume within TIME",
+    "certificates within TIME",
+    "bill of MEMBER is AMOUNT",
+    "delivery from SELLER to BUYER is ENERGY",
 ];
-
-/// The other templates. They are separate because the length of [`SENTENCES`] is part of its public type.
-const MORE_SENTENCES: &str = "the nodes agree; at most N of COUNT; node N refuses a forgery of node N; writes resume within TIME; certificates within TIME; bill of MEMBER is AMOUNT; delivery from SELLER to BUYER is ENERGY";
 
 /// An expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,9 +86,6 @@ pub enum Expect {
     Refuses(u64, u64),
     /// An expectation that needs a community, or the scenario's own trade.
     Community(Box<CommunityExpectation>),
-    /// This program takes part, and exits with code 0. A scenario file states it as `[[program]]`, and only a
-    /// [`Case`](super::Case) holds it in this form.
-    Program(Box<ProgramSpec>),
     /// No seal that is made before the scenario ends waits longer than this many milliseconds for its
     /// certificate. The first seal of a trade's epoch waits from when it is due.
     CertificatesWithin(u64),
@@ -127,7 +125,6 @@ impl fmt::Display for Expect {
             Expect::AtMost(n, counter) => write!(f, "at most {n} of {counter}"),
             Expect::WritesResume(ms) => write!(f, "writes resume within {}", duration(*ms)),
             Expect::CertificatesWithin(ms) => write!(f, "certificates within {}", duration(*ms)),
-            Expect::Program(_) => f.write_str("every program succeeds"),
             Expect::Community(expectation) => f.write_str(&expectation.sentence),
         }
     }
@@ -139,7 +136,7 @@ impl Expect {
     ///
     /// # Errors
     /// The sentence matches no template, or a placeholder has an invalid value.
-    pub fn read(sentence: &str, nodes: u64, known: &dyn Fn(u64) -> bool) -> Result<Self, String> {
+    pub(crate) fn read(sentence: &str, nodes: u64, known: &dyn Fn(u64) -> bool) -> Result<Self, String> {
         let node = |text: &str| match text.parse() {
             Ok(node) if known(node) => Ok(node),
             _ => Err(format!(
@@ -155,8 +152,6 @@ impl Expect {
         let words: Vec<&str> = sentence.split_whitespace().collect();
         Ok(match words[..] {
             ["every", "promise", "holds"] => Expect::Promises,
-            // This name is still accepted because linearizability used to have a separate checker.
-            ["breaks", "linearizability"] => Expect::Breaks(checker::LINEARIZABLE_READS.into()),
             ["breaks", _, ..] => Expect::Breaks(words[1..].join(" ")),
             ["no", "acknowledged", "write", "is", "lost"] => Expect::NothingLost,
             ["every", "node", "shows", "the", "same"] => Expect::Agreement,
@@ -208,7 +203,7 @@ impl Expect {
             }
             _ => {
                 return Err(format!(
-                    "unknown expectation `{sentence}`; expected one of: {}; {MORE_SENTENCES}",
+                    "unknown expectation `{sentence}`; expected one of: {}",
                     SENTENCES.join("; ")
                 ));
             }
@@ -217,7 +212,7 @@ impl Expect {
 
     /// Returns the virtual time in milliseconds that the expectation refers to, or 0. The scenario must last
     /// beyond that time.
-    pub fn begins_ms(&self) -> u64 {
+    pub(crate) fn begins_ms(&self) -> u64 {
         match self {
             Expect::Acknowledges { from_ms, .. } => *from_ms,
             Expect::Leads(_, at_ms) => *at_ms,
@@ -238,7 +233,7 @@ impl Expect {
     }
 
     /// Returns the checker that is expected to report a violation, if any.
-    pub fn broken(&self) -> Option<&str> {
+    pub(crate) fn broken(&self) -> Option<&str> {
         match self {
             Expect::Breaks(checker) => Some(checker),
             _ => None,

@@ -17,8 +17,7 @@ use crate::scenario::{Expect, RunSpec, settings};
 
 /// The clients without a user's scenario. The seed draws a cluster without automatic sealing, whose final
 /// checks are short.
-const PROBES_ONLY: &str =
-    "title = 'Probes'\nseed = 1\nclients = 0\nrules = 5\nprobes_from = '0s'\nworkload = { settle = 1 }";
+const PROBES_ONLY: &str = "title = 'Probes'\nseed = 1\nclients = 0\nsettings = 'drawn'\nprobes_from = '0s'\nworkload = { settle = 1 }";
 
 /// When a topology begins. By then the clients have created their assets, and [`LEADER`] has taken over.
 const START_MS: u64 = 3_000;
@@ -52,7 +51,7 @@ pub(super) struct Template {
 
 fn settings_note(case: &RunSpec) -> io::Result<Option<String>> {
     let setup =
-        ClusterSetup::of(case, &case.joiners(), std::sync::Arc::default()).map_err(io::Error::other)?;
+        ClusterSetup::new(case, &case.joiners(), std::sync::Arc::default()).map_err(io::Error::other)?;
     let drawn = Vec::from_iter(
         case.drawn_settings(&setup.cluster, setup.retention)
             .iter()
@@ -86,7 +85,7 @@ impl Template {
                 let what = "a scenario with a [community] can't be run by `exhaust`; expected one with meters, a [workload] or a [[program]]";
                 return Err(invalid(what.to_owned()));
             }
-            Some(file) => RunSpec::load_with(file, None, parameters),
+            Some(file) => RunSpec::load(file, None, parameters),
             None => RunSpec::parse("the built-in scenario", PROBES_ONLY),
         };
         let given = given.map_err(io::Error::other)?;

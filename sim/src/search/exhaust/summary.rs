@@ -247,7 +247,6 @@ impl Summary<'_> {
         }
         notes.extend(self.template.cluster_note.clone());
         notes.extend(case.timing_notes());
-        notes.extend(case.rules_note());
         notes.extend(self.template.settings_note.clone());
         if case.trade.is_some() {
             notes.push("The meters stayed at their nodes. Topologies that differ only in the followers' numbers ran once.".to_owned());

@@ -82,7 +82,7 @@ mod tests {
     #[test]
     fn each_case_is_a_valid_scenario_with_bugs_of_its_own() {
         for &(case, bugs) in CASES {
-            crate::scenario::RunSpec::load(std::path::Path::new(&file(case))).expect(case);
+            crate::scenario::RunSpec::load(std::path::Path::new(&file(case)), None, &[]).expect(case);
             for &bug in bugs {
                 assert!(
                     MUTANTS.iter().any(|mutant| mutant.name == bug),

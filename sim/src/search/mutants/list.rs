@@ -8,7 +8,7 @@ use std::io;
 use checkers::checker::*;
 
 /// The families of bugs. The first bug of each family represents it.
-pub const FAMILIES: [&str; 9] = [
+pub(super) const FAMILIES: [&str; 9] = [
     "vote, log, sync",
     "snapshot",
     "certificate",
@@ -22,13 +22,14 @@ pub const FAMILIES: [&str; 9] = [
 
 /// A planted bug.
 #[derive(Debug)]
-pub struct Mutant {
+pub(crate) struct Mutant {
     /// The name that the patched code passes to `planted::is`, and the name of the patch in
     /// `sim/planted/bugs`.
     pub name: &'static str,
     /// One of [`FAMILIES`].
     pub family: &'static str,
     /// A description of the bug.
+    #[expect(dead_code, reason = "it is for the reader of the list")]
     pub mistake: &'static str,
     /// The checkers that should detect the bug. At least one of them must fire.
     pub expected: &'static [&'static str],
@@ -61,7 +62,7 @@ const fn joining(mutant: Mutant) -> Mutant {
 
 /// All planted bugs.
 #[rustfmt::skip]
-pub const MUTANTS: &[Mutant] = &[
+pub(crate) const MUTANTS: &[Mutant] = &[
     mutant(0, "acknowledged-before-sync", &[DURABILITY], "entries are reported durable when they are written, before they are synced"),
     mutant(0, "vote-not-persisted", &[ELECTION_SAFETY], "a vote is kept in memory only"),
     mutant(0, "truncation-not-persisted", &[LOG_MATCHING], "entries that a new leader replaces are truncated in memory only"),
@@ -208,8 +209,9 @@ mod tests {
             let has_bug = MUTANTS.iter().any(|mutant| mutant.expected == [*checker]);
             assert_eq!(has_bug, !exempt.contains(checker), "{checker}");
         }
-        for checker in crate::search::mutants::checkers() {
-            assert!(SUGGESTED.contains(&checker), "unknown checker {checker}");
+        for checker in MUTANTS.iter().flat_map(|mutant| mutant.expected) {
+            let is_known = *checker == EXPECTATION || SUGGESTED.contains(checker);
+            assert!(is_known, "unknown checker {checker}");
         }
     }
 

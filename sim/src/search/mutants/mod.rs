@@ -9,19 +9,17 @@ mod cases;
 mod list;
 mod search;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::{fmt, io};
 
-use checkers::checker;
 use clap::Args;
 
-pub use list::{FAMILIES, MUTANTS, Mutant};
-pub use search::{Control, Verdict};
+pub(crate) use list::{MUTANTS, Mutant};
+pub(crate) use search::{Control, Verdict};
 
 /// Checks that planted bugs are detected.
 #[derive(Args, Clone, Debug)]
-pub struct Options {
+pub(crate) struct Options {
     /// Run only these bugs.
     #[arg(long, value_delimiter = ',')]
     pub only: Vec<String>,
@@ -55,7 +53,7 @@ pub(crate) fn check_names(names: &[String]) -> io::Result<()> {
 
 /// The result of `sim mutants`.
 #[derive(Clone, Debug)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     /// One verdict per bug, in the order of [`MUTANTS`].
     pub verdicts: Vec<Verdict>,
     /// The control runs: the same seeds without a bug.
@@ -64,13 +62,13 @@ pub struct Outcome {
 
 impl Outcome {
     /// Whether every bug was detected by one of its expected checkers, and no checker fired in a control run.
-    pub fn ok(&self) -> bool {
+    pub(crate) fn ok(&self) -> bool {
         self.control.fired.is_empty() && self.verdicts.iter().all(|verdict| verdict.caught)
     }
 }
 
 /// Searches for the selected bugs, and calls `on_verdict` with each verdict.
-pub fn run(options: &Options, on_verdict: impl Fn(&Verdict) + Sync) -> io::Result<Outcome> {
+pub(crate) fn run(options: &Options, on_verdict: impl Fn(&Verdict) + Sync) -> io::Result<Outcome> {
     if !crate::support::program::is_in_checkout() {
         return Err(io::Error::other(
             "`mutants` needs a checkout of GridSeal's sources and Rust; run `cargo run --release -p sim -- mutants` in one",
@@ -110,7 +108,7 @@ pub fn run(options: &Options, on_verdict: impl Fn(&Verdict) + Sync) -> io::Resul
 ///
 /// # Errors
 /// No bug has that name, a bug is already enabled, or this simulator was built without planted bugs.
-pub fn plant(name: &str) -> Result<&'static Mutant, String> {
+pub(crate) fn plant(name: &str) -> Result<&'static Mutant, String> {
     let Some(mutant) = MUTANTS.iter().find(|mutant| mutant.name == name) else {
         return Err(format!("unknown bug {name}; see sim/src/search/mutants/list.rs"));
     };
@@ -121,22 +119,6 @@ pub fn plant(name: &str) -> Result<&'static Mutant, String> {
             "this simulator was built without planted bugs (`sim mutants` builds one with them), or a bug is already enabled".into(),
         )
     }
-}
-
-/// Returns the names of the checkers that are expected to detect at least one planted bug.
-pub fn checkers() -> BTreeSet<&'static str> {
-    MUTANTS
-        .iter()
-        .flat_map(|mutant| mutant.expected)
-        .copied()
-        .filter(|name| *name != checker::EXPECTATION)
-        .collect()
-}
-
-/// Returns how often this process reached the code of each bug, whether or not it was enabled. Empty in a
-/// build without planted bugs.
-pub fn reached() -> BTreeMap<&'static str, u64> {
-    planted::reached()
 }
 
 impl fmt::Display for Verdict {

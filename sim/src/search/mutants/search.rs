@@ -23,7 +23,7 @@ const RUN_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The result of the search for one bug.
 #[derive(Clone, Debug, Serialize)]
-pub struct Verdict {
+pub(crate) struct Verdict {
     /// The bug's name.
     pub name: &'static str,
     /// Whether one of the expected checkers detected the bug.
@@ -50,7 +50,7 @@ pub struct Verdict {
 
 /// The control runs, which use the same seeds as the search but enable no bug.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Control {
+pub(crate) struct Control {
     /// The seeds that ran.
     pub seeds: BTreeSet<u64>,
     /// By seed: the checkers that fired although no bug was enabled. Must be empty.
@@ -110,7 +110,7 @@ pub(super) fn in_case(
     on_verdict: &(impl Fn(&Verdict) + Sync),
 ) -> io::Result<super::Outcome> {
     let file = cases::file(case);
-    let scenario = crate::scenario::RunSpec::load(Path::new(&file))
+    let scenario = crate::scenario::RunSpec::load(Path::new(&file), None, &[])
         .map_err(|error| io::Error::other(error.to_string()))?;
     let first = scenario.seed;
     let broken: Vec<&str> = scenario

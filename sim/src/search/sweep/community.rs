@@ -8,7 +8,7 @@ use checkers::wording::counted;
 
 use super::charts;
 use super::differences::{self, Pair};
-use super::grid::{Axis, Grid, Point, Repetition};
+use super::grid::{Axis, Point, Repetition};
 use super::printer::Printer;
 use super::results::{self, Run, Sample};
 use super::runner::{self, Folder, Runner};
@@ -25,9 +25,9 @@ const SUMMER_TIME_EPOCHS: u64 = 4;
 const CACHE: &str = ".fault-free-runs";
 
 /// Returns whether every run kept all guarantees, and some combination has bills.
-pub(super) fn run(runner: &Runner, grid: &Grid) -> io::Result<bool> {
+pub(super) fn run(runner: &Runner) -> io::Result<bool> {
     let mut inputs = BTreeSet::new();
-    let (points, repetitions) = plan(runner, grid, &mut inputs)?;
+    let (points, repetitions) = plan(runner, &mut inputs)?;
     let inputs = Vec::from_iter(inputs);
     let folder = runner.lock_folder(&inputs)?;
 
@@ -113,19 +113,15 @@ fn billed_points<'a>(
 
 /// Checks the file with every combination of settings, prints its warnings, and returns the points and their
 /// repetitions. Adds the files that it reads to `inputs`.
-fn plan(
-    runner: &Runner,
-    grid: &Grid,
-    inputs: &mut BTreeSet<PathBuf>,
-) -> io::Result<(Vec<Point>, Vec<Repetition>)> {
+fn plan(runner: &Runner, inputs: &mut BTreeSet<PathBuf>) -> io::Result<(Vec<Point>, Vec<Repetition>)> {
     let args = runner.args;
-    let days = grid.days();
-    let combinations = grid.combinations(&args.nodes, &args.grace);
+    let days = args.days();
+    let combinations = args.combinations();
     let mut on_each_day = Vec::new();
     for day in &days {
-        for (overrides, mut settings) in combinations.iter().cloned() {
+        for mut settings in combinations.iter().cloned() {
             settings.day = *day;
-            on_each_day.push((overrides, settings));
+            on_each_day.push(settings);
         }
     }
 

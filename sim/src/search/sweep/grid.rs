@@ -4,44 +4,17 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
 
-use clap::Args;
 use jiff::ToSpan as _;
 use jiff::civil::Date;
 
-use crate::community::market::read_gate;
-use crate::community::read::Overrides;
-use crate::community::settings::{Settings, read_fault_length};
+use super::SweepArgs;
+use crate::community::Settings;
 use crate::faults::LineProperty;
 use crate::faults::clock::{grace, read_day};
 use crate::faults::duration::read_duration;
 use crate::scenario::parameters::read_parameter;
 
-/// More arguments of `sim sweep`. A new field in the public `SweepArgs` would break struct literals.
-#[derive(Args, Clone, Debug, Default)]
-pub(crate) struct Grid {
-    /// With a community: the days on which to repeat every combination, as in `2016-06-06..2016-06-12`, which
-    /// includes both, or as a list. By default the file's.
-    #[arg(long, alias = "days", value_name = "DATES", value_delimiter = ',', value_parser = read_days)]
-    day: Vec<RangeInclusive<Date>>,
-    /// With the cluster's market: the gates, as in `5m,1h`. By default the file's.
-    #[arg(long, value_delimiter = ',', value_parser = read_gate)]
-    gate: Vec<u64>,
-    /// A variant of the community; repeat it to compare several. By default the file's.
-    #[arg(long, value_name = "NAME")]
-    variant: Vec<String>,
-    /// With a community: the lengths to give every fault that has one, as in `0m,30m,2h`. By default the
-    /// file's.
-    #[arg(long, value_name = "LENGTHS", value_delimiter = ',', value_parser = read_fault_length)]
-    fault_length: Vec<u64>,
-    /// The values of one of the file's `parameters`, as in `line=0ms,50ms`. Repeat it for other parameters.
-    #[arg(long, value_name = "NAME=VALUES", value_parser = read_values)]
-    parameter: Vec<(String, Vec<String>)>,
-    /// Prints one JSON object instead of the text.
-    #[arg(long)]
-    pub(super) json: bool,
-}
-
-fn read_days(text: &str) -> Result<RangeInclusive<Date>, String> {
+pub(super) fn read_days(text: &str) -> Result<RangeInclusive<Date>, String> {
     let (first, last) = text.split_once("..").unwrap_or((text, text));
     let days = read_day(first)?..=read_day(last)?;
     if days.is_empty() {
@@ -51,7 +24,7 @@ fn read_days(text: &str) -> Result<RangeInclusive<Date>, String> {
     }
 }
 
-fn read_values(text: &str) -> Result<(String, Vec<String>), String> {
+pub(super) fn read_values(text: &str) -> Result<(String, Vec<String>), String> {
     let (name, values) = read_parameter(text)?;
     let values = Vec::from_iter(values.split(',').map(str::to_owned));
     if values.iter().any(String::is_empty) {
@@ -61,8 +34,6 @@ fn read_values(text: &str) -> Result<(String, Vec<String>), String> {
     }
 }
 
-type Combination = (Overrides, Settings);
-
 fn sorted(values: &[u64]) -> Vec<u64> {
     let mut values = values.to_vec();
     values.sort_unstable();
@@ -70,7 +41,7 @@ fn sorted(values: &[u64]) -> Vec<u64> {
 }
 
 /// Replaces each combination with one for each distinct value. Without values, the file's setting stays.
-fn vary<T: Clone + PartialEq>(all: &mut Vec<Combination>, values: &[T], set: impl Fn(&mut Combination, T)) {
+fn vary<T: Clone + PartialEq>(all: &mut Vec<Settings>, values: &[T], set: impl Fn(&mut Settings, T)) {
     if values.is_empty() {
         return;
     }
@@ -85,7 +56,7 @@ fn vary<T: Clone + PartialEq>(all: &mut Vec<Combination>, values: &[T], set: imp
     }
 }
 
-impl Grid {
+impl SweepArgs {
     /// Returns the distinct days in order, or a single `None` for the file's.
     pub(super) fn days(&self) -> Vec<Option<Date>> {
         if self.day.is_empty() {
@@ -103,17 +74,18 @@ impl Grid {
     /// Whether it varies something that only a community has.
     pub(super) fn needs_community(&self) -> bool {
         !(self.day.is_empty()
+            && self.grace.is_empty()
             && self.gate.is_empty()
             && self.variant.is_empty()
             && self.fault_length.is_empty())
     }
 
     /// Returns an upper bound of the number of combinations, without building them.
-    pub(super) fn size(&self, nodes: &[u64], graces: &[u64]) -> u64 {
+    pub(super) fn size(&self) -> u64 {
         let sizes = [
             self.variant.len(),
-            nodes.len(),
-            graces.len(),
+            self.nodes.len(),
+            self.grace.len(),
             self.gate.len(),
             self.fault_length.len(),
         ];
@@ -122,26 +94,26 @@ impl Grid {
     }
 
     /// Returns the combinations, ordered by their [coordinates](Point::coordinates).
-    pub(super) fn combinations(&self, nodes: &[u64], graces: &[u64]) -> Vec<Combination> {
-        let mut all = vec![Combination::default()];
-        vary(&mut all, &self.variant, |(_, settings), name| {
+    pub(super) fn combinations(&self) -> Vec<Settings> {
+        let mut all = vec![Settings::default()];
+        vary(&mut all, &self.variant, |settings, name| {
             settings.variant = Some(name)
         });
-        vary(&mut all, &sorted(nodes), |(overrides, _), nodes| {
-            overrides.nodes = Some(nodes)
+        vary(&mut all, &sorted(&self.nodes), |settings, nodes| {
+            settings.nodes = Some(nodes)
         });
-        vary(&mut all, &sorted(graces), |(overrides, _), epochs| {
-            overrides.grace = Some(epochs)
+        vary(&mut all, &sorted(&self.grace), |settings, epochs| {
+            settings.grace = Some(epochs)
         });
-        vary(&mut all, &sorted(&self.gate), |(_, settings), gate| {
+        vary(&mut all, &sorted(&self.gate), |settings, gate| {
             settings.gate = Some(gate)
         });
         for (name, values) in &self.parameter {
-            vary(&mut all, values, |(_, settings), value| {
+            vary(&mut all, values, |settings, value| {
                 settings.parameters.push((name.clone(), value))
             });
         }
-        vary(&mut all, &sorted(&self.fault_length), |(_, settings), minutes| {
+        vary(&mut all, &sorted(&self.fault_length), |settings, minutes| {
             settings.fault_length = Some(minutes)
         });
         all

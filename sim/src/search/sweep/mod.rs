@@ -16,15 +16,18 @@ mod trade;
 mod trade_results;
 
 use std::io;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use jiff::civil::Date;
 
-pub(crate) use self::grid::Grid;
+use self::grid::{read_days, read_values};
 use self::printer::Printer;
 use self::runner::Runner;
 use crate::community::is_scenario;
+use crate::community::market::read_gate;
+use crate::community::settings::read_fault_length;
 use crate::faults::clock::read_grace;
 use crate::scenario::examples;
 use crate::search::child;
@@ -34,7 +37,7 @@ const MAX_RUNS: u64 = 10_000;
 
 /// Arguments of `sim sweep`.
 #[derive(Args, Clone, Debug)]
-pub struct SweepArgs {
+pub(crate) struct SweepArgs {
     /// A scenario file or a built-in example, with a trade or a community.
     pub file: PathBuf,
     /// The seed range: `0..5` is 0 to 4. They also reseed the variant's random bids. By default the file's
@@ -56,6 +59,26 @@ pub struct SweepArgs {
     /// The folder for the tables and the figure; by default `NAME-sweep` next to the file.
     #[arg(long)]
     pub out: Option<PathBuf>,
+    /// With a community: the days on which to repeat every combination, as in `2016-06-06..2016-06-12`, which
+    /// includes both, or as a list. By default the file's.
+    #[arg(long, value_name = "DATES", value_delimiter = ',', value_parser = read_days)]
+    day: Vec<RangeInclusive<Date>>,
+    /// With the cluster's market: the gates, as in `5m,1h`. By default the file's.
+    #[arg(long, value_delimiter = ',', value_parser = read_gate)]
+    gate: Vec<u64>,
+    /// A variant of the community; repeat it to compare several. By default the file's.
+    #[arg(long, value_name = "NAME")]
+    variant: Vec<String>,
+    /// With a community: the lengths to give every fault that has one, as in `0m,30m,2h`. By default the
+    /// file's.
+    #[arg(long, value_name = "LENGTHS", value_delimiter = ',', value_parser = read_fault_length)]
+    fault_length: Vec<u64>,
+    /// The values of one of the file's `parameters`, as in `line=0ms,50ms`. Repeat it for other parameters.
+    #[arg(long, value_name = "NAME=VALUES", value_parser = read_values)]
+    parameter: Vec<(String, Vec<String>)>,
+    /// Prints one JSON object instead of the text.
+    #[arg(long)]
+    json: bool,
 }
 
 impl SweepArgs {
@@ -65,38 +88,34 @@ impl SweepArgs {
 }
 
 /// Runs a sweep, and returns whether all checks passed in every run. An unmet expectation doesn't fail it.
-pub fn run(args: &SweepArgs) -> io::Result<bool> {
-    run_grid(args, &args.file, &Grid::default())
-}
+/// `name` is what the user called the scenario.
+pub(crate) fn run(args: &SweepArgs, name: &Path) -> io::Result<bool> {
+    check_size(args)?;
 
-/// Like [`run`], with more settings to vary. `name` is what the user called the scenario.
-pub(crate) fn run_grid(args: &SweepArgs, name: &Path, grid: &Grid) -> io::Result<bool> {
-    check_size(args, grid)?;
-
-    let printer = Printer::new(grid.json);
+    let printer = Printer::new(args.json);
     if let Some(warning) = examples::warning_of_copy(name) {
         printer.record_warning(&warning);
     }
 
     let runner = Runner { args, name, printer };
     let ok = if is_scenario(&args.file) {
-        community::run(&runner, grid)?
+        community::run(&runner)?
     } else {
-        trade::run(&runner, grid)?
+        trade::run(&runner)?
     };
     runner.printer.finish(ok);
     Ok(ok)
 }
 
-fn check_size(args: &SweepArgs, grid: &Grid) -> io::Result<()> {
+fn check_size(args: &SweepArgs) -> io::Result<()> {
     let seed_count = args
         .seeds
         .as_ref()
         .map_or(1, |seeds| seeds.end.saturating_sub(seeds.start));
-    let days = grid.days();
+    let days = args.days();
     let count = seed_count
         .saturating_mul(days.len() as u64)
-        .saturating_mul(grid.size(&args.nodes, &args.grace));
+        .saturating_mul(args.size());
     if !(1..=MAX_RUNS).contains(&count) {
         let what = format!(
             "this sweep has {count} runs; expected 1 to {MAX_RUNS}: change --seeds, --day or the lists of settings"

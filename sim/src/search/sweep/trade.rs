@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use checkers::wording::counted;
 
-use super::grid::{Grid, Point, Repetition};
+use super::grid::{Point, Repetition};
 use super::printer::Printer;
 use super::runner::{self, Runner};
 use super::trade_results::{self, Run, Sample};
@@ -15,9 +15,9 @@ use crate::scenario::RunSpec;
 use crate::search::child;
 
 /// Returns whether every run kept all guarantees.
-pub(super) fn run(runner: &Runner, grid: &Grid) -> io::Result<bool> {
+pub(super) fn run(runner: &Runner) -> io::Result<bool> {
     let mut inputs = BTreeSet::from([runner.args.file.clone()]);
-    let (points, seeds) = plan(runner, grid, &mut inputs)?;
+    let (points, seeds) = plan(runner, &mut inputs)?;
     let folder = runner.lock_folder(&Vec::from_iter(inputs))?;
 
     let queue = Vec::from_iter(
@@ -74,15 +74,15 @@ fn options(point: &Point, seed: u64) -> Vec<String> {
 
 /// Checks the file with every combination of settings, and returns the points and the seeds. Adds the files
 /// that it reads to `inputs`.
-fn plan(runner: &Runner, grid: &Grid, inputs: &mut BTreeSet<PathBuf>) -> io::Result<(Vec<Point>, Vec<u64>)> {
+fn plan(runner: &Runner, inputs: &mut BTreeSet<PathBuf>) -> io::Result<(Vec<Point>, Vec<u64>)> {
     let args = runner.args;
     let refusal = |what: &str| io::Error::other(format!("{} {what}", runner.name.display()));
 
     let mut points = Vec::new();
     let mut file_seed = 0;
-    for (overrides, settings) in grid.combinations(&args.nodes, &[]) {
-        let case = RunSpec::load_with(&args.file, overrides.nodes, &settings.parameters)
-            .map_err(io::Error::other)?;
+    for settings in args.combinations() {
+        let case =
+            RunSpec::load(&args.file, settings.nodes, &settings.parameters).map_err(io::Error::other)?;
         if case.trade.is_none() {
             return Err(refusal(
                 "has no trade and no [community] whose figures to compare; `explore FILE --seeds 0..50` runs it with many seeds",
@@ -108,7 +108,7 @@ fn plan(runner: &Runner, grid: &Grid, inputs: &mut BTreeSet<PathBuf>) -> io::Res
         });
     }
 
-    if grid.needs_community() || !args.grace.is_empty() {
+    if args.needs_community() {
         return Err(refusal(
             "has no [community], which --day, --gate, --grace, --variant and --fault-length need; vary a trade with --nodes and --parameter",
         ));

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use ledger::state::rules_version::NEWEST;
 use serde_json::{Value, json};
 
 use crate::clients::workload::client::Client;
@@ -19,9 +20,23 @@ impl Client {
         }
     }
 
+    /// Adopts the newest rules. Retries while the workload lasts, because every voter must have announced them.
+    pub(in crate::clients::workload) async fn adopt_newest(&mut self) {
+        while self.time.now_ms() < self.load.busy_until_ms() {
+            if self.adopt_rules(NEWEST.into()).await == Outcome::Done {
+                return;
+            }
+            self.pause(100..=500).await;
+        }
+    }
+
     pub(super) async fn adopt(&mut self) -> Outcome {
-        let body = json!({"rules": 2 + self.rng.below(4)});
-        let outcome = self.write("cluster.adoptRules", body).await;
+        let rules = 2 + self.rng.below(4);
+        self.adopt_rules(rules).await
+    }
+
+    async fn adopt_rules(&mut self, rules: u64) -> Outcome {
+        let outcome = self.write("cluster.adoptRules", json!({"rules": rules})).await;
         if outcome == Outcome::Done {
             self.count("newer rules adopted");
         }

@@ -33,14 +33,9 @@ use crate::env::host::{Machine, Program};
 use crate::scenario::mix::Service;
 use crate::support::rng::Rng;
 
-/// The program of the clients' machine, which runs all clients in one process.
-pub fn program(options: Options, history: Arc<Mutex<History>>) -> Program {
-    program_with(options, history, Arc::default(), Rest::default())
-}
-
-/// Like [`program`], and records the responses of the services. The harness ends the final waits through
-/// `rest`.
-pub(crate) fn program_with(
+/// The program of the clients' machine, which runs all clients in one process and records the responses of the
+/// services. The harness ends the final waits through `rest`.
+pub(crate) fn program(
     options: Options,
     history: Arc<Mutex<History>>,
     services: Arc<Mutex<Services>>,

@@ -17,7 +17,7 @@ use self::faults::Strips;
 use self::gap::Gap;
 use self::sealed::Alarm;
 use crate::faults::timeline::EventKind;
-use crate::outcome::run_report::RunReport;
+use crate::outcome::Report;
 use crate::report::assessment::Assessment;
 use crate::scenario::RunSpec;
 
@@ -25,11 +25,11 @@ use crate::scenario::RunSpec;
 /// otherwise.
 pub(super) fn draw(
     case: &RunSpec,
-    run: &RunReport,
+    run: &Report,
     assessment: &Assessment,
     axis: Option<&[(u64, String)]>,
 ) -> String {
-    let timeline = &run.report.timeline;
+    let timeline = &run.timeline;
     let left_out = assessment.guarantees.evidence.left_out_of(checker::AGREEMENT);
     let agreement = assessment.agreement.as_ref();
     let gap = agreement.and_then(|agreement| Gap::widest(&agreement.faults, &left_out));
@@ -90,8 +90,8 @@ fn alarms(case: &RunSpec, assessment: &Assessment) -> Vec<Alarm> {
 
 /// The picture covers the scenario. It reaches into the final checks only to show a catch-up, a trade's last
 /// correction or a violation.
-fn end_ms(case: &RunSpec, run: &RunReport, gap: Option<&Gap>) -> u64 {
-    let mut last_ms = run.report.violations.first().map(|violation| violation.at_ms);
+fn end_ms(case: &RunSpec, run: &Report, gap: Option<&Gap>) -> u64 {
+    let mut last_ms = run.violations.first().map(|violation| violation.at_ms);
     if let Some(gap) = gap.filter(|gap| gap.closed.is_some()) {
         last_ms = last_ms.max(Some(gap.fault.after_ms));
     }
@@ -100,10 +100,7 @@ fn end_ms(case: &RunSpec, run: &RunReport, gap: Option<&Gap>) -> u64 {
     }
 
     let with_margin_ms = last_ms.map_or(0, |ms| ms + ms / 20);
-    case.duration_ms
-        .max(with_margin_ms)
-        .min(run.report.end_ms())
-        .max(1)
+    case.duration_ms.max(with_margin_ms).min(run.end_ms()).max(1)
 }
 
 fn in_seconds(end_ms: u64) -> Vec<(u64, String)> {
