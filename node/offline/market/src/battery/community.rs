@@ -16,7 +16,7 @@ use super::plan::{Fleet, Level, Plan, bill_levels};
 use super::prices::{MAX_NET_WH, Prices};
 
 /// The limit on batteries × steps. Each takes 4 bytes, and each different battery another 32 per step.
-pub const MAX_BATTERY_STEPS: i64 = 100_000_000;
+const MAX_BATTERY_STEPS: i64 = 100_000_000;
 /// The price levels within the band.
 const LEVELS: usize = 16;
 const LAST_LEVEL: i64 = (LEVELS as u64).cast_signed() - 1;

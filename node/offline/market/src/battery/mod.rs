@@ -25,14 +25,9 @@ mod plan;
 mod prices;
 mod rounding;
 
-#[doc(hidden)]
-pub use community::community_within;
-pub use community::{CommunityPlan, MAX_BATTERY_STEPS, community};
-#[doc(hidden)]
-pub use control::at_levels;
-pub use control::{charge_on_arrival, own_bill, own_use};
+pub use community::{CommunityPlan, community, community_within};
+pub use control::{at_levels, charge_on_arrival, own_bill, own_use};
 pub use error::{Error, Violation};
-pub use model::{Battery, MAX_BATTERY_WH, MAX_STEPS, Operation, Trip};
-#[doc(hidden)]
+pub use model::{Battery, MAX_BATTERY_WH, Operation, Trip};
 pub use plan::Level;
 pub use prices::{MAX_NET_WH, MAX_PRICE, PooledPrices, Prices};

@@ -8,7 +8,7 @@ use super::error::{Error, Violation, check_range};
 /// The largest capacity in Wh, and the largest power in Wh per step. Schedules therefore fit in `i32`.
 pub const MAX_BATTERY_WH: i64 = 1_000_000_000;
 /// The most steps in a series: over a century of quarter-hours.
-pub const MAX_STEPS: i64 = 4_000_000;
+pub(super) const MAX_STEPS: i64 = 4_000_000;
 /// The fraction 1, in millionths.
 pub(super) const ONE: i64 = 1_000_000;
 
@@ -149,7 +149,6 @@ impl Battery {
 
     /// A lossless store that begins full, never feeds back, and loses `demand` Wh in each step. Charging on
     /// arrival thus draws exactly the demand. With `ends_full`, every schedule draws as much in all.
-    #[doc(hidden)]
     pub fn flexible_load(
         capacity: i64,
         power: i64,
@@ -177,7 +176,6 @@ impl Battery {
     }
 
     /// The Wh that a flexible load takes from its store in a step; 0 for any other battery.
-    #[doc(hidden)]
     #[inline]
     pub fn demand(&self, step: usize) -> i64 {
         let energy = self.load.as_ref().and_then(|load| load.demand.get(step));
@@ -271,7 +269,6 @@ impl Battery {
     }
 
     /// [`Operation::allows`] for a step that begins with `state`.
-    #[doc(hidden)]
     pub fn allows(&self, step: usize, state: i64, energy: i64) -> bool {
         let after = self.checked_step(step, state, energy);
         after.is_ok_and(|state| match self.status(step) {
@@ -282,7 +279,6 @@ impl Battery {
 
     /// [`Operation::apply`] for a step that begins with `state`. Returns the energy at the terminals, and the
     /// state afterwards.
-    #[doc(hidden)]
     #[inline]
     pub fn step_from(&self, step: usize, state: i64, wanted: i64) -> (i64, i64) {
         let change = self.change(wanted.clamp(-self.power, self.power));
@@ -290,7 +286,6 @@ impl Battery {
     }
 
     /// Like [`Self::step_from`], for a step towards the state `target`.
-    #[doc(hidden)]
     #[inline]
     pub fn towards(&self, step: usize, state: i64, target: i64) -> (i64, i64) {
         match self.status(step) {
@@ -354,7 +349,6 @@ impl Operation {
     }
 
     /// Whether `energy` Wh at the terminals are within all limits in the next step.
-    #[doc(hidden)]
     pub fn allows(&self, energy: i64) -> bool {
         self.battery.allows(self.step, self.state, energy)
     }

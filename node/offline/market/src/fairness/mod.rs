@@ -17,11 +17,11 @@ pub use game::{Game, Prices};
 /// The most members for exact Shapley values. Their coalitions take 24 MiB.
 pub const MAX_EXACT_MEMBERS: usize = 20;
 /// The limit of coalitions × steps with both need and surplus, for exact values.
-pub const MAX_EXACT_WORK: u64 = 1 << 38;
+const MAX_EXACT_WORK: u64 = 1 << 38;
 /// The limit of samples × members × steps with both need and surplus.
-pub const MAX_SAMPLED_WORK: u64 = 1 << 37;
+const MAX_SAMPLED_WORK: u64 = 1 << 37;
 /// The limit of samples × members. It keeps the samples and an assessment within about 512 MiB.
-pub const MAX_SAMPLED_MEMBERS: u64 = 1 << 22;
+const MAX_SAMPLED_MEMBERS: u64 = 1 << 22;
 /// The limit of the magnitudes of all costs, and of all bills, added up.
 const MAX_MONEY: i128 = 1_000_000_000_000_000_000;
 
