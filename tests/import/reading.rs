@@ -285,7 +285,6 @@ fn a_counter_continues_across_the_files_of_an_import_and_a_study() {
         "{stdout}{stderr}"
     );
     let layout = "counter = true\nmeter = 'm'";
-    let (reading, _) = study::MeterTable::read_with_warnings(&[folder.path().join("*.csv")], layout, None)
-        .expect("two files");
+    let reading = study::MeterTable::read(&[folder.path().join("*.csv")], layout, None).expect("two files");
     assert_eq!(reading.table.used.iter().sum::<i64>(), 2_300);
 }

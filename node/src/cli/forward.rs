@@ -51,7 +51,7 @@ const EXAMPLE: &str = r#"An example of the file (docs/reference/forwarder-file.m
 
 impl Forward {
     pub(super) async fn run(self) -> Result<(), Failure> {
-        let text = study::toml_file::read(&self.file);
+        let text = gridseal_table::toml_file::read(&self.file);
         let text = text.map_err(|error| Failure::Usage(format!("{}: {error}", self.file.display())))?;
         let mut config = Config::parse(&self.file, &text)?;
         if self.stdin {

@@ -29,7 +29,7 @@ impl fmt::Display for CaseError {
 impl std::error::Error for CaseError {}
 
 pub(crate) fn read_file(path: &Path) -> Result<String, CaseError> {
-    study::toml_file::read(path).map_err(|error| CaseError {
+    gridseal_table::toml_file::read(path).map_err(|error| CaseError {
         file: path.display().to_string(),
         line: 0,
         what: format!("can't read the file: {error}"),

@@ -70,8 +70,8 @@ impl FinishedStudy {
         agents: Vec<usize>,
         bid_seed: Option<u64>,
     ) -> PyResult<Backtest> {
-        let replay =
-            Replay::with_bid_seed(Arc::clone(&self.0), variant, first..end, bid_seed).map_err(raised)?;
+        let replay = Replay::with_cluster_market(Arc::clone(&self.0), variant, first..end, bid_seed)
+            .map_err(raised)?;
         study::Backtest::new(replay, agents)
             .map(Backtest)
             .map_err(invalid)

@@ -29,9 +29,10 @@ fn currency(millionths: i64) -> f64 {
 }
 
 fn supplied(files: Vec<PathBuf>) -> Supplied {
-    let mut supplied = Supplied::default();
-    supplied.files.extend(files);
-    supplied
+    Supplied {
+        files: files.into_iter().collect(),
+        ..Supplied::default()
+    }
 }
 
 /// The ids, and the columns of a [`MeterTable`]. They are bytes, because an unpickled array may be unaligned.
@@ -123,8 +124,8 @@ fn read_meters(
     layout: String,
     time_zone: Option<String>,
 ) -> PyResult<Noted<Vec<Column<'_>>>> {
-    let (reading, warnings) = worker::run(py, move |_| {
-        MeterTable::read_with_warnings(&paths, &layout, time_zone.as_deref())
+    let reading = worker::run(py, move |_| {
+        MeterTable::read(&paths, &layout, time_zone.as_deref())
     })?;
     let table = reading.table;
     let table = vec![
@@ -133,7 +134,7 @@ fn read_meters(
         ("used_wh", FrameColumn::Whole(table.used)),
         ("produced_wh", FrameColumn::Whole(table.made)),
     ];
-    Ok((columns(py, table)?, reading.notes, warnings))
+    Ok((columns(py, table)?, reading.notes, reading.warnings))
 }
 
 type Tables<'py> = Vec<(String, Vec<Column<'py>>)>;

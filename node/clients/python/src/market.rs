@@ -139,7 +139,7 @@ impl Market {
     ) -> PyResult<Self> {
         let source = source.into_source();
         worker::run(py, move |_| {
-            let market = source.open_market_with(&supplied(files), agents.as_deref())?;
+            let market = source.open_market(&supplied(files), agents.as_deref())?;
             let prices = market.auction_prices();
             Ok(Self {
                 market,
@@ -159,7 +159,7 @@ impl Market {
     }
 
     fn agreements(&self) -> Vec<Agreement> {
-        let describe = |(index, ppa): (usize, &study::Agreement)| {
+        let describe = |ppa: &study::Ppa| {
             let delivery = match ppa.delivery {
                 Delivery::Matched => "matched",
                 Delivery::AsAvailable => "as_available",
@@ -170,20 +170,11 @@ impl Market {
                 ppa.seller.clone(),
                 ppa.buyer.clone(),
                 delivery,
-                self.market
-                    .community()
-                    .fixed_price(index)
-                    .map_or(f64::NAN, |price| currency(price.0)),
+                ppa.fixed_price().map_or(f64::NAN, |price| currency(price.0)),
                 ppa.at_most.map(|cap| cap.0),
             )
         };
-        self.market
-            .community()
-            .ppa
-            .iter()
-            .enumerate()
-            .map(describe)
-            .collect()
+        self.market.community().ppa.iter().map(describe).collect()
     }
 
     fn warnings(&self) -> Vec<String> {

@@ -24,7 +24,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     } {
         let values = values(households);
         let begun = Instant::now();
-        let study = Study::compare(&described(households), |_| Ok(values))?;
+        let study = Study::compare(&described(households), values)?;
         let taken = begun.elapsed().as_secs_f64();
         let saved: i64 = study.savings(&study.variants[1].1).iter().sum();
         println!(

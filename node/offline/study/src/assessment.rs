@@ -2,22 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::sync::Arc;
 
 use formatting::abridged_list;
 
-use crate::details::{Details, NetFlow, ratio};
+use crate::indicators::{self, ratio};
 use crate::input::community::terms::Ppa;
 use crate::input::community::timed::Pricing;
-use crate::input::community::{Delivery, Model, SharingPrice};
+use crate::input::community::{Community, Delivery, SharingPrice};
 use crate::input::price_rule::PriceRule;
+use crate::trade::outcome::NetFlow;
 use crate::trade::{self, Inputs};
-use crate::{Account, Community, CommunityError, Error, Outcome, Study, indicators};
+use crate::{Account, CommunityError, Error, Outcome, Study};
 
 /// The indicators of one member, or of the community, under one variant. Energy in watt-hours, money in
 /// millionths of the currency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Indicators {
     /// Including what cars took.
     used: i64,
@@ -83,8 +82,6 @@ pub struct Assessment<'a> {
     pub(crate) study: &'a Study,
     /// By variant and member.
     members: Vec<Vec<Indicators>>,
-    /// By variant.
-    pub(crate) details: Vec<Arc<Details>>,
     /// Whether the community's figures follow its net flow. Behind a root limit of 0, the supplier resells
     /// what members feed in, so their accounts overstate the grid. Variants are comparable only if all use
     /// the same definition.
@@ -92,22 +89,25 @@ pub struct Assessment<'a> {
 }
 
 /// Returns each member's bill and unserved energy.
-fn bills(outcome: &Outcome, details: &Details) -> Vec<(i64, i64)> {
+fn bills(outcome: &Outcome) -> Vec<(i64, i64)> {
     let accounts = outcome.accounts.iter().enumerate();
-    Vec::from_iter(accounts.map(|(member, account)| (account.bill, details.cut(member)[0])))
+    Vec::from_iter(accounts.map(|(member, account)| (account.bill, outcome.cut(member)[0])))
 }
 
 /// Simulates a variant without trading, and returns each member's bill and unserved energy.
-pub(crate) fn untraded_bills(community: &Model, inputs: &Inputs) -> Result<Vec<(i64, i64)>, CommunityError> {
-    let (outcome, details) = trade::run(&community.without_trading(), inputs)?;
-    Ok(bills(&outcome, &details))
+pub(crate) fn untraded_bills(
+    community: &Community,
+    inputs: &Inputs,
+) -> Result<Vec<(i64, i64)>, CommunityError> {
+    let outcome = trade::run(&community.without_trading(), inputs)?;
+    Ok(bills(&outcome))
 }
 
 /// Returns the agreements that would deliver their seller's surplus, if it had any.
-fn agreements_without_surplus<'a>(community: &'a Model, details: &Details) -> Vec<&'a Ppa> {
+fn agreements_without_surplus<'a>(community: &'a Community, outcome: &Outcome) -> Vec<&'a Ppa> {
     let members = community.member.iter().enumerate();
     let with_surplus: BTreeSet<&String> = members
-        .filter(|(index, _)| details.has_surplus(*index))
+        .filter(|(index, _)| outcome.has_surplus(*index))
         .map(|(_, member)| &member.name)
         .collect();
 
@@ -118,11 +118,16 @@ fn agreements_without_surplus<'a>(community: &'a Model, details: &Details) -> Ve
 }
 
 impl Study {
+    /// Returns each variant's outcome.
+    pub(crate) fn outcomes(&self) -> impl Iterator<Item = &Outcome> {
+        self.variants.iter().map(|(_, outcome)| outcome)
+    }
+
     /// Whether any variant has batteries or cars.
     pub(crate) fn has_batteries(&self) -> bool {
         self.variants
             .iter()
-            .any(|(variant, _)| !variant.community.model.batteries.is_empty())
+            .any(|(variant, _)| !variant.community.batteries.is_empty())
     }
 
     /// Whether any variant has lines.
@@ -136,41 +141,32 @@ impl Study {
     fn has_zero_root_limit(&self) -> bool {
         self.variants
             .iter()
-            .filter_map(|(variant, _)| variant.community.model.root_limits())
+            .filter_map(|(variant, _)| variant.community.root_limits())
             .any(|limits| limits.contains(&0))
     }
 
     /// Computes the indicators. This simulates each further set of tariffs and roofs without trading.
     pub fn assess(&self) -> Result<Assessment<'_>, Error> {
         let (baseline, before) = &self.variants[0];
-        let inputs = Inputs::new(&baseline.community.to_model(), &self.values)?;
-        let mut untraded: Vec<(&Community, Vec<(i64, i64)>)> = Vec::new();
+        let inputs = Inputs::new(&baseline.community, &self.values)?;
+        let mut untraded = vec![(&baseline.community, bills(before))];
         let mut assessment = Assessment {
             study: self,
             members: Vec::new(),
-            details: Vec::new(),
             uses_net_flow: self.has_zero_root_limit(),
         };
         for (variant, outcome) in &self.variants {
             let community = &variant.community;
-            let details = match &community.results {
-                Some(details) => Arc::clone(details),
-                // The caller has assembled the study.
-                None => Arc::new(trade::run(&community.to_model(), &inputs)?.1),
-            };
-            if untraded.is_empty() {
-                untraded.push((community, bills(before, &details)));
-            }
-            let covered = &details.coverage;
-            let car_use = |member: usize| details.car_use.get(member).copied().unwrap_or(0);
-            let known = untraded.iter().position(|(other, _)| {
-                other.member == community.member && other.model.is_same_without_trading(&community.model)
-            });
+            let covered = &outcome.coverage;
+            let car_use = |member: usize| outcome.car_use.get(member).copied().unwrap_or(0);
+            let known = untraded
+                .iter()
+                .position(|(other, _)| other.is_same_without_trading(community));
             let tariffs = known.unwrap_or(untraded.len());
             if known.is_none() {
-                let bills = match &details.untraded {
+                let bills = match &outcome.untraded {
                     Some(bills) => bills.clone(),
-                    None => untraded_bills(&community.to_model(), &inputs)?,
+                    None => untraded_bills(community, &inputs)?,
                 };
                 untraded.push((community, bills));
             }
@@ -179,31 +175,35 @@ impl Study {
                 .iter()
                 .enumerate()
                 .map(|(member, account)| Indicators {
-                    used: account.used + details.flexible_use_of(member) + car_use(member).max(0),
+                    used: account.used + outcome.flexible_use_of(member) + car_use(member).max(0),
                     made: account.made,
                     // What a car or a battery delivers of its initial charge is nobody's production.
                     uncovered: covered.remainders[member][0] - car_use(member).min(0)
-                        + details.initial_delivery.get(member).copied().unwrap_or(0)
-                        + details.cut(member)[0],
-                    unused: covered.remainders[member][1] + details.cut(member)[1],
+                        + outcome.initial_delivery.get(member).copied().unwrap_or(0)
+                        + outcome.cut(member)[0],
+                    unused: covered.remainders[member][1] + outcome.cut(member)[1],
                     covered: covered.covered[member],
                     supplied: covered.supplied[member],
                     saving: before.accounts[member].bill - account.bill,
                     saving_by_trading: untraded[tariffs].1[member].0 - account.bill,
-                    unserved: details.cut(member)[0],
-                    curtailed: details.cut(member)[1],
-                    short_quarters: (details.lines.as_ref())
+                    unserved: outcome.cut(member)[0],
+                    curtailed: outcome.cut(member)[1],
+                    short_quarters: (outcome.lines.as_ref())
                         .map_or(0, |lines| lines.short_quarters[member].into()),
-                    is_cut_by_trading: untraded[tariffs].1[member].1 != details.cut(member)[0],
+                    is_cut_by_trading: untraded[tariffs].1[member].1 != outcome.cut(member)[0],
                 });
             assessment.members.push(members.collect());
-            assessment.details.push(details);
         }
         Ok(assessment)
     }
 }
 
 impl Assessment<'_> {
+    fn outcome(&self, variant: usize) -> &Outcome {
+        let (_, outcome) = &self.study.variants[variant];
+        outcome
+    }
+
     /// Returns each member's indicators under a variant.
     pub fn members(&self, variant: usize) -> &[Indicators] {
         &self.members[variant]
@@ -214,28 +214,28 @@ impl Assessment<'_> {
         let mut total = self.members[variant]
             .iter()
             .fold(Indicators::default(), Indicators::plus);
-        let details = &self.details[variant];
+        let outcome = self.outcome(variant);
         if self.uses_net_flow {
             let remainders = |side: usize| {
-                details
+                outcome
                     .coverage
                     .remainders
                     .iter()
                     .map(|own| own[side])
                     .sum::<i64>()
             };
-            total.uncovered += details.net_flow.imported - remainders(0);
-            total.unused += details.net_flow.exported - remainders(1);
+            total.uncovered += outcome.net_flow.imported - remainders(0);
+            total.unused += outcome.net_flow.exported - remainders(1);
         }
         total
     }
 
     /// Returns the whole community's account under a variant.
     pub(crate) fn account(&self, variant: usize) -> Account {
-        let (_, outcome) = &self.study.variants[variant];
+        let outcome = self.outcome(variant);
         let all = indicators::sum(&outcome.accounts);
         if self.uses_net_flow {
-            let NetFlow { peak, co2, .. } = self.details[variant].net_flow;
+            let NetFlow { peak, co2, .. } = outcome.net_flow;
             return Account { peak, co2, ..all };
         }
 
@@ -245,15 +245,14 @@ impl Assessment<'_> {
     }
 
     /// Whether any variant has lines.
-    #[doc(hidden)]
     pub fn has_lines(&self) -> bool {
         self.study.has_lines()
     }
 
     /// Returns the hours in which any member was not fully supplied under a variant.
-    #[doc(hidden)]
     pub fn unserved_hours(&self, variant: usize) -> f64 {
-        let quarters = self.details[variant]
+        let quarters = self
+            .outcome(variant)
             .lines
             .iter()
             .flat_map(|lines| &lines.quarters);
@@ -268,18 +267,18 @@ impl Assessment<'_> {
 
     /// Returns why some variants' figures may not be what they seem. [`Self::notes`] includes this.
     pub fn warnings(&self) -> Vec<String> {
-        self.warnings_of(0..self.details.len())
+        self.warnings_of(0..self.study.variants.len())
     }
 
     /// Like [`Self::warnings`], for a range of variants.
     pub fn warnings_of(&self, range: Range<usize>) -> Vec<String> {
         let mut affected = BTreeMap::<&str, Vec<&str>>::new();
         let has_lines = self.has_lines();
-        let variants = self.study.variants.iter().zip(&self.details).zip(&self.members);
-        for (((variant, _), details), members) in variants.take(range.end).skip(range.start) {
-            let community = &variant.community.model;
+        let variants = self.study.variants.iter().zip(&self.members);
+        for ((variant, outcome), members) in variants.take(range.end).skip(range.start) {
+            let community = &variant.community;
             let charge =
-                |details: &Details, member: usize| details.car_charge.get(member).copied().unwrap_or(0);
+                |outcome: &Outcome, member: usize| outcome.car_charge.get(member).copied().unwrap_or(0);
             let checks = [
                 (
                     (members.iter().zip(&self.members[0]))
@@ -296,8 +295,8 @@ impl Assessment<'_> {
                 ),
                 (
                     (0..community.member.len())
-                        .any(|member| charge(details, member) != charge(&self.details[0], member)),
-                    if details.shifted.is_empty() {
+                        .any(|member| charge(outcome, member) != charge(self.outcome(0), member)),
+                    if outcome.shifted.is_empty() {
                         "cars end with another charge than in the baseline, relative to their start; `saving` and CO2 include that energy (see `stored_wh`)"
                     } else {
                         "flexible loads or cars end with another charge than in the baseline; `saving` and CO2 include that energy (see `stored_wh`)"
@@ -332,7 +331,7 @@ impl Assessment<'_> {
                 .into_iter()
                 .filter_map(|(applies, warning)| applies.then_some(warning));
             for warning in found.chain(
-                details
+                outcome
                     .warnings
                     .iter()
                     .chain(&community.warnings)
@@ -353,10 +352,8 @@ impl Assessment<'_> {
     fn sellers_without_surplus(&self, range: Range<usize>) -> Option<String> {
         let mut names = Vec::new();
         let mut parties = BTreeSet::new();
-        let variants = self.study.variants.iter().zip(&self.details);
-        for ((variant, _), details) in variants.take(range.end).skip(range.start) {
-            let community = variant.community.to_model();
-            let idle = agreements_without_surplus(&community, details);
+        for (variant, outcome) in self.study.variants.iter().take(range.end).skip(range.start) {
+            let idle = agreements_without_surplus(&variant.community, outcome);
             if !idle.is_empty() {
                 names.push(variant.name.as_str());
             }
@@ -380,9 +377,8 @@ impl Assessment<'_> {
 
     /// Returns one warning for all variants with trades that the meters don't back. It describes the worst.
     fn unbacked_trades(&self, range: Range<usize>) -> Option<String> {
-        let variants = self.study.variants.iter().zip(&self.details);
-        let variants = variants.take(range.end).skip(range.start);
-        let affected = variants.filter_map(|((variant, _), details)| Some((variant, details.unbacked?)));
+        let variants = self.study.variants.iter().take(range.end).skip(range.start);
+        let affected = variants.filter_map(|(variant, outcome)| Some((variant, outcome.unbacked?)));
         let names: Vec<&str> = affected.clone().map(|(one, _)| one.name.as_str()).collect();
         let (worst, (energy, (epoch, member))) = affected.max_by_key(|(_, (energy, _))| *energy)?;
         Some(format!(
@@ -398,13 +394,12 @@ impl Assessment<'_> {
     /// Whether auctions under the price rule `range` differ in `k`.
     fn compares_k_in_range(&self) -> bool {
         let variants = self.study.variants.iter();
-        let mut ks =
-            variants.filter_map(
-                |(variant, _)| match variant.community.model.market.as_ref()?.pricing() {
-                    market::auction::Pricing::Uniform { k } => Some(k),
-                    _ => None,
-                },
-            );
+        let mut ks = variants.filter_map(
+            |(variant, _)| match variant.community.market.as_ref()?.pricing() {
+                market::auction::Pricing::Uniform { k } => Some(k),
+                _ => None,
+            },
+        );
         ks.next().is_some_and(|first| ks.any(|k| k != first))
     }
 
@@ -412,7 +407,7 @@ impl Assessment<'_> {
     pub fn notes(&self) -> Vec<String> {
         let is_used = |rule: &PriceRule| {
             self.study.variants.iter().any(|(variant, _)| {
-                let mut timed = variant.community.model.sharing_prices().iter();
+                let mut timed = variant.community.sharing_prices().iter();
                 timed.any(|(_, price)| matches!(price, Pricing::Rule(used) if used == rule))
                     || (variant.community.sharing.iter())
                         .any(|sharing| sharing.price == SharingPrice::Rule(*rule))
@@ -430,7 +425,11 @@ impl Assessment<'_> {
             };
             Some(format!("{}: {note}, without grid fees", rule.name()))
         };
-        let mut notes: Vec<String> = PriceRule::all().filter(is_used).filter_map(note).collect();
+        let mut notes: Vec<String> = PriceRule::ALL
+            .into_iter()
+            .filter(is_used)
+            .filter_map(note)
+            .collect();
         if self.study.has_batteries() {
             let note = "Savings include the effect of batteries and changed tariffs; the saving by trading compares with no trading with \
                         the variant's own batteries and tariffs";
@@ -455,7 +454,7 @@ impl Assessment<'_> {
                         with price_rule = \"last-pair\" it applies to all";
             notes.push(note.to_owned());
         }
-        for note in self.details.iter().flat_map(|details| &details.notes) {
+        for note in self.study.outcomes().flat_map(|outcome| &outcome.notes) {
             if !notes.contains(note) {
                 notes.push(note.clone());
             }

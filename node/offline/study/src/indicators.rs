@@ -1,29 +1,15 @@
-//! Formulas for self-sufficiency, self-consumption and the fairness of savings
-//! (docs/reference/study-results.md, "Results").
+//! Sums and ratios of accounts, and the fairness of savings (docs/reference/study-results.md, "Results").
 
 use crate::Account;
-use crate::details::ratio;
 
-/// Returns the share of consumption that came from the member's own generation or from other members.
-///
-/// With firm or as-available agreements this is only an upper bound, because an account does not record which
-/// deliveries were produced and used. It also ignores batteries. [`crate::Indicators::self_sufficiency`] is
-/// exact.
-pub fn self_sufficiency(account: &Account) -> Option<f64> {
-    ratio((account.own_use + account.bought).min(account.used), account.used)
-}
-
-/// Returns the share of generation that the member or other members consumed.
-///
-/// With firm or as-available agreements this is only an upper bound, and it ignores batteries;
-/// [`crate::Indicators::self_consumption`] is exact.
-pub fn self_consumption(account: &Account) -> Option<f64> {
-    ratio((account.own_use + account.sold).min(account.made), account.made)
+/// Returns `part / whole`, or `None` if there is no whole.
+pub(crate) fn ratio(part: i64, whole: i64) -> Option<f64> {
+    (whole > 0).then(|| part as f64 / whole as f64)
 }
 
 /// Returns the Gini index of the savings: 0 if all are equal, towards 1 if one member has all. `None` if any
 /// is negative or all are 0.
-pub fn gini(savings: &[i64]) -> Option<f64> {
+pub(crate) fn gini(savings: &[i64]) -> Option<f64> {
     let total: i128 = savings.iter().map(|saving| i128::from(*saving)).sum();
     if savings.iter().any(|saving| *saving < 0) || total == 0 {
         return None;
@@ -39,7 +25,7 @@ pub fn gini(savings: &[i64]) -> Option<f64> {
 }
 
 /// Returns Jain's fairness index of the savings: 1 if all are equal, 1/n if one member has all.
-pub fn jain(savings: &[i64]) -> Option<f64> {
+pub(crate) fn jain(savings: &[i64]) -> Option<f64> {
     let total: f64 = savings.iter().map(|saving| *saving as f64).sum();
     let squares: f64 = savings.iter().map(|saving| (*saving as f64).powi(2)).sum();
     (squares > 0.0).then(|| total * total / (savings.len() as f64 * squares))

@@ -3,9 +3,8 @@
 //! `input` reads the community file and the meter files, `trade` simulates each variant, `assessment` and
 //! [`indicators`] compare the variants, and `output` writes the tables, the report and the manifest.
 //! `ledger_setup` and `certify` express the variants in a ledger, `replay` does so member by member for the
-//! simulator, and `verify` checks a folder of results. [`operation`] prepares the file for a cluster that
-//! bills by it. All of them compute with a private model, which `released` converts to and from the public
-//! [`Community`].
+//! simulator, and `verify` checks a folder of results. `operation` prepares the file for a cluster that
+//! bills by it. A variant's terms are a [`Community`], and its results an [`Outcome`].
 //!
 //! Energy and money are integers, and what one member pays another receives. The deliveries equal the
 //! ledger's, because agreements use the same allocation ([`allocation`]). HTTP, Raft and the layouts of meter
@@ -14,16 +13,13 @@
 mod assessment;
 mod calendar;
 mod certify;
-mod compat;
-mod details;
 mod digest;
 pub mod indicators;
 mod input;
 mod ledger_setup;
-pub mod operation;
+mod operation;
 mod output;
 mod prepared;
-mod released;
 mod replay;
 mod source;
 mod table;
@@ -36,45 +32,31 @@ use output::manifest::{self, Manifest};
 
 pub use assessment::{Assessment, Indicators};
 pub use certify::{Certification, Comparison, Group, ManifestEntry, SealFigures, Seals};
-#[doc(hidden)]
-pub use compat::*;
-#[doc(hidden)]
-pub use gridseal_table::toml_file;
-pub use input::community::{Delivery, RandomAgreements, SharingKey, SharingPrice};
+pub use input::community::terms::{Member, Ppa};
+pub use input::community::{Community, Delivery};
 pub use input::error::CommunityError;
 pub use input::meter_table::{MeterReading, MeterTable};
 pub use input::meter_values::MeterValues;
-pub use input::price_rule::PriceRule;
-pub use input::quantity::{Intensity, Price, Share, WattHours};
-pub use input::variant::BASELINE;
-pub use ledger_setup::{Contract, EpochAllocation, LedgerSetup, MemberQuantities};
-pub use operation::Operation;
+pub use input::quantity::{Price, Share, WattHours};
+pub use input::variant::{BASELINE, Variant};
+pub use operation::{Operation, Party, check_iban};
 pub use output::frames::{Frame, FrameColumn};
-#[doc(hidden)]
 pub use output::overwrite::overwritten_input;
 pub use prepared::{PreparedStudy, Supplied, TradingRound};
-pub use released::blocks::{Agreement, Member, MeterFiles, Sharing, Tariff, TimeOfUse};
-pub use released::{Community, Variant};
-#[doc(hidden)]
 pub use replay::backtest::{Backtest, BacktestRow};
-#[doc(hidden)]
 pub use replay::sites::{Decisions, Sites};
-#[doc(hidden)]
 pub use replay::welfare::Welfare;
 pub use replay::{Bills, MemberBill, Replay};
 pub use source::Source;
 pub use table::guarded as spreadsheet_text;
 pub use trade::outcome::{Account, Outcome, QuarterHour, Traded};
-#[doc(hidden)]
 pub use trade::stepping::storage::{BatteryState, BatteryStep};
 pub use trade::stepping::{Action, Agent, Observation, ObservationRanges, Settlement, SteppedMarket};
-#[doc(hidden)]
 pub use verify::bills::MarketFill;
 pub use verify::{InputsFound, Results};
 
 /// Why a study failed.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The community file is invalid.
     #[error("{0}")]
@@ -114,7 +96,6 @@ pub const EXAMPLE: [(&str, &str); 2] = [
 ];
 
 /// Like [`EXAMPLE`], for a village of eight of those houses without a grid.
-#[doc(hidden)]
 pub const ISLAND_EXAMPLE: [(&str, &str); 2] = [
     ("community.toml", include_str!("../example/island.toml")),
     EXAMPLE[1],
@@ -149,28 +130,15 @@ impl Assessment<'_> {
 impl Study {
     /// Reads a community file and the meter files it names, and simulates every variant.
     pub fn run(file: &Path) -> Result<Self, Error> {
-        Self::run_with_progress(file, |_, _| ())
-    }
-
-    /// Like [`Self::run`], and calls `progress` after each variant with the number done and the total.
-    pub fn run_with_progress(file: &Path, mut progress: impl FnMut(usize, usize)) -> Result<Self, Error> {
-        Source::read(file)?.run(|done, total| {
-            progress(done, total);
-            Ok(())
-        })
+        Source::read(file)?.run(|_, _| Ok(()))
     }
 
     /// Like [`Self::run`], for the text of a community file and meter values supplied by the caller.
-    pub fn compare(
-        text: &str,
-        values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
-    ) -> Result<Self, Error> {
-        PreparedStudy::new(text, &Supplied::default(), |model| values(&model.clone().into()))?
-            .run(|_, _| Ok(()))
+    pub fn compare(text: &str, values: MeterValues) -> Result<Self, Error> {
+        PreparedStudy::new(text, &Supplied::default(), |_| Ok(values))?.run(|_, _| Ok(()))
     }
 
     /// The files that the study has read.
-    #[doc(hidden)]
     pub fn input_files(&self) -> Vec<PathBuf> {
         self.values.sources.paths.iter().cloned().collect()
     }

@@ -2,26 +2,25 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use meters::Clock;
 
 use crate::assessment::untraded_bills;
-use crate::details::{CHARTED, Details};
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::market::Bids;
 use crate::input::community::trades::Trade;
 use crate::input::limits;
 use crate::input::rows::{Cell, Names};
 use crate::input::timeline::Timeline;
 use crate::input::trade_files::{self, TradeCount};
-use crate::input::variant::{self, VariantModel};
+use crate::input::variant::{self, Variant};
+use crate::output::report::CHARTED;
 use crate::trade::{self, Inputs};
-use crate::{CommunityError, Error, MeterValues, Outcome, Study, Variant};
+use crate::{CommunityError, Error, MeterValues, Outcome, Study};
 
 /// What a program supplies in place of files that the community names.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Supplied {
     /// Absolute paths of temporary files, which the community names by their file names alone. They are
     /// copied into the results.
@@ -33,13 +32,12 @@ pub struct Supplied {
     /// Whether every guess about a meter file is refused, whatever the community says.
     pub no_guess: bool,
     /// Replaces the seed of every market with random bids.
-    #[doc(hidden)]
     pub bid_seed: Option<u64>,
 }
 
 impl Supplied {
     /// Points a community to what is supplied, and returns the kind and path of its other files.
-    pub(crate) fn apply(&self, community: &mut Model) -> Vec<(&'static str, PathBuf)> {
+    pub(crate) fn apply(&self, community: &mut Community) -> Vec<(&'static str, PathBuf)> {
         if let Some(block) = &mut community.trades
             && block
                 .mechanism
@@ -85,7 +83,7 @@ pub struct TradingRound<'a> {
     pub prices: Vec<[i64; 3]>,
     /// By member, in millionths: the VAT rate in those prices, which is also added to a trade's fee.
     pub vat: Vec<i64>,
-    community: &'a Model,
+    community: &'a Community,
     timeline: &'a Timeline,
     members: Names,
     count: &'a mut TradeCount,
@@ -129,18 +127,9 @@ impl TradingRound<'_> {
     }
 }
 
-/// A variant with all its results.
-struct Simulated {
-    variant: VariantModel,
-    outcome: Outcome,
-    details: Details,
-}
-
 /// A study whose input has been read and checked.
 pub struct PreparedStudy {
-    variants: Vec<VariantModel>,
-    /// The same as programs see them, once one has asked.
-    released: OnceLock<Vec<Variant>>,
+    variants: Vec<Variant>,
     pub(crate) values: MeterValues,
     count: TradeCount,
     /// What errors call the community file, and its text.
@@ -151,7 +140,7 @@ impl PreparedStudy {
     pub(crate) fn new(
         text: &str,
         supplied: &Supplied,
-        values: impl FnOnce(&Model) -> Result<MeterValues, Error>,
+        values: impl FnOnce(&Community) -> Result<MeterValues, Error>,
     ) -> Result<Self, Error> {
         let mut variants = variant::read(text)?;
         let files = variants
@@ -181,16 +170,13 @@ impl PreparedStudy {
             variants,
             values,
             count,
-            released: OnceLock::new(),
             origin: None,
         })
     }
 
     /// Returns the variants, the baseline first.
     pub fn variants(&self) -> &[Variant] {
-        let convert = |variant: &VariantModel| Variant::new(variant.clone(), None);
-        self.released
-            .get_or_init(|| self.variants.iter().map(convert).collect())
+        &self.variants
     }
 
     /// Calls `mechanism` for each quarter-hour, in order, of each variant whose mechanism is
@@ -200,10 +186,9 @@ impl PreparedStudy {
         mut mechanism: impl FnMut(&mut TradingRound) -> Result<(), E>,
     ) -> Result<(), E> {
         let inputs = Inputs::new(&self.variants[0].community, &self.values).map_err(Error::from)?;
-        self.released.take();
         let mut row = Vec::new();
         for index in 0..self.variants.len() {
-            let VariantModel { name, community } = &self.variants[index];
+            let Variant { name, community } = &self.variants[index];
             let Some(mut block) = community.trades.clone().filter(|block| block.file.is_none()) else {
                 continue;
             };
@@ -263,55 +248,48 @@ impl PreparedStudy {
         // variant reuses.
         let unshifted = inputs.without_plans();
         let mut fairness = trade::fairness::Fairness::default();
-        let mut variants = Vec::<Simulated>::new();
+        let mut variants = Vec::<(Variant, Outcome)>::new();
         let mut headline = 1;
         for (index, mut variant) in self.variants.into_iter().enumerate() {
             let within = |error: CommunityError| error.within(&variant.name);
-            let (outcome, mut details) = trade::run(&variant.community, &inputs).map_err(within)?;
+            let mut outcome = trade::run(&variant.community, &inputs).map_err(within)?;
+
             // The assessment needs this run, and would have to plan the batteries a second time for it.
-            let is_known = |other: &Simulated| {
-                other
-                    .variant
-                    .community
-                    .is_same_without_trading(&variant.community)
-            };
+            let is_known =
+                |(other, _): &(Variant, Outcome)| other.community.is_same_without_trading(&variant.community);
             if index > 0
                 && variant.community.has_schedules_independent_of_trading()
                 && !variants.iter().any(is_known)
             {
-                details.untraded = Some(untraded_bills(&variant.community, &inputs).map_err(within)?);
+                outcome.untraded = Some(untraded_bills(&variant.community, &inputs).map_err(within)?);
             }
+
             let note = fairness
-                .assess(&variant.community, &inputs, &outcome, &mut details)
+                .assess(&variant.community, &inputs, &mut outcome)
                 .map_err(within)?;
-            let shifting = trade::shifting::assess(&variant.community, &unshifted, &outcome, &mut details)
-                .map_err(within)?;
+            let shifting =
+                trade::shifting::assess(&variant.community, &unshifted, &mut outcome).map_err(within)?;
             if index < CHARTED {
                 for note in note.into_iter().chain(shifting) {
-                    details.notes.push(format!("{}: {note}", variant.name));
+                    outcome.notes.push(format!("{}: {note}", variant.name));
                 }
             }
-            trade::saved_trades::record_or_check(&mut variant.community, &mut details);
+
+            trade::saved_trades::record_or_check(&mut variant.community, &mut outcome);
             let block = variant.community.trades.as_ref();
             if block.is_some_and(|block| block.mechanism.is_some())
-                && variants.iter().any(|other| other.variant.name == variant.name)
+                && variants.iter().any(|(other, _)| other.name == variant.name)
             {
                 let warning = "the sweep repeats a value, so the mechanism's trades are copied; for independent runs, repeat the function in `trades`";
-                details.warnings.push(warning.to_owned());
+                outcome.warnings.push(warning.to_owned());
             }
-            variants.push(Simulated {
-                variant,
-                outcome,
-                details,
-            });
+            variants.push((variant, outcome));
+
             // Of the later variants, only the best has charts.
+            let (_, baseline) = &variants[0];
             let rank = |index: usize| {
-                let own = &variants[index];
-                own.outcome.rank(
-                    &own.details,
-                    &variants[0].outcome,
-                    &own.variant.community.currency,
-                )
+                let (variant, outcome) = &variants[index];
+                outcome.rank(baseline, &variant.community.currency)
             };
             let other = if index > 1 && rank(index) > rank(headline) {
                 std::mem::replace(&mut headline, index)
@@ -319,16 +297,14 @@ impl PreparedStudy {
                 index
             };
             if other >= CHARTED {
-                variants[other].details.coverage.forget_quarters();
+                let (_, uncharted) = &mut variants[other];
+                uncharted.coverage.forget_quarters();
             }
             progress(index + 1, count)?;
         }
+
         // From here on, the caller may change the files.
         values.sources.files()?;
-        let convert = |one: Simulated| (Variant::new(one.variant, Some(one.details)), one.outcome);
-        Ok(Study {
-            variants: variants.into_iter().map(convert).collect(),
-            values,
-        })
+        Ok(Study { variants, values })
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::meter_table::MeterTable;
 use crate::input::timeline::Timeline;
 use crate::input::variant;
@@ -36,7 +36,7 @@ impl Source {
         })
     }
 
-    fn values(&self, community: &Model) -> Result<MeterValues, Error> {
+    fn values(&self, community: &Community) -> Result<MeterValues, Error> {
         match &self.meters {
             Some(table) => table.values(community, &self.folder),
             None => MeterValues::load(community, &self.folder),
@@ -61,13 +61,8 @@ impl Source {
     }
 
     /// Opens the community's market, without variants and sweeps, for `agents` to act in. By default these
-    /// are all members who can act.
-    pub fn open_market(&self, agents: Option<&[String]>) -> Result<SteppedMarket, Error> {
-        self.open_market_with(&Supplied::default(), agents)
-    }
-
-    /// Like [`Self::open_market`], with some files `supplied`.
-    pub fn open_market_with(
+    /// are all members who can act. Some of its files may be `supplied`.
+    pub fn open_market(
         &self,
         supplied: &Supplied,
         agents: Option<&[String]>,
@@ -75,7 +70,7 @@ impl Source {
         let open = || {
             // Checks the whole file.
             variant::read(&self.text)?;
-            let mut community: Model =
+            let mut community: Community =
                 toml::from_str(&self.text).map_err(|error| CommunityError::from_toml(&error, &self.text))?;
             supplied.apply(&mut community);
             let mut values = self.values(&community)?;

@@ -117,7 +117,7 @@ pub fn certify(
     out: &Path,
 ) -> Result<BTreeMap<u64, Seals>, String> {
     study.write(out).expect("written");
-    let mut plan = Certification::with_rules(study, epochs.clone(), planned).expect("planned");
+    let mut plan = Certification::new(study, epochs.clone(), planned).expect("planned");
     let mut kept = BTreeMap::<u64, Seals>::new();
     let new_ledger = || Ledger {
         cluster: Cluster::with_rules(sealed),
@@ -566,10 +566,7 @@ fn meter_values_have_one_digest_from_files_and_from_memory() {
         serde_json::from_str::<Value>(&manifest(study)).expect("JSON")["meter_values_sha256"].clone()
     };
     let from_memory = |made: u32| {
-        Study::compare(&text, |_| {
-            Ok(MeterValues::new(FIRST, vec![vec![(5, 0), (1, made)]]))
-        })
-        .expect("it runs")
+        Study::compare(&text, MeterValues::new(FIRST, vec![vec![(5, 0), (1, made)]])).expect("it runs")
     };
     let (from_file, _folder) = run(&text, &[("m.csv", meters(&[("A", &[(5, 0), (1, 2)])]))]);
     assert_eq!(digest(&from_file), digest(&from_memory(2)));

@@ -253,7 +253,8 @@ fn a_backtest_has_the_energy_and_the_bills_of_a_study_with_the_same_orders() {
     let mut imbalances = Vec::new();
     for seed in 0..quick_or_full(20, 100) {
         let case = Case::draw(&mut Rng(seed));
-        let replay = Replay::with_cluster_market(case.study().into(), 1, EPOCH..EPOCH + 1).expect("a replay");
+        let replay =
+            Replay::with_cluster_market(case.study().into(), 1, EPOCH..EPOCH + 1, None).expect("a replay");
         let in_study = replay.bills_in_study().members.clone();
         let mut backtest = Backtest::new(replay, Vec::new()).expect("a backtest");
         backtest.clear(&[]).expect("it clears");

@@ -2,7 +2,7 @@
 
 use study::Study;
 
-use crate::certified::FIRST;
+use crate::certified::{FIRST, certify};
 use crate::folder::{self, column, community, meters, refused};
 
 const FLAT: &str = "buy = '30 ct'\nsell = '8 ct'";
@@ -88,11 +88,10 @@ fn a_firm_sellers_shortfall_does_not_block_sharing() {
         ["from_grid_wh", "to_grid_wh", "bill"].map(|name| last(&study, name)),
         ["1000", "0", "0.300000"]
     );
-    // A ledger without a separate pool takes it from the surplus.
-    let sealed = study
-        .allocations(&study.ledger_setups()[0], FIRST..FIRST + 1, &[0])
-        .expect("expressible");
-    assert_eq!((sealed[0].is_oversold, sealed[0].members[3].shared), (true, 0));
+
+    // A ledger would take it from the surplus, unless the sharing has a pool of its own.
+    let out = tempfile::tempdir().expect("a folder");
+    certify([2, 2], &study, FIRST..FIRST + 1, out.path()).expect("sealed as in the study");
 }
 
 #[test]

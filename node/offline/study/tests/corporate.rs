@@ -1,6 +1,6 @@
 //! Agreements for a share of production, contracts for difference, and the 24/7 score.
 
-use study::Study;
+use study::{Certification, Replay, Study};
 
 use crate::folder::{self, column, community, meters};
 
@@ -68,12 +68,12 @@ fn the_score_matches_by_the_hour_and_over_the_period() {
 #[test]
 fn the_ledger_sees_no_contract_for_difference() {
     let study = run(&format!("{PPA}{CFD}share = '40 %'\n{PPA}")).expect("it runs");
-    let setup = &study.ledger_setups()[0];
-    assert_eq!(setup.contracts.len(), 1);
-    let allocations = study
-        .allocations(setup, study.values.epochs(), &[5])
-        .expect("certifiable");
-    assert_eq!(allocations[0].agreements, [500]);
+    let epochs = study.values.epochs();
+    let plan = Certification::new(&study, epochs.clone(), 2).expect("planned");
+    assert_eq!(plan.groups()[0].agreements().len(), 1);
+
+    let replay = Replay::new(study.into(), 1, epochs.clone()).expect("a replay");
+    assert_eq!(replay.delivered(epochs.start), [500]);
 }
 
 #[test]

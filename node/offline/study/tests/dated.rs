@@ -54,7 +54,7 @@ fn prices_follow_a_series_in_several_files_and_a_gap_is_an_error() {
     files.extend([("prices/7.csv", &*saturday), ("prices/copy.csv", &*saturday)]);
     let (study, folder) = folder::study(&text, &files).expect("it runs");
     assert_bills(&study, [-100, 1644, 1672]);
-    assert_eq!(study.variants[1].0.community.fixed_price(0), None);
+    assert_eq!(study.variants[1].0.community.ppa[0].fixed_price(), None);
     study.write(&folder.path().join("out")).expect("written");
     let manifest = std::fs::read_to_string(folder.path().join("out/manifest.json")).expect("read");
     assert!(

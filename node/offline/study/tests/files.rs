@@ -2,7 +2,7 @@
 
 use study::Study;
 
-use crate::folder::{refused, study};
+use crate::folder::{column, community, refused, study};
 
 const COMMUNITY: &str = r#"
 name = "Two"
@@ -184,8 +184,7 @@ fn no_guess_needs_a_layout_that_settles_every_point() {
     )];
     let terms = |layout: &str| {
         let entry = format!("'m.csv', layout = {{ time_format = '%Hh%M %Y-%j', {layout} }}");
-        "no_guess = true\n".to_owned()
-            + &crate::folder::community(&["m"], "buy = '24 ct'").replace("'m.csv'", &entry)
+        "no_guess = true\n".to_owned() + &community(&["m"], "buy = '24 ct'").replace("'m.csv'", &entry)
     };
     refused(
         &terms("hold = false"),
@@ -214,4 +213,19 @@ fn values_that_were_spread_over_days_are_warned_of_by_member() {
     study.write(&folder.path().join("out")).expect("written");
     let report = std::fs::read_to_string(folder.path().join("out/report.html")).expect("the report");
     assert!(report.contains(&format!("\"warnings\":[\"{words}")));
+}
+
+#[test]
+fn two_entries_for_one_path_keep_their_own_layout_files() {
+    let entries = "{ path = 'm.csv', layout = 'A.toml' }, { path = 'm.csv', layout = 'B.toml' }";
+    let text = community(&["A", "B"], "buy = '30 ct'").replace("{ path = 'm.csv' }", entries);
+    let values = "start,consumption (Wh)\n2026-06-01T10:00Z,5\n2026-06-01T10:15Z,7\n";
+    let files = [
+        ("m.csv", values),
+        ("A.toml", "meter = 'A'"),
+        ("B.toml", "meter = 'B'"),
+    ];
+
+    let (study, _) = study(&text, &files).expect("it runs");
+    assert_eq!(column(&study, "members", "used_wh"), ["12", "12"]);
 }

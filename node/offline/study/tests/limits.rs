@@ -62,9 +62,7 @@ fn members_and_variants_are_limited_together_with_the_span() {
 
     let text = two("[sweep]\n'sharing.price' = { from = 1, to = 1000, unit = 'ct' }");
     let two_years = MeterValues::new(1_900_000, vec![vec![(1, 0); 2 * 365 * 96]; 2]);
-    let error = Study::compare(&text, |_| Ok(two_years))
-        .err()
-        .expect("it is refused");
+    let error = Study::compare(&text, two_years).err().expect("it is refused");
     assert!(
         error.to_string().contains("1001 variants × 70080 quarter-hours"),
         "{error}"

@@ -28,7 +28,6 @@ mod overlaps;
 mod prices;
 mod random;
 mod ratios;
-mod released;
 mod report;
 mod rows;
 mod seals;

@@ -116,7 +116,7 @@ fn a_ledger_delivers_by_the_same_priorities() {
             );
         }
         let study = try_run(&terms).expect("it runs");
-        let plan = Certification::with_rules(&study, study.values.epochs(), 3).expect("planned");
+        let plan = Certification::new(&study, study.values.epochs(), 3).expect("planned");
         assert_eq!(plan.groups()[0].agreements().len(), 5, "the ledger computes them");
         for rules in [2, 3] {
             let out = tempfile::tempdir().expect("a folder");
@@ -154,7 +154,7 @@ fn the_ledger_computes_ranked_sellers_with_any_dates() {
         }
 
         let (study, folder) = folder::study(&text(&terms), &[("m.csv", &values)]).expect("it runs");
-        let mut plan = Certification::with_rules(&study, around_midnight.clone(), 5).expect("planned");
+        let mut plan = Certification::new(&study, around_midnight.clone(), 5).expect("planned");
         plan.adapt_to_ages(0, &[3, 4, 5, 6]).expect("adapted");
         assert_eq!(plan.groups()[0].agreements().len(), 4, "{terms}");
         assert!(plan.firm_agreement_notes().is_empty());
@@ -174,7 +174,7 @@ fn agreements_that_the_ledger_does_not_compute_are_announced_with_the_reason() {
         (OPERATION, 2, "rules 2"),
     ] {
         let study = try_run(&(ppa("AC", "") + &ppa("BC", rest))).expect("it runs");
-        let plan = Certification::with_rules(&study, study.values.epochs(), rules).expect("planned");
+        let plan = Certification::new(&study, study.values.epochs(), rules).expect("planned");
         assert!(plan.groups()[0].agreements().is_empty());
 
         let notes = plan.firm_agreement_notes();
@@ -189,7 +189,7 @@ fn agreements_that_the_ledger_does_not_compute_are_announced_with_the_reason() {
     let study = Arc::new(try_run(&chain).expect("it runs"));
     let replay = Replay::new(Arc::clone(&study), 1, FIRST..FIRST + 1).expect("a replay");
     assert_eq!(replay.firm_agreements_reason(), None);
-    let replay = Replay::with_cluster_market(study, 1, FIRST..FIRST + 1).expect("a replay");
+    let replay = Replay::with_cluster_market(study, 1, FIRST..FIRST + 1, None).expect("a replay");
     assert!(
         replay
             .firm_agreements_reason()

@@ -80,8 +80,8 @@ fn no_agreement_covers_more_than_is_produced_and_needed() {
                      [[variant]]\nname = 'pooled'\nsharing.price = 'bill-sharing-period'\n";
         }
         let flows = NAMES.map(|_| vec![(rng.below(500) as u32, (rng.below(2) * rng.below(900)) as u32)]);
-        let study = Study::compare(&text, |_| Ok(MeterValues::new(1_978_128 + seed, flows.to_vec())))
-            .expect("it runs");
+        let study =
+            Study::compare(&text, MeterValues::new(1_978_128 + seed, flows.to_vec())).expect("it runs");
         let assessment = study.assess().expect("figures");
         let alone = &study.variants[0].1.accounts;
         let total = assessment.total(1);

@@ -86,7 +86,7 @@ fn damaged_files_never_panic() {
             damaged[(random >> 8) as usize % intact.len()] = random as u8;
             std::fs::write(&path, damaged).expect("written");
             let values = study::MeterValues::new(START.unsigned_abs() / 900, vec![vec![(9, 0); 2]]);
-            if let Err(error) = Study::compare(&text, |_| Ok(values)) {
+            if let Err(error) = Study::compare(&text, values) {
                 assert!(error.to_string().contains(name), "seed {seed}: {error}");
                 refused += 1;
             }

@@ -217,7 +217,7 @@ fn any_path_changes_the_community_or_is_refused() {
             path = format!("{path}.{}", words[rng.below(12) as usize]);
         }
         let (text, _) = files(&format!("{SHARING}{PPAS}[sweep]\n'{path}' = ['1 ct', '2 ct']"));
-        if let Ok(study) = Study::compare(&text, |_| Ok(MeterValues::new(0, vec![vec![(1, 0)]; 3]))) {
+        if let Ok(study) = Study::compare(&text, MeterValues::new(0, vec![vec![(1, 0)]; 3])) {
             let [one, other] = [1, 2].map(|place| format!("{:?}", study.variants[place].0.community));
             assert_ne!(one, other, "{path}");
             accepted += 1;
@@ -230,7 +230,11 @@ fn any_path_changes_the_community_or_is_refused() {
 fn progress_counts_every_variant() {
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/example/community.toml");
     let mut calls = Vec::new();
-    study::Study::run_with_progress(file.as_ref(), |done, total| calls.push((done, total)))
-        .expect("the example");
+    let record = |done, total| {
+        calls.push((done, total));
+        Ok(())
+    };
+    let source = study::Source::read(file.as_ref()).expect("the example");
+    source.run(record).expect("it runs");
     assert_eq!(calls, [(1, 4), (2, 4), (3, 4), (4, 4)]);
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use study::Study;
+use study::{Certification, Study};
 
 use crate::folder::{self, column};
 
@@ -129,7 +129,7 @@ fn a_month_with_a_clock_change_costs_exactly_its_fee() {
     let text = community("monthly = '9.99 EUR'", "", "");
     // March 2026 in Berlin.
     let values = study::MeterValues::new(1_772_319_600 / 900, vec![vec![(0, 0); 31 * 96 - 4]; 3]);
-    assert_bills(&Study::compare(&text, |_| Ok(values)).expect("it runs"), [999; 3]);
+    assert_bills(&Study::compare(&text, values).expect("it runs"), [999; 3]);
 }
 
 #[test]
@@ -192,35 +192,33 @@ fn the_marginal_price_is_buy_in_a_shortage_and_sell_otherwise() {
 }
 
 #[test]
-fn a_setup_alone_refuses_terms_that_change_quantities() {
-    let allocations =
-        |study: &Study| study.allocations(&study.ledger_setups()[0], study.values.epochs(), &[0]);
-    for (ben, rest, key) in [
-        ("until = '2025-06-06'", "", "`until`"),
-        ("participation = '50 %'", "", "`participation`"),
+fn a_groups_id_depends_on_its_quantities_if_its_contracts_leave_out_terms() {
+    // For two hours of sunshine from this hour of the first day.
+    let ids = |study: &Study, hour: u64| {
+        let first = study.values.first + 4 * hour;
+        let plan = Certification::new(study, first..first + 8, 2).expect("planned");
+        Vec::from_iter(plan.groups().iter().map(|group| group.id().to_owned()))
+    };
+    for (ben, rest) in [
+        ("until = '2025-06-06'", ""),
+        ("participation = '50 %'", ""),
         (
             "",
             "[[variant]]\nname = 'v'\nmember = [{ name = 'Roof', scale_production = 2 }]",
-            "`scale_production`",
         ),
-        ("", &format!("{PPA}valid_from = '2025-06-07'"), "`valid_from`"),
-        ("", &format!("{PPA}share = '10 %'"), "`share`"),
+        ("", &format!("{PPA}valid_until = '2025-06-06'")),
+        ("", &format!("{PPA}share = '10 %'")),
     ] {
-        let error = allocations(&run("", ben, rest)).expect_err("refused").to_string();
-        assert!(
-            error.contains("does not express") && error.contains(key),
-            "{error}"
-        );
+        let study = run("", ben, rest);
+        assert_ne!(ids(&study, 10), ids(&study, 12), "{ben}{rest}");
     }
+
     let money = run(
         "vat = '20 %'\nmonthly = '1 EUR'",
         "",
         &format!("{PPA}grid_community = '1 ct'"),
     );
-    assert_eq!(
-        allocations(&money).expect("certifiable"),
-        allocations(&run("", "", PPA)).expect("certifiable")
-    );
+    assert_eq!(ids(&money, 10), ids(&run("", "", PPA), 12));
 }
 
 #[test]
@@ -283,9 +281,6 @@ fn the_table_by_member_and_quarter_hour_is_written_on_request() {
         "[results]\nmember_quarters = true\n[sweep]\n'sharing.price' = { from = 1, to = 40, unit = 'ct' }",
     );
     let values = study::MeterValues::new(0, vec![vec![(0, 0); 900_000], Vec::new(), Vec::new()]);
-    let error = Study::compare(&text, |_| Ok(values))
-        .err()
-        .expect("refused")
-        .to_string();
+    let error = Study::compare(&text, values).err().expect("refused").to_string();
     assert!(error.contains("100 million rows"), "{error}");
 }

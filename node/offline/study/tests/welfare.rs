@@ -40,7 +40,8 @@ fn battery(name: &str, member: &str, capacity: i64, efficiency: i64, control: &s
 /// Starts a backtest of some steps of the study, in which the first `agents` members have agents.
 fn start(study: &Arc<Study>, steps: Range<u64>, agents: usize) -> Backtest {
     let first = study.values.epochs().start;
-    let replay = Replay::with_cluster_market(Arc::clone(study), 1, first + steps.start..first + steps.end);
+    let replay =
+        Replay::with_cluster_market(Arc::clone(study), 1, first + steps.start..first + steps.end, None);
     Backtest::new(replay.unwrap(), (0..agents).collect()).unwrap()
 }
 

@@ -40,7 +40,7 @@ impl Session {
     /// Warns if the file leaves out the currency, which the first billed month fixes.
     pub(super) fn warn_of_default_currency(&self) {
         // An `Operation` doesn't tell a stated value from the default.
-        let stated = study::toml_file::read(&self.file).ok();
+        let stated = gridseal_table::toml_file::read(&self.file).ok();
         let stated = stated.and_then(|stated| toml::from_str::<toml::Table>(&stated).ok());
         if stated.is_some_and(|stated| !stated.contains_key("currency")) {
             text::note(&format!(

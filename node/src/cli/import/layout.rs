@@ -142,7 +142,7 @@ impl Layout {
         if let Some(path) = &self.layout {
             let wrong =
                 |error: &dyn std::fmt::Display| Failure::Usage(format!("{}: {error}", path.display()));
-            let text = study::toml_file::read(path).map_err(|error| wrong(&error))?;
+            let text = gridseal_table::toml_file::read(path).map_err(|error| wrong(&error))?;
             layout = meters::Layout::from_toml(&text).map_err(|error| wrong(&error))?;
         }
         layout.options = said.or(layout.options);

@@ -98,7 +98,8 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
 }
 
 fn is_saved_layout(path: &Path) -> bool {
-    path.is_file() && study::toml_file::read(path).is_ok_and(|text| text.starts_with(Layout::FIRST_LINE))
+    path.is_file()
+        && gridseal_table::toml_file::read(path).is_ok_and(|text| text.starts_with(Layout::FIRST_LINE))
 }
 
 /// The digest covers the energy, in any order.

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use billing::currency;
+use gridseal_table::toml_file;
 use serde::Deserialize;
-use study::{Share, toml_file};
+use study::Share;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::vat;
@@ -92,7 +93,7 @@ fn parse(text: &str) -> Result<Letterheads, Failure> {
     } = file.issuer;
     let mut issuer = party("issuer", name, address, tax_id)?;
     if let Some(iban) = iban {
-        study::operation::check_iban(&iban).map_err(|why| wrong("issuer.iban", &why.to_string()))?;
+        study::check_iban(&iban).map_err(|why| wrong("issuer.iban", &why.to_string()))?;
         issuer.push(format!("IBAN: {iban}"));
     }
     let common = Letterhead {

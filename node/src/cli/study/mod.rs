@@ -67,9 +67,11 @@ impl Command {
             file.push("community.toml");
         }
         let out = self.out.unwrap_or_else(|| file.with_file_name("results"));
-        let mut supplied = study::Supplied::default();
-        supplied.strict = self.strict;
-        supplied.no_guess = self.no_guess;
+        let supplied = study::Supplied {
+            strict: self.strict,
+            no_guess: self.no_guess,
+            ..study::Supplied::default()
+        };
         let study = compare(&file, &out, &supplied)?;
         self.certify.run(&study, &out).await
     }

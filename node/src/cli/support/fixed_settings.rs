@@ -41,7 +41,7 @@ pub(in crate::cli) fn found(
     errln!("{}", notice(&genesis));
     // A `Cluster` doesn't tell stated values from defaults. The built-in file states both.
     if !cluster.is_shipped()
-        && let Ok(text) = study::toml_file::read(&cluster.source)
+        && let Ok(text) = gridseal_table::toml_file::read(&cluster.source)
     {
         for warning in defaults(&text, cluster) {
             errln!("warning: {} {warning}", cluster.source);

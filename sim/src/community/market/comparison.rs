@@ -73,7 +73,7 @@ impl<'a> Run<'a> {
         Ok(Run {
             welfare: Welfare::new(replay, sites, saved, auctions).map_err(|error| error.to_string())?,
             cuts: sites.cuts(replay),
-            owed_without_fills: replay.bills_with_market(seals, &[])?.owed(),
+            owed_without_fills: replay.bills_with_fills(seals, &[])?.owed(),
             attainable_gains: replay.attainable_gains(seals)?,
             clearings,
             bills,

@@ -132,7 +132,7 @@ impl MeterFile<'_> {
             Some(Value::String(path)) => {
                 let path = self.folder.join(path);
                 sources.files.push(path.clone());
-                study::toml_file::read(&path).map_err(|source| Error::Open { path, source })?
+                gridseal_table::toml_file::read(&path).map_err(|source| Error::Open { path, source })?
             }
             Some(other) => {
                 return Err(Error::Layout(format!(

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use crate::input::community::Model;
+use crate::input::community::Community;
 
 /// It is displayed as a clause that follows "because".
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub(crate) enum FirmReason {
 impl FirmReason {
     /// Returns the reason that follows from the terms and the rules, if any. `has_dates` says whether an
     /// agreement or a party has dates.
-    pub(super) fn of(community: &Model, has_dates: bool, rules: u32) -> Option<Self> {
+    pub(super) fn of(community: &Community, has_dates: bool, rules: u32) -> Option<Self> {
         if community.physical_agreements().any(|ppa| ppa.share.is_some()) {
             return Some(Self::Share);
         }

@@ -7,7 +7,6 @@ pub(crate) mod firm_reason;
 mod group;
 pub(crate) mod layout;
 
-use std::borrow::Cow;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -65,18 +64,13 @@ fn too_large(what: &str, max: usize) -> Error {
 }
 
 impl<'a> Certification<'a> {
-    /// [`Self::with_rules`] for a cluster under rules 2.
-    pub fn new(study: &'a Study, epochs: Range<u64>) -> Result<Self, Error> {
-        Self::with_rules(study, epochs, 2)
-    }
-
     /// Trades `epochs` again under every variant, for a cluster with these rules in force.
     /// Fails if they are outside the study, or too much to certify.
-    pub fn with_rules(study: &'a Study, epochs: Range<u64>, rules: u32) -> Result<Self, Error> {
+    pub fn new(study: &'a Study, epochs: Range<u64>, rules: u32) -> Result<Self, Error> {
         if epochs.is_empty() || epochs.start < study.values.first || epochs.end > study.values.end {
             return Err(CommunityError::new("the period to certify must lie within the meter values").into());
         }
-        let described = &study.variants[0].0.community.to_model();
+        let described = &study.variants[0].0.community;
         let length = epochs.clone().count();
         if length.saturating_mul(described.member.len()) > MAX_SEALS {
             return Err(too_large("seals", MAX_SEALS));
@@ -90,22 +84,16 @@ impl<'a> Certification<'a> {
         };
         // Variants without trading come last, so that they can use the meters of the others.
         let mut order: Vec<usize> = (0..study.variants.len()).collect();
-        order.sort_by_cached_key(|index| !study.variants[*index].0.community.to_model().has_trades());
+        order.sort_by_key(|index| !study.variants[*index].0.community.has_trades());
         let mut seals = 0;
         for index in order {
             let (variant, outcome) = &study.variants[index];
-            let community = variant.community.to_model();
-            let seen = observe(&community, &plan.inputs, plan.epochs.clone(), None)?;
+            let community = &variant.community;
+            let seen = observe(community, &plan.inputs, plan.epochs.clone(), None)?;
             plan.accounts[index] = seen.accounts;
             let produces = |member: usize| outcome.accounts[member].made > 0;
             let period = (&*plan.inputs.timeline, &plan.epochs);
-            let group = Group::new(
-                (index, Cow::Owned(community)),
-                produces,
-                period,
-                seen.energy,
-                rules,
-            );
+            let group = Group::new(index, community, produces, period, seen.energy, rules);
             if !plan.groups.iter_mut().any(|other| other.try_merge(&group)) {
                 seals += group.sealed_assets().len() * length;
                 if seals > MAX_SEALS {
@@ -143,8 +131,7 @@ impl<'a> Certification<'a> {
     pub fn adapt_to_ages(&mut self, group: usize, ages: &[u64]) -> Result<bool, Error> {
         let group = &mut self.groups[group];
         if ages.len() < 2
-            || observe(&group.community, &self.inputs, self.epochs.clone(), Some(ages))?.energy
-                == group.energy
+            || observe(group.community, &self.inputs, self.epochs.clone(), Some(ages))?.energy == group.energy
         {
             return Ok(false);
         }
@@ -156,7 +143,6 @@ impl<'a> Certification<'a> {
     }
 
     /// Returns a note for each variant whose agreements the cluster doesn't compute, with the reason.
-    #[doc(hidden)]
     pub fn firm_agreement_notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         for group in &self.groups {
@@ -186,7 +172,7 @@ impl<'a> Certification<'a> {
         let mut manifest = read().map_err(|error| Error::File(folder.join(manifest::FILE), error.into()))?;
         self.write_bills(folder)?;
         manifest.add_table(folder, manifest::BILLS)?;
-        if (self.study.variants.iter()).any(|(variant, _)| variant.community.model.market.is_some()) {
+        if (self.study.variants.iter()).any(|(variant, _)| variant.community.market.is_some()) {
             self.write_orders(&folder.join(manifest::ORDERS))?;
             manifest.add(folder, manifest::ORDERS)?;
         }
@@ -228,15 +214,10 @@ impl<'a> Certification<'a> {
         let failed = |error: csv::Error| Error::File(path.to_owned(), io::Error::from(error).into());
         let mut file = csv::Writer::from_path(path).map_err(failed)?;
         for (index, (variant, _)) in self.study.variants.iter().enumerate() {
-            if variant.community.model.market.is_none() {
+            if variant.community.market.is_none() {
                 continue;
             }
-            let seen = observe(
-                &variant.community.to_model(),
-                &self.inputs,
-                self.epochs.clone(),
-                None,
-            )?;
+            let seen = observe(&variant.community, &self.inputs, self.epochs.clone(), None)?;
             for (epoch, book) in self.epochs.clone().zip(seen.books) {
                 let row = |order: Order| OrderRow {
                     variant: index,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use market::auction::{self, Auction, MAX_ENERGY, Order, Pricing, Side};
 use meters::Clock;
 
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::market::{Bids, Forecast};
 use crate::input::rows::{self, Cell, Line, invalid};
 use crate::input::timeline::Timeline;
@@ -53,7 +53,7 @@ pub(crate) struct Forecasts {
 
 impl MarketFiles {
     /// Reads the files that a variant names, unless they are known.
-    pub(crate) fn read(&mut self, community: &Model, timeline: &Timeline) -> Result<(), Error> {
+    pub(crate) fn read(&mut self, community: &Community, timeline: &Timeline) -> Result<(), Error> {
         let Some(market) = &community.market else {
             return Ok(());
         };
@@ -93,7 +93,7 @@ fn unread(name: &Path) -> CommunityError {
 }
 
 impl Orders {
-    fn read(path: &Path, community: &Model, epochs: &Range<u64>, room: usize) -> Result<Self, Error> {
+    fn read(path: &Path, community: &Community, epochs: &Range<u64>, room: usize) -> Result<Self, Error> {
         let mut rows = Vec::new();
         rows::read(path, community, ["side", "energy_wh", "price"], |row| {
             let order = Order {
@@ -136,7 +136,7 @@ impl Orders {
     }
 
     /// Clears each book once, so that trading can't fail later.
-    fn check_books(&self, path: &Path, community: &Model) -> Result<(), Error> {
+    fn check_books(&self, path: &Path, community: &Community) -> Result<(), Error> {
         let mut auction = Auction::default();
         for rows in self.rows.chunk_by(|one, other| one.0 == other.0) {
             let book: Vec<Order> = rows.iter().map(|(.., order)| *order).collect();
@@ -156,7 +156,7 @@ impl Orders {
         Ok(())
     }
 
-    fn check_membership(&self, path: &Path, community: &Model, timeline: &Timeline) -> Result<(), Error> {
+    fn check_membership(&self, path: &Path, community: &Community, timeline: &Timeline) -> Result<(), Error> {
         for (epoch, line, order) in &self.rows {
             let member = order.member as usize;
             let date = timeline.day(*epoch).date;
@@ -187,7 +187,7 @@ impl Orders {
 }
 
 impl Forecasts {
-    fn read(path: &Path, community: &Model, epochs: &Range<u64>, room: usize) -> Result<Self, Error> {
+    fn read(path: &Path, community: &Community, epochs: &Range<u64>, room: usize) -> Result<Self, Error> {
         let members = community.member.len();
         let clock = Clock::of(community.time_zone.as_deref());
         let count = members.saturating_mul(epochs.clone().count());

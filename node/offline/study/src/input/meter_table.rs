@@ -8,8 +8,8 @@ use std::sync::Arc;
 use formatting::abridged_list;
 use meters::{Clock, Coverage};
 
-use crate::input::community::Model;
-use crate::input::community::terms::MemberModel;
+use crate::input::community::Community;
+use crate::input::community::terms::Member;
 use crate::input::deduplication::Deduplicator;
 use crate::input::meter_values::{self, MeterValues};
 use crate::input::served_meters::{self, Demand};
@@ -48,21 +48,14 @@ pub struct MeterReading {
     pub notes: Vec<String>,
     /// Descriptions of the gaps.
     pub missing: Vec<String>,
+    /// The gaps, together with what was assumed.
+    pub warnings: Vec<String>,
 }
 
 impl MeterTable {
     /// Reads all meters of some files, as a study reads its members' meters. Paths may have wildcards,
     /// `layout` is TOML, and `time_zone` is for files that specify none.
     pub fn read(patterns: &[PathBuf], layout: &str, time_zone: Option<&str>) -> Result<MeterReading, Error> {
-        Self::read_with_warnings(patterns, layout, time_zone).map(|(reading, _)| reading)
-    }
-
-    /// Like [`Self::read`], and also returns the gaps together with what was assumed.
-    pub fn read_with_warnings(
-        patterns: &[PathBuf],
-        layout: &str,
-        time_zone: Option<&str>,
-    ) -> Result<(MeterReading, Vec<String>), Error> {
         // Refuses an unknown zone.
         Timeline::new(time_zone, 0..0)?;
         let mut layout = meters::Layout::from_toml(layout)
@@ -114,13 +107,12 @@ impl MeterTable {
         files.missing = abbreviated(missing);
         files.add_warnings(&readings.overruled.lines(&names));
         files.warn_of_spreading(covered.meters().map(|id| (&**id, covered.spread(id, &period))));
-        let warnings = files.warnings();
-        let reading = MeterReading {
+        Ok(MeterReading {
             table,
+            warnings: files.warnings(),
             notes: files.notes,
             missing: files.missing,
-        };
-        Ok((reading, warnings))
+        })
     }
 
     fn push(&mut self, id: &str, first: u64, rows: &[Option<[i64; 2]>]) {
@@ -137,7 +129,7 @@ impl MeterTable {
     }
 
     /// Returns the members' values, and reads the community's series from `folder`.
-    pub(crate) fn values(&self, community: &Model, folder: &Path) -> Result<MeterValues, Error> {
+    pub(crate) fn values(&self, community: &Community, folder: &Path) -> Result<MeterValues, Error> {
         let clock = Clock::of(community.time_zone.as_deref());
         let by_meter = self.rows_by_meter(&clock)?;
         let epoch = |row: &usize| self.epoch[*row].unsigned_abs();
@@ -151,7 +143,7 @@ impl MeterTable {
         let mut unassigned: BTreeSet<&str> = by_meter.keys().copied().collect();
         let mut columns = Vec::new();
         let mut missing = Vec::new();
-        for (MemberModel { name, .. }, meters) in community.member.iter().zip(&assignment.meters) {
+        for (Member { name, .. }, meters) in community.member.iter().zip(&assignment.meters) {
             let mut flows = vec![(0_u32, 0_u32); (period.end - period.start) as usize];
             for (id, epochs) in meters {
                 unassigned.remove(id.as_str());

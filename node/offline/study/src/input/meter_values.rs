@@ -8,9 +8,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use formatting::abridged_list;
 use meters::{Clock, CounterEnds, Coverage, Seams};
 
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::assignment::{Assignment, meters_of};
-use crate::input::community::terms::MemberModel;
+use crate::input::community::terms::Member;
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues, Origin};
 use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;
@@ -86,7 +86,7 @@ impl MeterValues {
     }
 
     /// Reads the community's meter files and series, whose paths are relative to `folder`.
-    pub(crate) fn load(community: &Model, folder: &Path) -> Result<Self, Error> {
+    pub(crate) fn load(community: &Community, folder: &Path) -> Result<Self, Error> {
         if community.files.is_empty() {
             let message = "`files` names no meter files; write files = [{ path = \"meters/*.csv\" }]";
             return Err(CommunityError::about("files", message).into());
@@ -212,7 +212,7 @@ impl MeterValues {
 
     /// Reads the community's price and CO2 series for the epochs of these values. [`Self::load`] includes
     /// this.
-    pub(crate) fn load_series(&mut self, community: &Model, folder: &Path) -> Result<(), Error> {
+    pub(crate) fn load_series(&mut self, community: &Community, folder: &Path) -> Result<(), Error> {
         folder.clone_into(&mut self.schedules.folder);
         folder.clone_into(&mut self.market_files.folder);
         for block in &community.series {
@@ -245,9 +245,7 @@ impl MeterValues {
             .get(name)
             .filter(|series| series.covers(&self.epochs()));
         series.cloned().ok_or_else(|| {
-            let message = format!(
-                "the series {name:?} was not read for these meter values: call `read_series` on them"
-            );
+            let message = format!("the series {name:?} was not read for these meter values");
             CommunityError::about(name, message)
         })
     }
@@ -269,13 +267,7 @@ impl MeterValues {
         self.assumed.extend_from_slice(warnings);
     }
 
-    fn find_gaps(
-        &mut self,
-        members: &[MemberModel],
-        assignment: &Assignment,
-        covered: &Coverage,
-        clock: &Clock,
-    ) {
+    fn find_gaps(&mut self, members: &[Member], assignment: &Assignment, covered: &Coverage, clock: &Clock) {
         for (member, meters) in members.iter().zip(&assignment.meters) {
             for (meter, epochs) in meters {
                 let whose = match member.meters.len() {
@@ -495,7 +487,7 @@ fn name_of(path: &Path) -> String {
 
 /// Returns the error for a meter that is in no file. It lists the unassigned ids, or else all.
 fn unknown_meter(
-    member: &MemberModel,
+    member: &Member,
     meter: &str,
     ids: &BTreeSet<Arc<str>>,
     wanted: &BTreeSet<&str>,

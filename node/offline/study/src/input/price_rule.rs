@@ -6,7 +6,7 @@ use crate::input::quantity::Price;
 
 /// A rule that sets the price of shared energy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PriceRule {
+pub(crate) enum PriceRule {
     /// The mean of the supplier's `buy` and `sell` prices.
     MidMarket,
     /// Between `sell` and `buy`, by the ratio of supply to demand: higher when energy is scarce.
@@ -23,18 +23,17 @@ pub enum PriceRule {
 }
 
 impl PriceRule {
-    /// The rules of release 0.1.0. [`Self::named`] knows further ones.
-    pub const ALL: [Self; 3] = [Self::MidMarket, Self::SupplyDemand, Self::BillSharing];
-
     /// All rules that a file can name.
-    pub(crate) fn all() -> impl Iterator<Item = Self> {
-        Self::ALL
-            .into_iter()
-            .chain([Self::BillSharingPeriod, Self::Marginal])
-    }
+    pub(crate) const ALL: [Self; 5] = [
+        Self::MidMarket,
+        Self::SupplyDemand,
+        Self::BillSharing,
+        Self::BillSharingPeriod,
+        Self::Marginal,
+    ];
 
     /// Returns the name used in community files.
-    pub const fn name(self) -> &'static str {
+    pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::MidMarket => "mid-market",
             Self::SupplyDemand => "supply-demand",
@@ -45,8 +44,8 @@ impl PriceRule {
     }
 
     /// The rule of this name.
-    pub fn named(name: &str) -> Option<Self> {
-        Self::all().find(|rule| rule.name() == name)
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|rule| rule.name() == name)
     }
 
     /// Returns the price per kWh for a supply of `offered` and a demand of `needed` watt-hours.

@@ -17,7 +17,7 @@ pub struct Share(pub u32);
 
 /// Grams of CO2 for a kWh.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Intensity(pub i64);
+pub(crate) struct Intensity(pub i64);
 
 /// 100 %, in millionths.
 pub(crate) const WHOLE: i64 = 1_000_000;

@@ -2,14 +2,14 @@
 //! trades with whom.
 
 use crate::CommunityError;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::terms::Ppa;
 use crate::input::quantity::Price;
 
 /// Prices are drawn to a tenth of a cent.
 const STEP: u64 = 1_000;
 
-impl Model {
+impl Community {
     /// Appends the generated agreements to the listed ones. Any of `sellers` may sell to any other member.
     pub(crate) fn add_random_agreements(&mut self, sellers: &[usize]) -> Result<(), CommunityError> {
         self.draw_agreements(sellers, false)

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use meters::Clock;
 
 use crate::Error;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::battery::Control;
 use crate::input::limits::SCHEDULE_ROWS;
 use crate::input::rows;
@@ -47,7 +47,7 @@ pub(crate) struct Schedules {
 
 impl Schedules {
     /// Reads the files of a variant that have not been read yet.
-    pub(crate) fn read(&mut self, community: &Model, epochs: &Range<u64>) -> Result<(), Error> {
+    pub(crate) fn read(&mut self, community: &Community, epochs: &Range<u64>) -> Result<(), Error> {
         for block in &community.batteries {
             if let Control::Schedule(path) = &block.control
                 && !self.files.contains_key(path)
@@ -72,7 +72,7 @@ impl Schedules {
 /// Reads a file's schedules, by member. `earlier` is the number of schedules in other files.
 fn read(
     path: &Path,
-    community: &Model,
+    community: &Community,
     epochs: &Range<u64>,
     earlier: usize,
 ) -> Result<BTreeMap<String, Rows>, Error> {

@@ -12,7 +12,7 @@ use crate::input::community::period::Times;
 use crate::input::community::rate::Rate;
 use crate::input::community::terms::TariffBlock;
 use crate::input::community::timed::{Pricing, Rates};
-use crate::input::community::{Model, SharingPrice};
+use crate::input::community::{Community, SharingPrice};
 use crate::input::meter_values::MeterValues;
 use crate::input::price_rule::PriceRule;
 use crate::input::quantity::{Factor, Price, WHOLE};
@@ -210,7 +210,7 @@ pub(crate) struct PriceTable {
 
 impl PriceTable {
     pub(crate) fn new(
-        community: &Model,
+        community: &Community,
         values: &MeterValues,
         timeline: &Arc<Timeline>,
     ) -> Result<Self, CommunityError> {

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use meters::Clock;
 
 use crate::Error;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::trades::Trade;
 use crate::input::rows::{self, Cell, Names, Row};
 use crate::input::timeline::Timeline;
-use crate::input::variant::VariantModel;
+use crate::input::variant::Variant;
 
 /// Trades in all variants: 64 bytes each.
 const MAX_TRADES: usize = 20_000_000;
@@ -27,7 +27,7 @@ impl TradeCount {
     pub(crate) fn admit(
         &mut self,
         trade: &Trade,
-        community: &Model,
+        community: &Community,
         timeline: &Timeline,
     ) -> Result<(), String> {
         let date = timeline.day(trade.epoch).date;
@@ -78,13 +78,13 @@ pub(crate) fn parse(
     }
 }
 
-fn file_of(variant: &VariantModel) -> Option<&PathBuf> {
+fn file_of(variant: &Variant) -> Option<&PathBuf> {
     variant.community.trades.as_ref()?.file.as_ref()
 }
 
 /// Gives each variant the trades of its file, whose path is relative to `folder`.
 pub(crate) fn read_all(
-    variants: &mut [VariantModel],
+    variants: &mut [Variant],
     folder: &Path,
     timeline: &Timeline,
 ) -> Result<TradeCount, Error> {
@@ -114,15 +114,15 @@ pub(crate) fn read_all(
 /// the file has no rows.
 pub(crate) fn read(
     path: &Path,
-    variants: &mut [VariantModel],
-    uses_file: impl Fn(&VariantModel) -> bool,
+    variants: &mut [Variant],
+    uses_file: impl Fn(&Variant) -> bool,
     timeline: &Timeline,
     count: &mut TradeCount,
 ) -> Result<Option<usize>, Error> {
     let members = Names::of_members(&variants[0].community);
     let names = Names::new(variants.iter().map(|variant| &variant.name));
     // By name: a sweep that repeats a value repeats a variant.
-    let number = |variant: &VariantModel| {
+    let number = |variant: &Variant| {
         names
             .find(Cell::Text(&variant.name))
             .expect("it is among the names")

@@ -5,16 +5,28 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use toml::{Table, Value};
 
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::sweep::Sweep;
 use crate::input::{currency, limits};
 use crate::{CommunityError, Error};
 
 /// The community under one way of trading.
 #[derive(Clone, Debug)]
-pub(crate) struct VariantModel {
-    pub(crate) name: String,
-    pub(crate) community: Model,
+pub struct Variant {
+    /// What tables and charts call it.
+    pub name: String,
+    /// The community with the variant's changes.
+    pub community: Community,
+}
+
+impl Variant {
+    /// Returns the variant's name before the sweep, and each swept path with its value.
+    pub fn sweep_values(&self) -> (&str, &[(String, String)]) {
+        match &self.community.sweep_point {
+            Some(point) => (&point.base, &point.values),
+            None => (&self.name, &[]),
+        }
+    }
 }
 
 /// The variant that the others are compared with.
@@ -39,7 +51,7 @@ const ONLY_REORDERED: &str = "listing named agreements in another order doesn't 
                               where the lowest is served first";
 
 /// Reads a community's file: the baseline, the community as described, and its variants.
-pub(crate) fn read(text: &str) -> Result<Vec<VariantModel>, Error> {
+pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
     let warnings = super::thousands::check(text)?;
     let mut variants = expand(text, no_empty_blocks)?;
     for variant in &mut variants {
@@ -50,7 +62,7 @@ pub(crate) fn read(text: &str) -> Result<Vec<VariantModel>, Error> {
 }
 
 /// Like [`read`], for the terms of certified results. It accepts the misleading terms that release 0.2.0 did.
-pub(crate) fn read_certified(text: &str) -> Result<Vec<VariantModel>, Error> {
+pub(crate) fn read_certified(text: &str) -> Result<Vec<Variant>, Error> {
     expand(text, |_| Ok(()))
 }
 
@@ -70,21 +82,18 @@ fn no_empty_blocks(change: &Table) -> Result<(), CommunityError> {
     }
 }
 
-fn expand(
-    text: &str,
-    check_change: fn(&Table) -> Result<(), CommunityError>,
-) -> Result<Vec<VariantModel>, Error> {
+fn expand(text: &str, check_change: fn(&Table) -> Result<(), CommunityError>) -> Result<Vec<Variant>, Error> {
     let parsed = |error: toml::de::Error| CommunityError::from_toml(&error, text);
     let mut file: Table = toml::from_str(text).map_err(parsed)?;
     let changes = take_list(&mut file, "variant")?;
     let sweep = file.remove("sweep").map(Sweep::parse).transpose()?;
     let sweep = sweep.unwrap_or_default();
     // Parsed from the text, so that an error has its line.
-    let described: Model = toml::from_str(text).map_err(parsed)?;
+    let described: Community = toml::from_str(text).map_err(parsed)?;
     described.check()?;
     currency::check(&file, &described.currency)?;
     limits::check_variants(changes.len())?;
-    let mut variants = vec![VariantModel {
+    let mut variants = vec![Variant {
         name: BASELINE.to_owned(),
         community: described.baseline(),
     }];
@@ -137,14 +146,14 @@ fn expand(
                 community.warnings.push(ONLY_REORDERED.to_owned());
             }
             community.sweep_point = Some(point);
-            variants.push(VariantModel { name, community });
+            variants.push(Variant { name, community });
         }
     }
     Ok(variants)
 }
 
 /// Whether a variant names agreements in another order than the file does.
-fn reorders_agreements(described: &Model, change: &Table) -> bool {
+fn reorders_agreements(described: &Community, change: &Table) -> bool {
     let place = |block: &Value| {
         let name = block.get("name")?.as_str()?;
         described
@@ -158,7 +167,7 @@ fn reorders_agreements(described: &Model, change: &Table) -> bool {
 
 /// Refuses changes that would affect the meter values or the series, which are read only once, or the choice
 /// of results.
-fn same_meters(described: &Model, change: &Table) -> Result<(), CommunityError> {
+fn same_meters(described: &Community, change: &Table) -> Result<(), CommunityError> {
     if let Some(key) = [
         "files",
         "no_guess",
@@ -187,13 +196,13 @@ fn same_meters(described: &Model, change: &Table) -> Result<(), CommunityError> 
     Ok(())
 }
 
-fn community(file: &Table, name: &str, described: &Model) -> Result<Model, CommunityError> {
+fn community(file: &Table, name: &str, described: &Community) -> Result<Community, CommunityError> {
     let is_kept = |(key, value): &(&String, &Value)| {
         value.as_bool() != Some(false) || !REMOVABLE.contains(&key.as_str())
     };
     let kept: BTreeMap<_, _> = file.iter().filter(is_kept).collect();
     let text = toml::to_string(&kept).map_err(|error| CommunityError::new(error.to_string()))?;
-    let read: Result<Model, _> = toml::from_str(&text);
+    let read: Result<Community, _> = toml::from_str(&text);
     let read = read.map_err(|error| CommunityError::from_toml(&error, &text).within(name))?;
     read.check().map_err(|error| error.within(name))?;
     currency::check(file, &read.currency).map_err(|error| error.within(name))?;

@@ -3,12 +3,13 @@
 use formatting::abridged_list;
 use jiff::tz::TimeZone;
 
-use crate::input::community::Model;
+use crate::CommunityError;
 use crate::input::community::operation::OperationBlock;
 use crate::input::community::period::Period;
+use crate::input::community::{Community, SharingPrice};
+use crate::input::price_rule::PriceRule;
 use crate::input::quantity::{Factor, SUSPECT_PRICE_RATIO, WHOLE};
 use crate::input::timeline;
-use crate::{CommunityError, PriceRule, SharingPrice};
 
 /// The years for which the terms have the time zone's offsets.
 const YEARS: std::ops::RangeInclusive<i16> = 2000..=2099;
@@ -57,7 +58,7 @@ pub(super) fn no_sweep(text: &str) -> Result<(), CommunityError> {
 }
 
 /// Refuses terms that invent quantities, or that the ledger can't compute.
-pub(super) fn no_hypotheticals(community: &Model) -> Result<(), CommunityError> {
+pub(super) fn no_hypotheticals(community: &Community) -> Result<(), CommunityError> {
     for (is_used, key, reason) in [
         (
             !community.batteries.is_empty(),
@@ -133,7 +134,7 @@ pub(super) fn no_hypotheticals(community: &Model) -> Result<(), CommunityError> 
 }
 
 /// Returns `[operation]` and its days.
-pub(super) fn period(community: &Model) -> Result<(&OperationBlock, Period), CommunityError> {
+pub(super) fn period(community: &Community) -> Result<(&OperationBlock, Period), CommunityError> {
     let block = community.operation.as_ref().ok_or_else(|| {
         CommunityError::new("the first day to bill is missing; add an [operation] table with a line such as from = \"2026-01-01\"")
     })?;
@@ -148,7 +149,7 @@ pub(super) fn period(community: &Model) -> Result<(&OperationBlock, Period), Com
     Ok((block, period))
 }
 
-pub(super) fn time_zone(community: &Model) -> Result<(String, TimeZone), CommunityError> {
+pub(super) fn time_zone(community: &Community) -> Result<(String, TimeZone), CommunityError> {
     let name = community.time_zone.as_deref().ok_or_else(|| {
         let message = "months are billed in local time; add a line such as time_zone = \"Europe/Berlin\" after the community's name";
         CommunityError::new(message).at("name")
@@ -190,7 +191,7 @@ pub(super) fn iban(text: Option<&str>, key: &str) -> Result<Option<String>, Comm
 }
 
 /// Describes what is valid, but may not be meant.
-pub(super) fn warnings(community: &Model, terms: &billing::Terms) -> Vec<String> {
+pub(super) fn warnings(community: &Community, terms: &billing::Terms) -> Vec<String> {
     let mut named = Vec::new();
     let mut absent = Vec::new();
     let mut unmetered = Vec::new();

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::CommunityError;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::assignment::meters_of;
 use crate::input::community::operation::OperationBlock;
 
@@ -45,7 +45,7 @@ fn claim(text: &str, taken: &mut BTreeSet<String>, whose: &str) -> Result<String
 }
 
 impl Ids {
-    pub(super) fn of(community: &Model, block: &OperationBlock) -> Result<Self, CommunityError> {
+    pub(super) fn of(community: &Community, block: &OperationBlock) -> Result<Self, CommunityError> {
         check_meters(community)?;
         let own = claim(
             block.id.as_ref().unwrap_or(&community.name),
@@ -70,7 +70,7 @@ impl Ids {
     }
 }
 
-fn agreements(community: &Model, members: &[String]) -> Result<Vec<String>, CommunityError> {
+fn agreements(community: &Community, members: &[String]) -> Result<Vec<String>, CommunityError> {
     let mut ids = Vec::new();
     let mut taken = BTreeSet::new();
     for (index, ppa) in community.ppa.iter().enumerate() {
@@ -92,7 +92,7 @@ fn agreements(community: &Model, members: &[String]) -> Result<Vec<String>, Comm
     Ok(ids)
 }
 
-fn check_meters(community: &Model) -> Result<(), CommunityError> {
+fn check_meters(community: &Community) -> Result<(), CommunityError> {
     let mut spellings = BTreeMap::new();
     for (index, member) in community.member.iter().enumerate() {
         for (place, text) in meters_of(member).enumerate() {

@@ -11,7 +11,7 @@ mod terms;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::variant::{self, AS_AGREED};
 use crate::{CommunityError, Error, Source};
 
@@ -37,13 +37,12 @@ pub struct Operation {
     pub payment: Option<String>,
     /// What the user should know before applying the file.
     pub warnings: Vec<String>,
-    community: Model,
+    community: Community,
     source: Source,
 }
 
 /// The issuer or a recipient of invoices. It is not recorded in the ledger.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Party {
     /// The display name.
     pub name: String,
@@ -58,7 +57,6 @@ pub struct Party {
 }
 
 /// Checks the length and the check digits of an IBAN.
-#[doc(hidden)]
 pub fn check_iban(text: &str) -> Result<(), CommunityError> {
     check::iban(Some(text), "iban").map(drop)
 }
@@ -152,7 +150,7 @@ impl Operation {
         })
     }
 
-    fn new(community: &Model, variant: Option<&str>, source: &Source) -> Result<Self, CommunityError> {
+    fn new(community: &Community, variant: Option<&str>, source: &Source) -> Result<Self, CommunityError> {
         check::no_hypotheticals(community)?;
         let (block, period) = check::period(community)?;
         let (time_zone, zone) = check::time_zone(community)?;

@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use meters::Clock;
 
 use super::ids::{Ids, normalized};
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::period::{Period, Times, epochs_of, overlap};
 use crate::input::community::rate::Rate;
 use crate::input::community::terms::TariffBlock;
@@ -14,7 +14,7 @@ use crate::{CommunityError, Delivery, Price};
 
 /// Resolves a community's dates in its time zone.
 pub(super) struct Resolver<'a> {
-    community: &'a Model,
+    community: &'a Community,
     clock: Clock,
     /// The epochs that are billed.
     operated: Span,
@@ -39,7 +39,7 @@ fn sharing_rate(price: &Pricing) -> billing::Rate {
 }
 
 impl<'a> Resolver<'a> {
-    pub(super) fn new(community: &'a Model, operated: Period) -> Self {
+    pub(super) fn new(community: &'a Community, operated: Period) -> Self {
         let clock = Clock::of(community.time_zone.as_deref());
         Self {
             community,

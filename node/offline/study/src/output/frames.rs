@@ -112,7 +112,7 @@ impl Assessment<'_> {
         let values = &self.study.values;
         let community = &variants[0].0.community;
         let rows = (variants.len() * community.member.len()) as u64 * (values.end - values.first);
-        community.model.results.member_quarters.then_some(rows)
+        community.results.member_quarters.then_some(rows)
     }
 
     /// Returns the table `member_quarters`, which takes up to 152 bytes a row.

@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
-use crate::details::LineResults;
 use crate::table::{Column, Columns, Sink};
+use crate::trade::line_results::LineResults;
 use crate::{Assessment, Error};
 
 pub(super) const NAME: &str = "line_quarters";
@@ -18,9 +18,8 @@ pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error
     }
     let epochs = assessment.study.values.epochs();
     let length = (PART_ROWS / epochs.clone().count().max(1)).max(1);
-    let variants = assessment.study.variants.iter().zip(&assessment.details);
-    let results =
-        variants.filter_map(|((variant, _), details)| Some((&variant.name, details.lines.as_ref()?)));
+    let variants = assessment.study.variants.iter();
+    let results = variants.filter_map(|(variant, outcome)| Some((&variant.name, outcome.lines.as_ref()?)));
     let mut parts = results.flat_map(|(variant, results)| {
         let count = results.lines.len();
         let epochs = &epochs;

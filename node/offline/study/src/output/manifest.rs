@@ -97,7 +97,7 @@ impl Manifest {
         for table in ["variants", "members", "quarters", "flows"] {
             manifest.add_table(folder, table)?;
         }
-        if study.variants[0].0.community.model.results.member_quarters && !manifest.epochs.is_empty() {
+        if study.variants[0].0.community.results.member_quarters && !manifest.epochs.is_empty() {
             manifest.add_table(folder, "member_quarters")?;
         }
         if study.has_lines() {

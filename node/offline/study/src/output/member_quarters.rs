@@ -18,7 +18,7 @@ const PART_ROWS: usize = 65_536;
 
 /// Writes the table if the community asks for it, and otherwise removes that of an earlier run.
 pub(crate) fn write(study: &Study, folder: &Path) -> Result<(), Error> {
-    if !study.variants[0].0.community.model.results.member_quarters {
+    if !study.variants[0].0.community.results.member_quarters {
         return table::remove(folder, NAME);
     }
     emit(study, &mut |name, parts| table::write(folder, name, parts))
@@ -26,14 +26,14 @@ pub(crate) fn write(study: &Study, folder: &Path) -> Result<(), Error> {
 
 /// Passes the table to `sink`.
 pub(super) fn emit(study: &Study, sink: &mut Sink) -> Result<(), Error> {
-    let described = &study.variants[0].0.community.to_model();
+    let described = &study.variants[0].0.community;
     let inputs = Inputs::new(described, &study.values)?;
     let epochs = study.values.epochs();
     let length = (PART_ROWS / described.member.len()).max(1);
     let mut failure = Ok(());
     let markets = study.variants.iter().map_while(|(variant, _)| {
         let market = inputs
-            .market(&variant.community.to_model())
+            .market(&variant.community)
             .map_err(|error| failure = Err(error));
         Some((variant, market.ok()?))
     });
@@ -71,7 +71,7 @@ fn part(study: &Study, variant: &Variant, market: &mut Market, epochs: Range<u64
     let price = |of: fn(&Prices) -> i64| Column::money(prices.iter().map(of));
     let co2 = accounts
         .iter()
-        .map(|account| community.model.grid_co2.as_ref().map(|_| account.co2));
+        .map(|account| community.grid_co2.as_ref().map(|_| account.co2));
     let mut columns = vec![
         ("variant", Column::Same(variant.name.clone(), accounts.len())),
         ("epoch", Column::Whole(times)),

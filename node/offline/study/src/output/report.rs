@@ -13,7 +13,6 @@ use serde_json::{Map, Value, json};
 use super::report_lines;
 use super::report_periods::Periods;
 use super::tables::quarter_prices;
-use crate::details::{CHARTED, Details};
 use crate::input::variant::AS_AGREED;
 use crate::table::{Column, Columns};
 use crate::trade::Inputs;
@@ -23,6 +22,8 @@ const PAGE: &str = include_str!("../../report/page.html");
 const STYLE: &str = include_str!("../../report/style.css");
 const SCRIPT: &str = include_str!("../../report/script.js");
 
+/// Variants with charts of their own; a sweep may have hundreds, which the table lists.
+pub(crate) const CHARTED: usize = 12;
 /// Members shown individually in the flow diagram; the rest are merged.
 const FLOW_MEMBERS: usize = 20;
 
@@ -73,41 +74,35 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
         .variants
         .iter()
         .enumerate()
-        .map(|(index, (variant, _))| {
+        .map(|(index, (variant, outcome))| {
             let indicators = assessment.total(index);
-            let mut totals = totals(
-                variant,
-                &assessment.account(index),
-                &indicators,
-                &assessment.details[index],
-            );
+            let mut totals = totals(variant, &assessment.account(index), &indicators, outcome);
             if study.has_lines() {
                 totals["cut"] = cut(&indicators, assessment.unserved_hours(index));
             }
             totals
         })
         .collect();
-    let inputs = Inputs::new(&community.to_model(), &study.values)?;
+    let inputs = Inputs::new(community, &study.values)?;
     let times: Vec<_> = study.values.epochs().map(day).collect();
     let mut periods = Periods::new(&times);
     let chart = |index: usize| {
         let (variant, outcome) = &study.variants[index];
-        let details = &assessment.details[index];
-        let prices = quarter_prices(variant, &inputs.prices(&variant.community.to_model())?);
+        let prices = quarter_prices(variant, &inputs.prices(&variant.community)?);
         let over_time: Map<String, Value> = prices
             .iter()
-            .chain(&details.quarters)
+            .chain(&outcome.quarter_columns)
             .filter(|(name, _)| name.ends_with("_price") || *name == "stored_wh")
             .filter_map(|(name, column)| Some(((*name).to_owned(), periods.add(&numbers(column))?.into())))
             .collect();
         let mut by_day = BTreeMap::new();
         let mut by_time = BTreeMap::new();
-        let coverage = &details.coverage;
+        let coverage = &outcome.coverage;
         let quarters = study.values.epochs().zip(&coverage.quarter_remainders);
         let quarters = quarters.zip(coverage.own_use.iter().zip(&coverage.quarters));
         for (step, ((epoch, [uncovered, unused]), (own_use, covered))) in quarters.enumerate() {
             let at = day(epoch);
-            let unserved = details.lines.as_ref().map_or(0, |lines| lines.quarters[step][0]);
+            let unserved = outcome.lines.as_ref().map_or(0, |lines| lines.quarters[step][0]);
             let parts = [1, *own_use, *covered, *uncovered, *unused, unserved];
             let date = at.date().to_string();
             let time = at.strftime("%H:%M").to_string();
@@ -132,19 +127,15 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
                 row
             });
         Ok(json!({
-            "variant": index, "over_time": over_time, "fairness": fairness(&details.members),
-            "flows": flows(variant, outcome, details), "days": time_series(by_day, false), "day": time_series(by_time, true),
+            "variant": index, "over_time": over_time, "fairness": fairness(&outcome.member_columns),
+            "flows": flows(variant, outcome), "days": time_series(by_day, false), "day": time_series(by_time, true),
             "members": members.collect::<Vec<_>>(),
-            "lines": details.lines.as_ref().map(|lines| report_lines::data(lines, &times, &mut periods)),
+            "lines": outcome.lines.as_ref().map(|lines| report_lines::data(lines, &times, &mut periods)),
         }))
     };
     let rank = |index: &usize| {
         let (_, outcome) = &study.variants[*index];
-        outcome.rank(
-            &assessment.details[*index],
-            &study.variants[0].1,
-            &community.currency,
-        )
+        outcome.rank(&study.variants[0].1, &community.currency)
     };
     let headline = (1..study.variants.len()).rev().max_by_key(rank).unwrap_or(0);
     let agreed = study
@@ -190,17 +181,17 @@ fn fairness(members: &Columns) -> Map<String, Value> {
         .collect()
 }
 
-fn totals(variant: &Variant, all: &Account, indicators: &Indicators, details: &Details) -> Value {
-    let mut further = details.report.clone();
-    for (name, column) in &details.variant {
+fn totals(variant: &Variant, all: &Account, indicators: &Indicators, outcome: &Outcome) -> Value {
+    let mut further = outcome.report_figures.clone();
+    for (name, column) in &outcome.variant_columns {
         if let Some(Some(value)) = numbers(column).first() {
             further.insert((*name).to_owned(), (*value).into());
         }
     }
     json!({
         "name": variant.name, "used": kwh(all.used), "produced": kwh(all.made), "own_use": kwh(all.own_use), "traded": kwh(all.bought),
-        "from_grid": kwh(all.from_grid), "to_grid": kwh(all.to_grid), "co2_kg": variant.community.model.grid_co2.as_ref().map(|_| all.co2 as f64 / 1e3),
-        "details": further, "sweep": variant.community.model.sweep_point,
+        "from_grid": kwh(all.from_grid), "to_grid": kwh(all.to_grid), "co2_kg": variant.community.grid_co2.as_ref().map(|_| all.co2 as f64 / 1e3),
+        "details": further, "sweep": variant.community.sweep_point,
         "self_sufficiency": indicators.self_sufficiency(), "self_consumption": indicators.self_consumption(),
         "bill": money(all.bill), "saving": money(indicators.saving), "saving_by_trading": money(indicators.saving_by_trading),
     })
@@ -229,11 +220,11 @@ fn time_series(sums: BTreeMap<String, [i64; 6]>, mean: bool) -> TimeSeries {
 }
 
 /// Returns the flow diagram: the members with the most energy individually, the rest as one node.
-fn flows(variant: &Variant, outcome: &Outcome, details: &Details) -> Value {
+fn flows(variant: &Variant, outcome: &Outcome) -> Value {
     let members = &variant.community.member;
     let mut largest: Vec<usize> = (0..members.len()).collect();
     let moved = |index: usize| {
-        outcome.accounts[index].used + details.flexible_use_of(index) + outcome.accounts[index].made
+        outcome.accounts[index].used + outcome.flexible_use_of(index) + outcome.accounts[index].made
     };
     largest.sort_by_key(|index| std::cmp::Reverse(moved(*index)));
     let others = members.len().saturating_sub(FLOW_MEMBERS);

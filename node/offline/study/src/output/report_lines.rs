@@ -6,7 +6,7 @@ use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
 use super::report_periods::Periods;
-use crate::details::{CutMap, LineLimits, LineResults};
+use crate::trade::line_results::{CutMap, LineLimits, LineResults};
 
 /// Lines with a chart of their own. Of more, those that are full most often have one.
 const CHARTED_LINES: usize = 60;

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::{line_quarters, used_trades};
-use crate::details::Details;
 use crate::indicators::{gini, jain, sum};
 use crate::input::tariff::{PriceTable, Prices};
 use crate::table::{self, Column, Columns, Sink};
@@ -22,20 +21,19 @@ pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error
     sink("variants", &mut [variants(assessment)].into_iter())?;
     sink("members", &mut [members(assessment)].into_iter())?;
     // A variant at a time: this table can have tens of millions of rows.
-    let inputs = Inputs::new(&study.variants[0].0.community.to_model(), &study.values)?;
-    let further = further_columns(assessment, |details| &details.quarters);
+    let inputs = Inputs::new(&study.variants[0].0.community, &study.values)?;
+    let further = further_columns(study, |outcome| &outcome.quarter_columns);
     let mut failure = Ok(());
-    let variants = study.variants.iter().zip(&assessment.details);
-    let mut parts = variants.map_while(|((variant, outcome), details)| {
+    let mut parts = study.variants.iter().map_while(|(variant, outcome)| {
         let prices = inputs
-            .prices(&variant.community.to_model())
+            .prices(&variant.community)
             .map_err(|error| failure = Err(error))
             .ok()?;
         let mut columns = quarters(study, variant, outcome);
         columns.extend(quarter_prices(variant, &prices));
         if study.has_lines() {
             let cut = |step: usize| {
-                details
+                outcome
                     .lines
                     .as_ref()
                     .map_or([0; 2], |lines| lines.quarters[step])
@@ -43,7 +41,7 @@ pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error
             columns.extend(cut_columns((0..outcome.quarters.len()).map(cut)));
         }
         let mut own = further.clone();
-        append(&mut own, &details.quarters, outcome.quarters.len());
+        append(&mut own, &outcome.quarter_columns, outcome.quarters.len());
         columns.extend(own);
         Some(columns)
     });
@@ -55,9 +53,9 @@ pub(super) fn emit(assessment: &Assessment, sink: &mut Sink) -> Result<(), Error
 }
 
 /// Returns, without rows, the further columns that any variant has for a table.
-fn further_columns(assessment: &Assessment, of: fn(&Details) -> &Columns) -> Columns {
+fn further_columns(study: &Study, of: fn(&Outcome) -> &Columns) -> Columns {
     let mut all = Columns::new();
-    for (name, column) in assessment.details.iter().flat_map(|details| of(details)) {
+    for (name, column) in study.outcomes().flat_map(of) {
         if all.iter().all(|(known, _)| known != name) {
             all.push((name, column.blank(0)));
         }
@@ -76,10 +74,10 @@ fn append(all: &mut Columns, own: &Columns, rows: usize) {
 }
 
 /// Returns the further columns of a table that has `rows` rows for each variant.
-fn further(assessment: &Assessment, of: fn(&Details) -> &Columns, rows: usize) -> Columns {
-    let mut all = further_columns(assessment, of);
-    for details in &assessment.details {
-        append(&mut all, of(details), rows);
+fn further(study: &Study, of: fn(&Outcome) -> &Columns, rows: usize) -> Columns {
+    let mut all = further_columns(study, of);
+    for outcome in study.outcomes() {
+        append(&mut all, of(outcome), rows);
     }
     all
 }
@@ -96,7 +94,7 @@ pub(super) fn quarter_prices(variant: &Variant, table: &PriceTable) -> Columns {
         };
         Column::Real(epochs().map(price).collect())
     };
-    let co2 = variant.community.model.grid_co2.as_ref();
+    let co2 = variant.community.grid_co2.as_ref();
     vec![
         ("buy_price", common(|prices| prices.buy)),
         ("sell_price", common(|prices| prices.sell)),
@@ -116,7 +114,7 @@ fn accounts(accounts: &[Account], indicators: &[Indicators], of: &[&Variant]) ->
     let co2 = accounts
         .iter()
         .zip(of)
-        .map(|(account, variant)| variant.community.model.grid_co2.as_ref().map(|_| account.co2));
+        .map(|(account, variant)| variant.community.grid_co2.as_ref().map(|_| account.co2));
     vec![
         ("used_wh", whole(|account| account.used)),
         ("produced_wh", whole(|account| account.made)),
@@ -213,7 +211,7 @@ fn variants(assessment: &Assessment) -> Columns {
         Column::Real(savings.iter().map(|savings| jain(savings)).collect()),
     ));
     columns.extend(trading(&indicators));
-    columns.extend(further(assessment, |details| &details.variant, 1));
+    columns.extend(further(study, |outcome| &outcome.variant_columns, 1));
     columns
 }
 
@@ -250,7 +248,11 @@ fn members(assessment: &Assessment) -> Columns {
     }
     columns.extend(trading(&indicators));
     let count = assessment.study.variants[0].1.accounts.len();
-    columns.extend(further(assessment, |details| &details.members, count));
+    columns.extend(further(
+        assessment.study,
+        |outcome| &outcome.member_columns,
+        count,
+    ));
     columns
 }
 
@@ -320,13 +322,12 @@ fn variant_flows<'a>(variant: &'a Variant, outcome: &Outcome) -> Vec<Flow<'a>> {
         ppa: "",
     };
 
-    let agreements = community.ppa.iter().zip(&outcome.agreements).enumerate();
-    let agreements = agreements.filter_map(|(index, (ppa, traded))| {
+    let agreements = community.ppa.iter().zip(&outcome.agreements);
+    let agreements = agreements.filter_map(|(ppa, traded)| {
         let parties = community
             .member_index(&ppa.seller)
             .zip(community.member_index(&ppa.buyer));
-        let name = community.model.ppa.get(index).and_then(|ppa| ppa.name.as_deref());
-        Some((parties?, *traded, name.unwrap_or_default()))
+        Some((parties?, *traded, ppa.name.as_deref().unwrap_or_default()))
     });
     let trades = used_trades::by_pair(community)
         .into_iter()

@@ -16,7 +16,7 @@ const LARGEST: u64 = 1 << 61;
 
 /// Writes the file, and returns whether there are any series.
 pub(super) fn write(study: &Study, folder: &Path) -> Result<bool, Error> {
-    let blocks = study.variants[0].0.community.model.series.iter();
+    let blocks = study.variants[0].0.community.series.iter();
     let all: Vec<Series> = blocks
         .map(|block| study.values.series(&block.name))
         .collect::<Result<_, _>>()?;

@@ -15,15 +15,11 @@ pub(super) fn exists(study: &Study) -> bool {
     study
         .variants
         .iter()
-        .any(|(variant, _)| variant.community.model.trades.is_some())
+        .any(|(variant, _)| variant.community.trades.is_some())
 }
 
 fn rows(community: &Community) -> &[Trade] {
-    community
-        .model
-        .trades
-        .as_ref()
-        .map_or(&[], |table| &table.rows[..])
+    community.trades.as_ref().map_or(&[], |table| &table.rows[..])
 }
 
 /// Passes the table to `sink`, if it exists.
@@ -62,7 +58,7 @@ pub(super) fn emit(study: &Study, sink: &mut Sink) -> Result<(), Error> {
 }
 
 fn made_for(community: &Community) -> Option<String> {
-    community.model.trades.as_ref()?.made_for.clone()
+    community.trades.as_ref()?.made_for.clone()
 }
 
 fn common_columns(variant: &Variant, rows: &[Trade]) -> Columns {

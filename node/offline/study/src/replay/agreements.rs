@@ -10,14 +10,13 @@ use crate::trade::observation::Energy;
 impl Replay {
     /// Returns the watt-hours that each of the [agreements](Self::agreements) delivers with the replay's own
     /// meter values.
-    #[doc(hidden)]
     pub fn delivered(&self, epoch: u64) -> &[i64] {
         &self.energy[self.index(epoch)].agreements
     }
 
     /// Describes the agreements to which a member is a party. `past` has the epochs just before the period.
     pub(super) fn describe_agreements(&self, member: usize, past: &[Energy]) -> Vec<Value> {
-        let community = self.model();
+        let community = self.community();
         let mut physical = 0;
         let mut own = Vec::new();
         for (number, ppa) in community.ppa.iter().enumerate() {

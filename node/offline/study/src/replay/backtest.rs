@@ -16,7 +16,6 @@ use crate::{CommunityError, Error};
 
 /// A member's results in one epoch. Energy that it sold and money that it receives are negative.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct BacktestRow {
     /// Its orders: the watt-hours, which are negative in an offer, and the price.
     pub orders: Vec<(i64, i64)>,
@@ -54,7 +53,10 @@ pub struct Backtest {
 impl Backtest {
     /// `replay` has [the cluster's market](Replay::with_cluster_market), and `agents` are indexes of members.
     pub fn new(replay: Replay, agents: Vec<usize>) -> Result<Self, String> {
-        if agents.iter().any(|agent| *agent >= replay.model().member.len()) {
+        if agents
+            .iter()
+            .any(|agent| *agent >= replay.community().member.len())
+        {
             return Err("an agent is not a member".to_owned());
         }
         Ok(Self {
@@ -76,7 +78,7 @@ impl Backtest {
         let mut description = self.sites.describe(&self.replay, &self.agents);
         description["terms"] = self.terms.clone();
         let names = |member: usize| self.replay.battery_names(member);
-        description["battery_names"] = Value::from_iter((0..self.replay.model().member.len()).map(names));
+        description["battery_names"] = Value::from_iter((0..self.replay.community().member.len()).map(names));
         description
     }
 
@@ -146,7 +148,7 @@ impl Backtest {
         book.sort_by_key(|order| order.member);
         let clearing = self.auction.clear(&book, self.pricing, epoch);
         let clearing = clearing.map_err(|error| error.to_string())?;
-        let mut rows = vec![BacktestRow::default(); self.replay.model().member.len()];
+        let mut rows = vec![BacktestRow::default(); self.replay.community().member.len()];
         for ((order, fill), payment) in book.iter().zip(clearing.fills).zip(clearing.payments) {
             let sign: i64 = if order.side == Side::Bid { 1 } else { -1 };
             let row = &mut rows[order.member as usize];

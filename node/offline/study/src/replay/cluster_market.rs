@@ -27,7 +27,7 @@ impl Replay {
     }
 
     pub(super) fn pricing(&self) -> Result<Pricing, String> {
-        let market = self.model().market.as_ref();
+        let market = self.community().market.as_ref();
         let missing = "the variant has no auction; choose a `variant` with a [market]";
         Ok(market.ok_or(missing)?.pricing())
     }
@@ -53,7 +53,7 @@ impl Replay {
         let mut auction = Auction::default();
         let clearing = auction.clear(book, self.pricing()?, epoch);
         let clearing = clearing.map_err(|error| error.to_string())?;
-        let mut fills = vec![(0, 0); self.model().member.len()];
+        let mut fills = vec![(0, 0); self.community().member.len()];
         for ((order, fill), payment) in book.iter().zip(clearing.fills).zip(clearing.payments) {
             let (energy, paid) = &mut fills[order.member as usize];
             *energy += if order.side == Side::Bid { *fill } else { -fill };
@@ -83,7 +83,7 @@ impl Replay {
             .zip(0..)
             .collect::<BTreeMap<usize, usize>>()
         {
-            let tariff = &self.model().tariffs[tariff];
+            let tariff = &self.community().tariffs[tariff];
             let buy = curve(&tariff.imbalance_buy)?;
             let sell = curve(&tariff.imbalance_sell)?;
             for epoch in self.study.values.epochs() {
@@ -107,7 +107,7 @@ impl Replay {
             Pricing::LastPair { k } => ("uniform", "last-pair", k),
             Pricing::PayAsBid => ("pay-as-bid", "range", 0),
         };
-        if self.model().sharing.is_some() {
+        if self.community().sharing.is_some() {
             return Err("a cluster shares before it backs fills, which leaves nothing to trade; set `sharing = false` in the variant".into());
         }
         let (lowest, highest) = self.imbalance_prices().map_err(|error| error.to_string())?;
@@ -122,7 +122,7 @@ impl Replay {
             return Err(limits);
         }
         for epoch in self.epochs() {
-            for (index, member) in self.model().member.iter().enumerate() {
+            for (index, member) in self.community().member.iter().enumerate() {
                 let orders = || self.orders_of(epoch, index);
                 let whose = || format!("the orders of {:?} for {}", member.name, self.study.moment(epoch));
                 if let Some(order) = orders().find(|order| !(lowest..=highest).contains(&order.price)) {

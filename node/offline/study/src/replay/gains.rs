@@ -8,9 +8,8 @@ use crate::verify::bills::{Billing, Valuation};
 impl Replay {
     /// Returns the most that members could save by trading what their agreements leave, given the seals of
     /// each epoch. The result is in millionths of the currency.
-    #[doc(hidden)]
     pub fn attainable_gains(&self, seals: &[Seals]) -> Result<i64, String> {
-        let billing = Billing::new(self.model(), &self.study.values, &self.timeline);
+        let billing = Billing::new(self.community(), &self.study.values, &self.timeline);
         let billing = billing.map_err(|error| error.to_string())?;
         let mut total = 0;
         for (epoch, seals) in self.epochs().zip(seals) {

@@ -28,37 +28,32 @@ fn reading(member: &MemberEnergy) -> (i64, i64) {
 
 impl Replay {
     /// Whether an epoch lies within a member's `from` and `until`.
-    #[doc(hidden)]
     pub fn is_member(&self, epoch: u64, member: usize) -> bool {
-        let period = self.model().member[member].terms.period;
+        let period = self.community().member[member].terms.period;
         period.contains(self.timeline.day(epoch).date)
     }
 
     /// Returns a member's net draw in watt-hours, with and without its batteries.
-    #[doc(hidden)]
     pub fn net_draw(&self, epoch: u64, member: usize) -> (i64, i64) {
         reading(&self.energy[self.index(epoch)].members[member])
     }
 
     /// Like [`Sites::cuts`], for the study's batteries.
-    #[doc(hidden)]
     pub fn cuts_in_study(&self) -> Option<Vec<[i64; 2]>> {
         self.add_up_cuts(|epoch, member| self.market.batteries.cut(epoch, member))
     }
 
     fn add_up_cuts(&self, cut: impl Fn(u64, usize) -> [i64; 2]) -> Option<Vec<[i64; 2]>> {
         let sums = |member| [0, 1].map(|side| self.epochs().map(|epoch| cut(epoch, member)[side]).sum());
-        (self.study.has_lines()).then(|| (0..self.model().member.len()).map(sums).collect())
+        (self.study.has_lines()).then(|| (0..self.community().member.len()).map(sums).collect())
     }
 
     /// Returns the number of a member's batteries.
-    #[doc(hidden)]
     pub fn battery_count(&self, member: usize) -> usize {
         self.batteries_of(member).count()
     }
 
     /// Returns the names of a member's batteries.
-    #[doc(hidden)]
     pub fn battery_names(&self, member: usize) -> Vec<String> {
         self.batteries_of(member)
             .map(|block| block.name.clone())
@@ -66,7 +61,7 @@ impl Replay {
     }
 
     fn batteries_of(&self, member: usize) -> impl Iterator<Item = &BatteryBlock> {
-        let community = self.model();
+        let community = self.community();
         let blocks = community.batteries.iter();
         blocks.filter(move |block| block.belongs_to(&community.member[member].name))
     }
@@ -80,7 +75,7 @@ impl Sites {
     /// Starts before the replay's first epoch.
     pub fn new(replay: &Replay) -> Result<Self, Error> {
         let epoch = replay.epochs.start;
-        let storage = Storage::new(replay.market.clone(), replay.model(), epoch)?;
+        let storage = Storage::new(replay.market.clone(), replay.community(), epoch)?;
         Ok(Self { storage })
     }
 
@@ -115,7 +110,9 @@ impl Sites {
         if self.storage.is_overridden() {
             let index = replay.index(epoch);
             let epochs = epoch..epoch + 1;
-            let mut energy = self.storage.energy(replay.model(), &replay.study.values, epochs);
+            let mut energy = self
+                .storage
+                .energy(replay.community(), &replay.study.values, epochs);
             replay.energy[index] = energy.remove(0);
         }
         steps
@@ -126,7 +123,7 @@ impl Sites {
     pub(super) fn stored_value(&self, replay: &Replay) -> Result<StoredValue, Error> {
         let first = replay.epochs.start;
         let values = &replay.study.values;
-        let without_market = |epoch| Storage::new(replay.without_market.clone(), replay.model(), epoch);
+        let without_market = |epoch| Storage::new(replay.without_market.clone(), replay.community(), epoch);
         // A battery that was planned for the market may enter the period with another charge, which the
         // period didn't pay for.
         let start = Self::new(replay)?
@@ -145,7 +142,7 @@ impl Sites {
     /// Describes what doesn't depend on the run: the local time, the tariffs, and these members' batteries,
     /// agreements and earlier values.
     pub fn describe(&self, replay: &Replay, members: &[usize]) -> Value {
-        let community = replay.model();
+        let community = replay.community();
         let values = &replay.study.values;
         let table = replay.market.prices();
         let first = replay.epochs.start;

@@ -10,7 +10,6 @@ use crate::input::tariff::cost;
 
 /// The parts of a run's welfare, in millionths of the currency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Welfare {
     /// How much lower the members' bills are than without a market, where batteries follow their `control`.
     pub saved: i64,

@@ -8,7 +8,7 @@ use super::quarter::{Quarter, prorate};
 use super::totals::Totals;
 use crate::CommunityError;
 use crate::input::community::terms::Ppa;
-use crate::input::community::{Delivery, Model};
+use crate::input::community::{Community, Delivery};
 use crate::input::meter_values::MeterValues;
 use crate::input::quantity::WHOLE;
 use crate::input::series::Series;
@@ -120,7 +120,7 @@ impl Agreements {
     /// Returns `None` if there are no agreements. The `ages` of those that deliver energy break ties between
     /// sellers.
     pub(super) fn new(
-        community: &Model,
+        community: &Community,
         values: &MeterValues,
         ages: &[u64],
     ) -> Result<Option<Self>, CommunityError> {

@@ -4,8 +4,8 @@ use std::num::Wrapping;
 
 use market::auction::Clearing;
 
-use crate::details::Details;
 use crate::table::Column;
+use crate::trade::outcome::Outcome;
 
 /// Empty for a community without an auction or a table of trades.
 #[derive(Clone, Default)]
@@ -61,25 +61,25 @@ impl AuctionResults {
     }
 
     /// Adds the columns of docs/reference/study-results.md, "Markets".
-    pub(crate) fn report(self, details: &mut Details) {
+    pub(crate) fn report(self, outcome: &mut Outcome) {
         if self.volumes.is_empty() {
             return;
         }
 
-        details.mechanism_inputs = self.mechanism_inputs.0;
-        details.unbacked = self.first_unbacked.map(|first| (self.imbalance, first));
+        outcome.mechanism_inputs = self.mechanism_inputs.0;
+        outcome.unbacked = self.first_unbacked.map(|first| (self.imbalance, first));
 
         let (volume_column, price_column) = if self.is_table {
             ("trades_wh", "trades_price")
         } else {
             ("auction_wh", "auction_price")
         };
-        details.variant.extend([
+        outcome.variant_columns.extend([
             (volume_column, Column::Whole(vec![self.volumes.iter().sum()])),
             ("imbalance_wh", Column::Whole(vec![self.imbalance])),
             ("market_surplus", Column::money([self.surplus])),
         ]);
-        details.quarters.extend([
+        outcome.quarter_columns.extend([
             (volume_column, Column::Whole(self.volumes)),
             (price_column, Column::Real(self.prices)),
         ]);
@@ -87,7 +87,7 @@ impl AuctionResults {
         if self.surplus != 0 {
             let note = "pay-as-bid: the market keeps the difference between bids and offers (`market_surplus`); it is no part of the \
                         members' savings";
-            details.notes.push(note.to_owned());
+            outcome.notes.push(note.to_owned());
         }
     }
 }

@@ -6,7 +6,7 @@
 use allocation::apportion;
 
 use super::quarter::{GridExchange, Position};
-use crate::input::community::{Model, SharingKey, SharingPrice};
+use crate::input::community::{Community, SharingKey, SharingPrice};
 use crate::input::price_rule::PriceRule;
 use crate::input::tariff::{Prices, cost};
 use crate::trade::outcome::Account;
@@ -30,7 +30,7 @@ pub(super) struct PooledBills {
 
 impl PooledBills {
     /// `None` if the community has another price.
-    pub(super) fn of(community: &Model) -> Option<Self> {
+    pub(super) fn of(community: &Community) -> Option<Self> {
         let sharing = community.sharing.as_ref()?;
         if sharing.price != SharingPrice::Rule(PriceRule::BillSharingPeriod) {
             return None;

@@ -7,7 +7,6 @@
 use allocation::apportion;
 
 use super::quarter::Position;
-use crate::details::Coverage;
 
 /// Buffers for one quarter-hour, by member.
 #[derive(Clone, Default)]
@@ -46,6 +45,23 @@ impl CoverageBuffers {
             }
         }
     }
+}
+
+/// Watt-hours that one member produced and another used, over a period.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Coverage {
+    /// By member: use that other members' production covered.
+    pub(crate) covered: Vec<i64>,
+    /// By member: production that other members used.
+    pub(crate) supplied: Vec<i64>,
+    /// The sum of either, by quarter-hour.
+    pub(crate) quarters: Vec<i64>,
+    /// What members used of their own production and batteries, by quarter-hour.
+    pub(crate) own_use: Vec<i64>,
+    /// By member: the need that no member covered, and the surplus that no member used.
+    pub(crate) remainders: Vec<[i64; 2]>,
+    /// Their sums, by quarter-hour.
+    pub(crate) quarter_remainders: Vec<[i64; 2]>,
 }
 
 impl Coverage {
@@ -94,6 +110,13 @@ impl Coverage {
             add_remainders(own, *later);
         }
         self.quarter_remainders.extend(&later.quarter_remainders);
+    }
+
+    /// Frees what only charts need.
+    pub(crate) fn forget_quarters(&mut self) {
+        self.quarters = Vec::new();
+        self.own_use = Vec::new();
+        self.quarter_remainders = Vec::new();
     }
 }
 

@@ -7,10 +7,9 @@ use super::Inputs;
 use super::outcome::Outcome;
 use super::quarter::Quarter;
 use crate::CommunityError;
-use crate::details::Details;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::fairness::Method;
-use crate::input::community::terms::SharingModel;
+use crate::input::community::terms::SharingTerms;
 use crate::input::quantity::Share;
 use crate::input::tariff::cost;
 use crate::table::Column;
@@ -42,10 +41,9 @@ impl Fairness {
     /// Adds the figures of a variant that asks for them and trades. Returns a note that sums them up.
     pub(crate) fn assess(
         &mut self,
-        community: &Model,
+        community: &Community,
         inputs: &Inputs,
-        outcome: &Outcome,
-        details: &mut Details,
+        outcome: &mut Outcome,
     ) -> Result<Option<String>, CommunityError> {
         let Some(block) = community.fairness else {
             return Ok(None);
@@ -56,7 +54,7 @@ impl Fairness {
 
         let mut trades = community.trades.iter().flat_map(|table| table.rows.iter());
         if trades.any(|trade| trade.fee.is_some()) {
-            details.warnings.push(
+            outcome.warnings.push(
                 "the fairness figures are left out, because the `fee` of a coalition's trades is unknown"
                     .to_owned(),
             );
@@ -76,7 +74,7 @@ impl Fairness {
         } else {
             let warning = "the fairness figures are left out, because there are too many coalitions to plan the batteries for each; \
                            use control = \"own-bill\", fewer members or a shorter period";
-            details.warnings.push(warning.to_owned());
+            outcome.warnings.push(warning.to_owned());
             return Ok(None);
         };
 
@@ -84,8 +82,8 @@ impl Fairness {
         // Bills are rounded in every quarter-hour, and a coalition's cost only once.
         let tolerance = 2 * (bills.len() + community.ppa.len()) as u64 * outcome.quarters.len() as u64;
         let assessment = analysis.assess(&bills, tolerance).map_err(refused)?;
-        add_columns(community, analysis, &assessment, details);
-        details.notes.push(ASSUMPTIONS.to_owned());
+        add_columns(community, analysis, &assessment, outcome);
+        outcome.notes.push(ASSUMPTIONS.to_owned());
 
         let excess = bills.iter().sum::<i64>() - analysis.total;
         let excess = (excess.unsigned_abs() > tolerance).then_some(excess);
@@ -119,10 +117,10 @@ fn can_plan_coalitions(members: usize, kinds: usize, quarters: usize) -> bool {
 }
 
 /// Analyses the game in which each coalition plans its batteries for itself.
-fn plan_coalitions(community: &Model, inputs: &Inputs) -> Result<Analysis, CommunityError> {
+fn plan_coalitions(community: &Community, inputs: &Inputs) -> Result<Analysis, CommunityError> {
     let count = community.member.len();
     let mut alone = community.without_trading();
-    alone.sharing = Some(SharingModel::default());
+    alone.sharing = Some(SharingTerms::default());
 
     // A coalition is a bit set of members, and the empty one costs nothing.
     let mut costs = vec![0];
@@ -141,7 +139,7 @@ fn plan_coalitions(community: &Model, inputs: &Inputs) -> Result<Analysis, Commu
 }
 
 /// Trades the variant again, and builds the game from the net loads that its metering gives.
-fn game(community: &Model, inputs: &Inputs) -> Result<Game, CommunityError> {
+fn game(community: &Community, inputs: &Inputs) -> Result<Game, CommunityError> {
     let refused = |error| refusal(error, community);
     let count = community.member.len();
     let mut game = Game::new(count).map_err(refused)?;
@@ -181,7 +179,7 @@ fn game(community: &Model, inputs: &Inputs) -> Result<Game, CommunityError> {
     Ok(game)
 }
 
-fn refusal(error: Error, community: &Model) -> CommunityError {
+fn refusal(error: Error, community: &Community) -> CommunityError {
     let name = |member: usize| &community.member[member].name;
     let message = match error {
         Error::OutOfRange(member) => format!("{}: {error}", name(member)),
@@ -190,24 +188,24 @@ fn refusal(error: Error, community: &Model) -> CommunityError {
     CommunityError::about("shapley", message)
 }
 
-fn names(community: &Model, members: &[usize]) -> String {
+fn names(community: &Community, members: &[usize]) -> String {
     let names = members
         .iter()
         .map(|member| community.member[*member].name.as_str());
     names.collect::<Vec<_>>().join(", ")
 }
 
-fn add_columns(community: &Model, analysis: &Analysis, assessment: &Assessment, details: &mut Details) {
+fn add_columns(community: &Community, analysis: &Analysis, assessment: &Assessment, outcome: &mut Outcome) {
     let money = |amounts: &[i64]| Column::money(amounts.iter().copied());
-    details.members.push(("shapley", money(&analysis.shapley)));
+    outcome.member_columns.push(("shapley", money(&analysis.shapley)));
     if let Some(errors) = &analysis.standard_errors {
-        details.members.push(("shapley_error", money(errors)));
+        outcome.member_columns.push(("shapley_error", money(errors)));
     }
 
     let count = |count: u64| Column::Whole(vec![count.cast_signed()]);
     let worst = assessment.worst.as_ref();
     let members = worst.map(|worst| names(community, &worst.members));
-    details.variant.extend([
+    outcome.variant_columns.extend([
         ("shapley_distance", money(&[assessment.distance])),
         ("coalitions_better_alone", count(assessment.better_alone)),
         ("coalitions_examined", count(assessment.examined)),
@@ -220,7 +218,7 @@ fn add_columns(community: &Model, analysis: &Analysis, assessment: &Assessment, 
 }
 
 /// `excess` is the sum of the bills less that of the Shapley values, unless rounding explains it.
-fn note(community: &Model, method: Method, assessment: &Assessment, excess: Option<i64>) -> String {
+fn note(community: &Community, method: Method, assessment: &Assessment, excess: Option<i64>) -> String {
     let decimals = billing::currency::decimals(&community.currency) as usize;
     let money = |amount: i64| format!("{:.decimals$} {}", amount as f64 / 1e6, community.currency);
     let sampled = if method == Method::Exact { "" } else { "sampled " };

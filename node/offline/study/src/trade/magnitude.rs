@@ -2,7 +2,7 @@
 
 use super::auction::Auction;
 use crate::CommunityError;
-use crate::input::community::{Delivery, Model, SharingPrice};
+use crate::input::community::{Community, Delivery, SharingPrice};
 use crate::input::limits::LARGEST_SUM;
 use crate::input::meter_values::MeterValues;
 use crate::input::quantity::WHOLE;
@@ -18,7 +18,7 @@ const QUARTERS_IN_SHORTEST_MONTH: i128 = 28 * 96;
 
 /// `metered_wh` is all that the members and their batteries used and produced.
 pub(super) fn check(
-    community: &Model,
+    community: &Community,
     values: &MeterValues,
     prices: &PriceTable,
     metered_wh: i128,
@@ -44,7 +44,7 @@ pub(super) struct Bound {
 
 impl Bound {
     pub(super) fn of(
-        community: &Model,
+        community: &Community,
         values: &MeterValues,
         prices: &PriceTable,
         metered_wh: i128,

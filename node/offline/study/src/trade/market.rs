@@ -12,7 +12,7 @@ use super::sharing::Sharing;
 use super::totals::Totals;
 use super::{metering, supplier};
 use crate::CommunityError;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::meter_values::MeterValues;
 use crate::input::tariff::PriceTable;
 
@@ -38,7 +38,7 @@ pub(crate) struct Market {
 impl Market {
     /// `ages` are those of the agreements that deliver energy.
     pub(super) fn new(
-        community: &Model,
+        community: &Community,
         values: &MeterValues,
         prices: PriceTable,
         ages: &[u64],

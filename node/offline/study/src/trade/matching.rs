@@ -5,10 +5,10 @@
 //! and if that is more than it produced, its buyers get the production in proportion
 //! (docs/reference/study-results.md, "The 24/7 score").
 
-use super::outcome::Account;
+use super::outcome::Outcome;
 use super::quarter::{Position, prorate};
-use crate::details::{Details, ratio};
-use crate::input::community::Model;
+use crate::indicators::ratio;
+use crate::input::community::Community;
 use crate::table::Column;
 
 /// One member's watt-hours.
@@ -46,7 +46,7 @@ pub(super) struct Matching {
 
 impl Matching {
     /// Returns `None` unless the community has agreements or asks for the score.
-    pub(super) fn of(community: &Model) -> Option<Self> {
+    pub(super) fn of(community: &Community) -> Option<Self> {
         if !community.results.matching && community.ppa.is_empty() {
             return None;
         }
@@ -109,13 +109,13 @@ impl Matching {
     }
 
     /// Adds the scores to the results.
-    pub(super) fn report(&self, accounts: &[Account], details: &mut Details) {
+    pub(super) fn report(&self, outcome: &mut Outcome) {
         let tallies = || self.members.iter();
         let hourly = Vec::from_iter(tallies().map(|tally| tally.matched));
         let period = Vec::from_iter(tallies().map(|tally| tally.supply.min(tally.served)));
         let used = Vec::from_iter(
             tallies()
-                .zip(accounts)
+                .zip(&outcome.accounts)
                 .map(|(tally, account)| account.used + tally.flexible),
         );
 
@@ -125,9 +125,11 @@ impl Matching {
                 .iter()
                 .zip(&used)
                 .map(|(matched, used)| ratio(*matched, *used));
-            details.members.push((name, Column::Real(scores.collect())));
-            details.variant.push((name, Column::Real(vec![total])));
-            details.report.insert(name.to_owned(), total.into());
+            outcome
+                .member_columns
+                .push((name, Column::Real(scores.collect())));
+            outcome.variant_columns.push((name, Column::Real(vec![total])));
+            outcome.report_figures.insert(name.to_owned(), total.into());
         }
     }
 }

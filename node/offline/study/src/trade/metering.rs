@@ -3,7 +3,7 @@
 use super::outcome::QuarterHour;
 use super::quarter::{Position, Quarter};
 use super::totals::Totals;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::quantity::{Factor, WHOLE};
 use crate::input::tariff::cost;
 
@@ -46,11 +46,11 @@ pub(super) fn read(row: &[(u32, u32)], quarter: &mut Quarter, totals: &mut Total
     }
 
     totals.outcome.quarters.push(sums);
-    totals.coverage.own_use.push(all_own_use);
+    totals.outcome.coverage.own_use.push(all_own_use);
 }
 
 /// Returns what a reader must know if production is scaled.
-pub(super) fn note(community: &Model) -> Option<String> {
+pub(super) fn note(community: &Community) -> Option<String> {
     let is_scaled = community
         .member_terms()
         .any(|terms| terms.scale_production != Factor::default());

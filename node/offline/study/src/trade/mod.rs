@@ -11,6 +11,7 @@ mod batteries;
 mod bill_sharing;
 mod coverage;
 pub(crate) mod fairness;
+pub(crate) mod line_results;
 mod lines;
 mod magnitude;
 mod market;
@@ -32,13 +33,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use crate::CommunityError;
-use crate::details::{Coverage, Details, NetFlow};
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::meter_values::MeterValues;
 use crate::input::tariff::{PriceTable, cost};
 use crate::input::timeline::Timeline;
+use coverage::Coverage;
 pub(crate) use market::Market;
-use outcome::Outcome;
+use outcome::{NetFlow, Outcome};
 
 /// What all variants of a study have in common.
 pub(crate) struct Inputs<'a> {
@@ -50,7 +51,7 @@ pub(crate) struct Inputs<'a> {
 }
 
 impl<'a> Inputs<'a> {
-    pub(crate) fn new(community: &Model, values: &'a MeterValues) -> Result<Self, CommunityError> {
+    pub(crate) fn new(community: &Community, values: &'a MeterValues) -> Result<Self, CommunityError> {
         let timeline = Arc::new(Timeline::new(community.time_zone.as_deref(), values.epochs())?);
         Ok(Self {
             values,
@@ -71,12 +72,12 @@ impl<'a> Inputs<'a> {
     }
 
     /// Returns the prices of a variant.
-    pub(crate) fn prices(&self, community: &Model) -> Result<PriceTable, CommunityError> {
+    pub(crate) fn prices(&self, community: &Community) -> Result<PriceTable, CommunityError> {
         PriceTable::new(community, self.values, &self.timeline)
     }
 
     /// Returns the market of a variant, before its first quarter-hour.
-    pub(crate) fn market(&self, community: &Model) -> Result<Market, CommunityError> {
+    pub(crate) fn market(&self, community: &Community) -> Result<Market, CommunityError> {
         let prices = self.prices(community)?;
         magnitude::check(community, self.values, &prices, self.metered_wh)?;
 
@@ -107,7 +108,7 @@ impl<'a> Inputs<'a> {
         &self,
         mut market: Market,
         plan: Arc<batteries::Plan>,
-        community: &Model,
+        community: &Community,
     ) -> Result<Market, CommunityError> {
         market.batteries = plan;
         let Some(tree) = community.tree()? else {
@@ -140,38 +141,18 @@ impl<'a> Inputs<'a> {
     }
 }
 
-/// Simulates each epoch as a ledger with a [`crate::LedgerSetup`] seals it. `ages` are those of the
-/// agreements that deliver energy.
-pub(crate) fn each(
-    community: &Model,
-    values: &MeterValues,
-    epochs: Range<u64>,
-    ages: &[u64],
-) -> Result<Vec<Outcome>, CommunityError> {
-    let timeline = Arc::new(Timeline::new(community.time_zone.as_deref(), epochs.clone())?);
-    let prices = PriceTable::new(community, values, &timeline)?;
-    let mut market = Market::new(community, values, prices, ages)?;
-    if let Some(sharing) = &mut market.sharing {
-        sharing.deducts_shortfall = true;
-    }
-
-    Ok(epochs
-        .map(|epoch| market.run(values, epoch..epoch + 1).outcome)
-        .collect())
-}
-
 /// Simulates all epochs, in parallel.
-pub(crate) fn run(community: &Model, inputs: &Inputs) -> Result<(Outcome, Details), CommunityError> {
+pub(crate) fn run(community: &Community, inputs: &Inputs) -> Result<Outcome, CommunityError> {
     let market = inputs.market(community)?;
-    let (outcome, mut details) = inputs.trade(&market).finish(market.prices());
+    let mut outcome = inputs.trade(&market).finish(market.prices());
 
-    market.batteries.report(community, market.prices(), &mut details);
-    details.net_flow = net_flow(&details.coverage, market.prices());
-    details
+    market.batteries.report(community, market.prices(), &mut outcome);
+    outcome.net_flow = net_flow(&outcome.coverage, market.prices());
+    outcome
         .warnings
         .extend(price_units::warnings(community, inputs.values, market.prices())?);
-    details.notes.extend(metering::note(community));
-    Ok((outcome, details))
+    outcome.notes.extend(metering::note(community));
+    Ok(outcome)
 }
 
 /// Returns what the community as a whole exchanged with the grid. Within a quarter-hour, the need that no

@@ -9,7 +9,7 @@ use super::outcome::{Account, Traded};
 use super::quarter::{GridExchange, Position};
 use super::{Inputs, Market};
 use crate::CommunityError;
-use crate::input::community::{Delivery, Model};
+use crate::input::community::{Community, Delivery};
 use crate::input::meter_values::MeterValues;
 
 /// A member's watt-hours and grams in one quarter-hour. Of signed amounts, a need or a purchase is positive.
@@ -73,7 +73,7 @@ struct Deliveries {
 
 /// Without `ages`, the agreements have those that the tables were computed with.
 pub(crate) fn observe(
-    community: &Model,
+    community: &Community,
     inputs: &Inputs,
     epochs: Range<u64>,
     ages: Option<&[u64]>,
@@ -90,7 +90,7 @@ pub(crate) fn observe(
 /// Like [`observe`], for a market before its first quarter-hour.
 pub(crate) fn observe_market(
     mut market: Market,
-    community: &Model,
+    community: &Community,
     values: &MeterValues,
     epochs: Range<u64>,
 ) -> Observation {
@@ -126,7 +126,7 @@ pub(crate) fn observe_market(
         all.add(totals);
     }
 
-    let (outcome, _) = all.finish(market.prices());
+    let outcome = all.finish(market.prices());
     Observation {
         energy,
         books,

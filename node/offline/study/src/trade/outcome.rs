@@ -1,8 +1,13 @@
-//! The outcome of one variant: totals per member, per quarter-hour and per agreement.
+//! The outcome of one variant: totals per member, per quarter-hour and per agreement, and what the tables
+//! and the report show besides.
 
 use std::cmp::Reverse;
 
-use crate::details::Details;
+use serde_json::{Map, Value};
+
+use super::coverage::Coverage;
+use super::line_results::LineResults;
+use crate::table::Columns;
 
 /// What one member's quarter-hours add up to. Energy in watt-hours, money in millionths of the currency.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -57,7 +62,20 @@ pub struct Traded {
     pub value: i64,
 }
 
-/// The outcome of one variant.
+/// What the community as a whole exchanged with the grid, in watt-hours. With lines, it is what the root
+/// carried.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct NetFlow {
+    pub(crate) imported: i64,
+    pub(crate) exported: i64,
+    /// The largest import in a quarter-hour.
+    pub(crate) peak: i64,
+    /// Of the imports, in grams.
+    pub(crate) co2: i64,
+}
+
+/// The outcome of one variant. The tables show whatever further columns it has; a column that only some
+/// variants have is empty for the others.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
     /// By member, as in the community.
@@ -66,6 +84,40 @@ pub struct Outcome {
     pub quarters: Vec<QuarterHour>,
     /// By agreement, as in the community.
     pub agreements: Vec<Traded>,
+    pub(crate) coverage: Coverage,
+    /// By member, if there are batteries: the watt-hours that its cars charged, less what they fed back.
+    pub(crate) car_use: Vec<i64>,
+    /// By member, if there are batteries: the watt-hours that its flexible loads drew.
+    pub(crate) flexible_use: Vec<i64>,
+    /// By member, if there are batteries: the watt-hours in its cars and flexible loads at the end, less
+    /// those at the start.
+    pub(crate) car_charge: Vec<i64>,
+    /// By member, if there are batteries: the watt-hours that its stationary ones delivered from their
+    /// initial charge.
+    pub(crate) initial_delivery: Vec<i64>,
+    /// By member, if there are flexible loads: the metered watt-hours that they drew in another quarter-hour.
+    pub(crate) shifted: Vec<i64>,
+    pub(crate) lines: Option<LineResults>,
+    pub(crate) net_flow: NetFlow,
+    /// By member: the bill and the unserved energy without trading, if they were computed with the variant's
+    /// own battery schedules.
+    pub(crate) untraded: Option<Vec<(i64, i64)>>,
+    /// The checksum of what a mechanism sees.
+    pub(crate) mechanism_inputs: u64,
+    /// If own trades or orders leave imbalance: its watt-hours, and the first epoch and member with any.
+    pub(crate) unbacked: Option<(i64, (u64, usize))>,
+    /// Further columns of `variants`, with one row.
+    pub(crate) variant_columns: Columns,
+    /// Further columns of `members`, with a row for each member.
+    pub(crate) member_columns: Columns,
+    /// Further columns of `quarters`, with a row for each quarter-hour.
+    pub(crate) quarter_columns: Columns,
+    /// What a reader must know. A note that several variants have is shown once.
+    pub(crate) notes: Vec<String>,
+    /// Why the variant's figures may not be what they seem.
+    pub(crate) warnings: Vec<String>,
+    /// The report's script finds this as `details` of the variant.
+    pub(crate) report_figures: Map<String, Value>,
 }
 
 impl Account {
@@ -99,11 +151,28 @@ impl Account {
 }
 
 impl Outcome {
+    /// Whether a member ever has more energy than it uses or stores, even if the lines curtail all of that.
+    pub(crate) fn has_surplus(&self, member: usize) -> bool {
+        let [_, unused] = self.coverage.remainders[member];
+        let [_, curtailed] = self.cut(member);
+        self.coverage.supplied[member] + unused + curtailed > 0
+    }
+
+    /// Returns the watt-hours that a member's flexible loads drew.
+    pub(crate) fn flexible_use_of(&self, member: usize) -> i64 {
+        self.flexible_use.get(member).copied().unwrap_or(0)
+    }
+
+    /// Returns a member's unserved and curtailed watt-hours.
+    pub(crate) fn cut(&self, member: usize) -> [i64; 2] {
+        self.lines.as_ref().map_or([0; 2], |lines| lines.members[member])
+    }
+
     /// Returns what the report ranks variants by: the least unserved energy, since a cut is no saving, and
     /// then the saving in the currency's minor unit.
-    pub(crate) fn rank(&self, details: &Details, baseline: &Self, currency: &str) -> (Reverse<i64>, i64) {
+    pub(crate) fn rank(&self, baseline: &Self, currency: &str) -> (Reverse<i64>, i64) {
         let unserved = (0..self.accounts.len()).map(|member| {
-            let [unserved, _] = details.cut(member);
+            let [unserved, _] = self.cut(member);
             unserved
         });
 
@@ -118,8 +187,9 @@ impl Outcome {
         self.accounts.iter().map(|account| account.bill).sum()
     }
 
-    /// Adds what came after.
+    /// Adds the sums of the period that follows. The other fields are set once all periods are added up.
     pub(crate) fn add(&mut self, later: Self) {
+        self.coverage.add(&later.coverage);
         self.quarters.extend(later.quarters);
         for (own, later) in self.agreements.iter_mut().zip(later.agreements) {
             own.energy += later.energy;

@@ -3,13 +3,13 @@
 
 use crate::CommunityError;
 use crate::input::community::market::Bids;
-use crate::input::community::{Model, SharingPrice};
+use crate::input::community::{Community, SharingPrice};
 use crate::input::meter_values::MeterValues;
 use crate::input::quantity::SUSPECT_PRICE_RATIO;
 use crate::input::tariff::PriceTable;
 
 pub(super) fn warnings(
-    community: &Model,
+    community: &Community,
     values: &MeterValues,
     prices: &PriceTable,
 ) -> Result<Vec<String>, CommunityError> {

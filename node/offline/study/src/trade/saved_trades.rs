@@ -4,9 +4,9 @@
 //! trade. Saved studies contain it, so it must not change.
 
 use super::quarter::Quarter;
-use crate::details::Details;
 use crate::digest::Hasher;
-use crate::input::community::Model;
+use crate::input::community::Community;
+use crate::trade::outcome::Outcome;
 
 /// One round of a multiplicative hash. The factor is 2^64 divided by the golden ratio.
 fn mix(state: u64, value: i64) -> u64 {
@@ -25,13 +25,13 @@ pub(super) fn checksum(quarter: &Quarter) -> u64 {
 }
 
 /// Records the inputs of a mechanism that has just run, or compares those of saved trades with the variant's.
-pub(crate) fn record_or_check(community: &mut Model, details: &mut Details) {
+pub(crate) fn record_or_check(community: &mut Community, outcome: &mut Outcome) {
     let Some(block) = &mut community.trades else {
         return;
     };
 
     let mut hasher = Hasher::default();
-    hasher.add(&details.mechanism_inputs.to_le_bytes());
+    hasher.add(&outcome.mechanism_inputs.to_le_bytes());
     for member in &community.member {
         hasher.add(member.name.as_bytes());
         // No UTF-8 text contains this byte, so it separates the names.
@@ -49,11 +49,11 @@ pub(crate) fn record_or_check(community: &mut Model, details: &mut Details) {
         Some(saved) if *saved != inputs => {
             let warning = "the saved trades were made for other inputs: the period, members, needs, surpluses or prices have changed, \
                            so these are not the mechanism's results. Run it again in Python, and save the study";
-            details.warnings.push(warning.to_owned());
+            outcome.warnings.push(warning.to_owned());
         }
         None if block.mechanism.is_some() && !block.rows.is_empty() => {
             let note = "The saved trades don't record their inputs; they are the mechanism's only if the study is unchanged";
-            details.notes.push(note.to_owned());
+            outcome.notes.push(note.to_owned());
         }
         _ => {}
     }

@@ -13,7 +13,7 @@ use super::quarter::{Position, Quarter, prorate};
 use super::totals::Totals;
 use crate::input::community::keys::Buyer;
 use crate::input::community::period::Period;
-use crate::input::community::{Model, SharingPrice};
+use crate::input::community::{Community, SharingPrice};
 use crate::input::quantity::Price;
 use crate::input::tariff::cost;
 
@@ -25,9 +25,6 @@ pub(super) struct Sharing {
     date: Option<Date>,
     pools: Vec<Pool>,
     has_vat: bool,
-    /// Whether what firm sellers lack reduces the surplus, as in a ledger in which they feed the sharing
-    /// group directly.
-    pub(super) deducts_shortfall: bool,
     /// The members with a surplus, their surplus, and the part of it that is shared.
     sellers: Vec<usize>,
     offers: Vec<i64>,
@@ -36,14 +33,13 @@ pub(super) struct Sharing {
 
 impl Sharing {
     /// Returns `None` if the community does not share.
-    pub(super) fn new(community: &Model) -> Option<Self> {
+    pub(super) fn new(community: &Community) -> Option<Self> {
         community.sharing.as_ref()?;
         Some(Self {
             buyers: community.dated_buyers().into(),
             date: None,
             pools: Vec::new(),
             has_vat: community.sharing_vat(),
-            deducts_shortfall: false,
             sellers: Vec::new(),
             offers: Vec::new(),
             parts: Vec::new(),
@@ -54,12 +50,11 @@ impl Sharing {
     pub(super) fn share(&mut self, quarter: &mut Quarter, totals: &mut Totals) {
         self.form_pools(quarter.date);
         let offered = self.collect_offers(&quarter.members);
-        let shortfall = self.shortfall(&quarter.members);
 
         let mut shared = 0;
-        if offered > shortfall {
+        if offered > 0 {
             for pool in &mut self.pools {
-                shared += pool.share(offered - shortfall - shared, quarter.epoch, &mut quarter.members);
+                shared += pool.share(offered - shared, quarter.epoch, &mut quarter.members);
             }
         }
         if shared == 0 {
@@ -114,14 +109,6 @@ impl Sharing {
             }
         }
         self.offers.iter().sum()
-    }
-
-    /// Returns the watt-hours by which firm sellers reduce the surplus.
-    fn shortfall(&self, members: &[Position]) -> i64 {
-        if !self.deducts_shortfall {
-            return 0;
-        }
-        members.iter().map(|member| (-member.balance()).max(0)).sum()
     }
 
     /// Books what the buyers pay to the sellers, and returns its sum without VAT.

@@ -4,30 +4,30 @@
 use super::Inputs;
 use super::outcome::Outcome;
 use crate::CommunityError;
-use crate::details::Details;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::table::Column;
 
 /// Adds the columns about flexible loads to a variant that has any. Returns a note if they have shifted
 /// energy.
 pub(crate) fn assess(
-    community: &Model,
+    community: &Community,
     inputs: &Inputs,
-    outcome: &Outcome,
-    details: &mut Details,
+    outcome: &mut Outcome,
 ) -> Result<Option<String>, CommunityError> {
-    if details.shifted.is_empty() {
+    if outcome.shifted.is_empty() {
         return Ok(None);
     }
 
-    let shifted: i64 = details.shifted.iter().sum();
+    let shifted: i64 = outcome.shifted.iter().sum();
     let shifted_kwh = shifted as f64 / 1e3;
-    details
-        .members
-        .push(("shifted_wh", Column::Whole(details.shifted.clone())));
-    details.variant.push(("shifted_wh", Column::Whole(vec![shifted])));
-    details
-        .report
+    outcome
+        .member_columns
+        .push(("shifted_wh", Column::Whole(outcome.shifted.clone())));
+    outcome
+        .variant_columns
+        .push(("shifted_wh", Column::Whole(vec![shifted])));
+    outcome
+        .report_figures
         .insert("shifted_kwh".to_owned(), shifted_kwh.into());
 
     // A table's trades were made for the shifted loads, and would be settled as imbalance without them.
@@ -37,16 +37,16 @@ pub(crate) fn assess(
 
     let mut savings = vec![0; outcome.accounts.len()];
     if let Some(unshifted) = community.without_shifting() {
-        let (before, details_before) = super::run(&unshifted, inputs)?;
+        let before = super::run(&unshifted, inputs)?;
         let is_served_differently = |member: usize| {
-            let [unserved, _] = details.cut(member);
-            let [unserved_before, _] = details_before.cut(member);
+            let [unserved, _] = outcome.cut(member);
+            let [unserved_before, _] = before.cut(member);
             unserved != unserved_before
         };
         if (0..savings.len()).any(is_served_differently) {
             let warning = "`saving_by_shifting` compares bills with different unserved energy, which nobody pays for; \
                            a variant with control = \"on-arrival\" shows what the lines cut without shifting";
-            details.warnings.push(warning.to_owned());
+            outcome.warnings.push(warning.to_owned());
         }
 
         for ((saving, before), after) in savings.iter_mut().zip(&before.accounts).zip(&outcome.accounts) {
@@ -54,11 +54,11 @@ pub(crate) fn assess(
         }
     }
     let saving: i64 = savings.iter().sum();
-    details
-        .members
+    outcome
+        .member_columns
         .push(("saving_by_shifting", Column::money(savings)));
-    details
-        .variant
+    outcome
+        .variant_columns
         .push(("saving_by_shifting", Column::money([saving])));
 
     if shifted <= 0 {

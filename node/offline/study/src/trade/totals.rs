@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::auction_results::AuctionResults;
 use super::bill_sharing::PooledBills;
+use super::coverage::Coverage;
 use super::matching::Matching;
 use super::outcome::{Account, Outcome, Traded};
 use super::quarter::Quarter;
-use crate::details::{Coverage, Details};
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::quantity::WHOLE;
 use crate::input::tariff::PriceTable;
 use crate::table::Column;
@@ -17,7 +17,6 @@ use crate::table::Column;
 #[derive(Clone)]
 pub(crate) struct Totals {
     pub(crate) outcome: Outcome,
-    pub(super) coverage: Coverage,
     /// By member: the part of the bill that is subject to VAT, including it.
     pub(super) taxed: Vec<i64>,
     /// If VAT rates change, `taxed` moves here after each quarter-hour: by 1 plus the rate, and by member.
@@ -32,15 +31,15 @@ pub(crate) struct Totals {
 }
 
 impl Totals {
-    pub(super) fn new(community: &Model) -> Self {
+    pub(super) fn new(community: &Community) -> Self {
         let count = community.member.len();
         Self {
             outcome: Outcome {
                 accounts: vec![Account::default(); count],
-                quarters: Vec::new(),
                 agreements: vec![Traded::default(); community.ppa.len()],
+                coverage: Coverage::new(count),
+                ..Outcome::default()
             },
-            coverage: Coverage::new(count),
             taxed: vec![0; count],
             taxed_by_rate: BTreeMap::new(),
             monthly_fees: vec![0; count],
@@ -93,7 +92,7 @@ impl Totals {
 
     /// Records a quarter-hour that has been through all stages.
     pub(super) fn record(&mut self, quarter: &Quarter) {
-        self.coverage.record(&quarter.members);
+        self.outcome.coverage.record(&quarter.members);
         if quarter.table.has_dated_vat {
             self.assign_vat_rates(&quarter.table, quarter.epoch);
         }
@@ -110,7 +109,6 @@ impl Totals {
     /// Adds the period that follows.
     pub(super) fn add(&mut self, later: Self) {
         self.outcome.add(later.outcome);
-        self.coverage.add(&later.coverage);
 
         let own = self.taxed.iter_mut().chain(&mut self.monthly_fees);
         for (own, later) in own.zip(later.taxed.iter().chain(&later.monthly_fees)) {
@@ -133,7 +131,7 @@ impl Totals {
     }
 
     /// Settles what depends on the whole period, and returns the results.
-    pub(super) fn finish(mut self, prices: &PriceTable) -> (Outcome, Details) {
+    pub(super) fn finish(mut self, prices: &PriceTable) -> Outcome {
         if let Some(bills) = &self.pooled_bills {
             bills.settle(&mut self.outcome.accounts);
         }
@@ -147,27 +145,24 @@ impl Totals {
             }
         }
 
-        let mut details = Details {
-            coverage: self.coverage,
-            ..Details::default()
-        };
+        let mut outcome = self.outcome;
         for (name, amounts) in [("monthly_fees", self.monthly_fees), ("vat", vat)] {
-            details
-                .variant
+            outcome
+                .variant_columns
                 .push((name, Column::money([amounts.iter().sum()])));
-            details.members.push((name, Column::money(amounts)));
+            outcome.member_columns.push((name, Column::money(amounts)));
         }
 
         if !self.sharing_prices.is_empty() {
-            details
-                .quarters
+            outcome
+                .quarter_columns
                 .push(("sharing_price", Column::Real(self.sharing_prices)));
         }
         if let Some(matching) = &self.matching {
-            matching.report(&self.outcome.accounts, &mut details);
+            matching.report(&mut outcome);
         }
-        self.auction.report(&mut details);
-        (self.outcome, details)
+        self.auction.report(&mut outcome);
+        outcome
     }
 }
 

@@ -12,7 +12,7 @@ use market::auction::{Auction, Order, Side};
 
 use crate::CommunityError;
 use crate::input::community::terms::Ppa;
-use crate::input::community::{Delivery, Model, SharingKey, SharingPrice};
+use crate::input::community::{Community, Delivery, SharingKey, SharingPrice};
 use crate::input::limits::LARGEST_SUM;
 use crate::input::meter_values::MeterValues;
 use crate::input::price_rule::PriceRule;
@@ -42,7 +42,6 @@ pub(crate) struct Valuation {
 
 /// A member's part in a clearing of the cluster's market. Energy that it sold and money that it receives are
 /// negative.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MarketFill {
     /// What it bought in the auction.
@@ -63,7 +62,7 @@ struct Agreement<'a> {
 
 /// The bills of one variant.
 pub(crate) struct Billing<'a> {
-    community: &'a Model,
+    community: &'a Community,
     prices: Arc<PriceTable>,
     agreements: Vec<Agreement<'a>>,
     /// By tariff: `imbalance_buy` and `imbalance_sell`.
@@ -91,7 +90,7 @@ fn add_energy(trades: &mut Position, energy_wh: i64) {
 impl<'a> Billing<'a> {
     /// `series` has no meter values, only the series.
     pub(crate) fn new(
-        community: &'a Model,
+        community: &'a Community,
         series: &MeterValues,
         timeline: &Arc<Timeline>,
     ) -> Result<Self, CommunityError> {
@@ -104,7 +103,7 @@ impl<'a> Billing<'a> {
 
     /// Like [`Self::new`], with the community's prices at hand.
     pub(crate) fn with_prices(
-        community: &'a Model,
+        community: &'a Community,
         series: &MeterValues,
         prices: Arc<PriceTable>,
     ) -> Result<Self, CommunityError> {

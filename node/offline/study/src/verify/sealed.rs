@@ -15,7 +15,7 @@ use crate::input::community::trades::USED_FILE;
 use crate::input::meter_values::MeterValues;
 use crate::input::timeline::Timeline;
 use crate::input::trade_files::{self, TradeCount};
-use crate::input::variant::{self, VariantModel};
+use crate::input::variant::{self, Variant};
 use crate::output::manifest::{self, Certified, Manifest};
 use crate::output::used_series;
 
@@ -65,7 +65,7 @@ pub(super) fn check(
     }
     let in_terms = |error: crate::CommunityError| format!("{}: {error}", manifest::TERMS);
     let timeline = Arc::new(Timeline::new(described.time_zone.as_deref(), epochs.clone()).map_err(in_terms)?);
-    let has_table = |variant: &VariantModel| variant.community.trades.is_some();
+    let has_table = |variant: &Variant| variant.community.trades.is_some();
     if variants.iter().any(has_table) {
         if !manifest.files.contains_key(USED_FILE) {
             return Err(format!("{} doesn't list {USED_FILE}", manifest::FILE));
@@ -98,7 +98,7 @@ pub(super) fn check(
             changed = Some(&group.id);
         }
         for index in group.variants.iter().copied() {
-            let VariantModel { name, community } = &variants[index];
+            let Variant { name, community } = &variants[index];
             let mut billing = Billing::new(community, &series, &timeline).map_err(in_terms)?;
             billing.rounds_in_member_order = manifest.format == 1;
             for (epoch, energy) in epochs.clone().zip(&energy) {
@@ -125,7 +125,7 @@ pub(super) fn check(
     }
 }
 
-fn read_terms(folder: &Path, certified: &Certified, format: u32) -> Result<Vec<VariantModel>, String> {
+fn read_terms(folder: &Path, certified: &Certified, format: u32) -> Result<Vec<Variant>, String> {
     let failed = |error: &dyn std::fmt::Display| format!("{}: {error}", manifest::TERMS);
     let text = manifest::read_toml(folder, manifest::TERMS).map_err(|error| failed(&error))?;
     let mut variants = variant::read_certified(&text).map_err(|error| failed(&error))?;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use loggen::Rng;
-use study::{Action, Backtest, Decisions, Replay, Source, Study};
+use study::{Action, Backtest, Decisions, Replay, Source, Study, Supplied};
 use test_size::quick_or_full;
 
 use super::{ISLAND, TARIFF, VILLAGE, battery, run, village};
@@ -14,7 +14,7 @@ const MARKET: &str = "[market]\nkind = 'uniform'\n";
 
 fn backtest(study: Study, steps: u64) -> Backtest {
     let first = study.values.first;
-    let replay = Replay::with_cluster_market(Arc::new(study), 1, first..first + steps);
+    let replay = Replay::with_cluster_market(Arc::new(study), 1, first..first + steps, None);
     Backtest::new(replay.expect("a replay"), Vec::new()).expect("a backtest")
 }
 
@@ -79,7 +79,7 @@ fn a_stepped_market_cuts_as_a_study_does() {
     let values = meters(&Vec::from_iter(["A", "B", "C"].into_iter().zip(VILLAGE)));
     let (_, folder) = folder::study(&(text + MARKET), &[("m.csv", &values)]).expect("it runs");
     let source = Source::read(&folder.path().join("community.toml")).expect("read");
-    let mut market = source.open_market(None).expect("opened");
+    let mut market = source.open_market(&Supplied::default(), None).expect("opened");
     let mut actions = vec![Action::default(); 3];
     actions[0].batteries = vec![0];
     assert_eq!(market.last_cuts(), [[0; 2]; 3]);
@@ -106,7 +106,9 @@ fn a_study_of_the_agents_saved_schedules_gives_their_bills() {
         let text = with_lines(rng, &text);
         let (_, folder) = crate::certified::run(&text, &files);
         let mut source = Source::read(&folder.path().join("community.toml")).expect("read");
-        let mut market = source.open_market(Some(&["A".to_owned()])).expect("opened");
+        let mut market = source
+            .open_market(&Supplied::default(), Some(&["A".to_owned()]))
+            .expect("opened");
         while !market.is_finished() {
             let action = Action {
                 batteries: vec![rng.between(-900, 900)],

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use billing::Invoice;
-use study::operation::{Operation, Party};
+use study::{Operation, Party};
 
 use server::bill::invoice::Letterhead;
 

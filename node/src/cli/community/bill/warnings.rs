@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use billing::{Direction, Entry, Invoice, Item, Meter, Month};
 use protocol::response::books::run::BillingRun;
-use study::Operation;
-use study::operation::Party;
+use study::{Operation, Party};
 
 use super::run::describe_days;
 use crate::cli::community::wording::some_of;

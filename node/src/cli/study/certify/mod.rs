@@ -60,7 +60,7 @@ impl Certify {
         };
         let epochs = self.epochs(study)?;
         // A period that can't be certified is refused before the cluster is asked.
-        let mut plan = Certification::with_rules(study, epochs.clone(), NEWEST)?;
+        let mut plan = Certification::new(study, epochs.clone(), NEWEST)?;
 
         // The ids of all its assets begin with the study's name, and then a hash of the variant.
         let name = plan
@@ -74,7 +74,7 @@ impl Certify {
 
         let (client, in_force) = connect(cluster, &self.credentials).await?;
         if in_force == RULES {
-            plan = Certification::new(study, epochs.clone())?;
+            plan = Certification::new(study, epochs.clone(), RULES)?;
         }
         for index in 0..plan.groups().len() {
             let ages = group::open(&client, &plan.groups()[index]).await?;

@@ -85,7 +85,10 @@ impl MemberFiles {
     }
 
     pub(in crate::cli) fn read(path: &Path) -> Result<Self, Failure> {
-        Ok(Self::new(path, study::toml_file::read(path).map_err(at(path))?))
+        Ok(Self::new(
+            path,
+            gridseal_table::toml_file::read(path).map_err(at(path))?,
+        ))
     }
 
     pub(in crate::cli) fn cluster(&self) -> Result<Cluster, Failure> {

@@ -6,10 +6,10 @@ use std::ops::Range;
 use jiff::civil::DateTime;
 use meters::Clock;
 
-use super::Model;
+use super::Community;
 use super::meter::Meter;
 use super::period::{ALWAYS, epochs_of, overlap};
-use super::terms::MemberModel;
+use super::terms::Member;
 use crate::CommunityError;
 use crate::input::{common_period, limits};
 
@@ -27,7 +27,7 @@ pub(crate) struct Assignment {
 }
 
 /// Returns a member's meter ids, which default to the member's name.
-pub(crate) fn meters_of(member: &MemberModel) -> impl Iterator<Item = &str> {
+pub(crate) fn meters_of(member: &Member) -> impl Iterator<Item = &str> {
     let name = member.meters.is_empty().then_some(&member.name);
     member.meter_ids().chain(name).map(String::as_str)
 }
@@ -37,7 +37,7 @@ fn hull(ranges: impl Iterator<Item = Range<u64>>) -> Range<u64> {
     joined.unwrap_or_default()
 }
 
-impl Model {
+impl Community {
     /// Whether a member has `meters = []`. A study still takes the values under its name, if there are any.
     pub(crate) fn is_unmetered(&self, member: usize) -> bool {
         self.member[member].contact.is_unmetered
@@ -50,7 +50,7 @@ impl Model {
         for id in self.member.iter().flat_map(meters_of) {
             *counts.entry(id).or_default() += 1;
         }
-        let meters = |member: &MemberModel| {
+        let meters = |member: &Member| {
             let mut meters = member.meters.clone();
             if meters.is_empty() {
                 meters.push(Meter::new(member.name.clone()));
@@ -108,7 +108,7 @@ impl Model {
     pub(crate) fn assign_meters(
         &self,
         extent: impl Fn(&str) -> Option<Range<u64>>,
-        unknown: impl Fn(&MemberModel, &str) -> CommunityError,
+        unknown: impl Fn(&Member, &str) -> CommunityError,
     ) -> Result<Assignment, CommunityError> {
         self.check_meters()?;
         let clock = Clock::of(self.time_zone.as_deref());

@@ -10,7 +10,7 @@ use serde::de::value::StringDeserializer;
 use serde::{Deserialize, Deserializer};
 use toml::Value;
 
-use super::Model;
+use super::Community;
 use super::period::Times;
 use super::timed::Conditions;
 use crate::CommunityError;
@@ -206,7 +206,7 @@ impl BatteryBlock {
         CommunityError::about(&self.name, format!("battery {:?}: {reason}", self.name))
     }
 
-    fn check(&self, community: &Model) -> Result<(), CommunityError> {
+    fn check(&self, community: &Community) -> Result<(), CommunityError> {
         self.stationary()?;
         for pattern in &self.members {
             if !community
@@ -266,7 +266,7 @@ pub(crate) fn matching<'a>(names: impl Iterator<Item = &'a String> + Clone, patt
     fitting.map(|(index, _)| index).collect()
 }
 
-impl Model {
+impl Community {
     /// Whether there are batteries, and they have the same schedules without trading.
     pub(crate) fn has_schedules_independent_of_trading(&self) -> bool {
         let blocks = &self.batteries;

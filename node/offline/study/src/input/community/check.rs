@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{Delivery, Model};
+use super::{Community, Delivery};
 use crate::CommunityError;
 
-impl Model {
+impl Community {
     /// Checks what the types can't, such as unknown and duplicate names.
     pub(crate) fn check(&self) -> Result<(), CommunityError> {
         let invalid = |word: &str, message: String| Err(CommunityError::about(word, message));

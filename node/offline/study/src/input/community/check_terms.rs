@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::period::{ALWAYS, Period, Times, first_excess};
 use super::terms::{Measure, Ppa, TariffBlock};
 use super::timed::Pricing;
-use super::{Delivery, Model, SharingPrice};
+use super::{Community, Delivery, SharingPrice};
 use crate::CommunityError;
 use crate::input::limits;
 use crate::input::price_rule::PriceRule;
 use crate::input::quantity::WHOLE;
 
-impl Model {
+impl Community {
     pub(super) fn check_terms(&self) -> Result<(), CommunityError> {
         self.check_series()?;
         self.check_batteries()?;

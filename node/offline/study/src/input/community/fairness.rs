@@ -5,7 +5,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use toml::Value;
 
-use super::Model;
+use super::Community;
 use crate::CommunityError;
 
 /// Asks for the bills to be compared with Shapley values.
@@ -43,7 +43,7 @@ impl<'de> Deserialize<'de> for Method {
     }
 }
 
-impl Model {
+impl Community {
     /// Refuses terms under which a coalition's cost would depend on prices or agreements between its members.
     pub(super) fn check_fairness(&self) -> Result<(), CommunityError> {
         let Some(fairness) = self.fairness else {

@@ -1,4 +1,4 @@
-//! The schema of the community file, and its conversion to a [`Model`].
+//! The schema of the community file, and its conversion to a [`Community`].
 
 use std::collections::BTreeMap;
 
@@ -14,10 +14,10 @@ use super::meter::Meter;
 use super::operation::{Contact, OperationBlock};
 use super::period::{Day, Period, Times};
 use super::rate::Rate;
-use super::terms::{MemberModel, MemberTerms, Ppa, ResultsBlock, SeriesBlock, SharingModel, TariffBlock};
+use super::terms::{Member, MemberTerms, Ppa, ResultsBlock, SeriesBlock, SharingTerms, TariffBlock};
 use super::timed::{Pricing, TimedPrice, TimedSharing};
 use super::trades::TradesBlock;
-use super::{Delivery, Model, RandomAgreements, SharingKey, SharingPrice};
+use super::{Community, Delivery, RandomAgreements, SharingKey, SharingPrice};
 use crate::input::quantity::{Factor, Intensity, Price, Share, WattHours};
 
 #[derive(Deserialize)]
@@ -122,7 +122,7 @@ fn priority<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<i64>, D
     }
 }
 
-impl From<CommunityFile> for Model {
+impl From<CommunityFile> for Community {
     fn from(file: CommunityFile) -> Self {
         Self {
             name: file.name,
@@ -151,8 +151,8 @@ impl From<CommunityFile> for Model {
     }
 }
 
-fn member(block: MemberBlock) -> MemberModel {
-    MemberModel {
+fn member(block: MemberBlock) -> Member {
+    Member {
         name: block.name,
         tariff: block.tariff,
         terms: MemberTerms {
@@ -194,11 +194,11 @@ impl From<AgreementBlock> for Ppa {
     }
 }
 
-fn sharing(block: SharingBlock) -> SharingModel {
+fn sharing(block: SharingBlock) -> SharingTerms {
     let series = (block.price.series()).map(|_| (Times::default(), block.price.clone()));
     let timed = block.at.iter().filter_map(|entry| entry.price.clone());
     let key_change = |(index, entry): (usize, &TimedSharing)| Some((index, entry.key.clone()?));
-    SharingModel {
+    SharingTerms {
         key: block.key,
         shares: block.shares,
         first: block.first,

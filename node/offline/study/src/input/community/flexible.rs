@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Model;
+use super::Community;
 use super::assignment::meters_of;
 use super::battery::{BatteryBlock, Control};
 use crate::CommunityError;
@@ -40,7 +40,7 @@ impl BatteryBlock {
     }
 }
 
-impl Model {
+impl Community {
     /// Returns each member's flexible loads.
     pub(crate) fn flexible_loads(&self) -> Vec<FlexibleLoad<'_>> {
         let mut loads = Vec::new();

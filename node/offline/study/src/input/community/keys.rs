@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::civil::Date;
 
 use super::period::{Period, first_excess};
-use super::terms::SharingModel;
-use super::{Model, SharingKey};
+use super::terms::SharingTerms;
+use super::{Community, SharingKey};
 use crate::CommunityError;
 use crate::input::quantity::WHOLE;
 
@@ -31,7 +31,7 @@ pub(crate) struct DatedKey {
     entry: Option<usize>,
 }
 
-impl Model {
+impl Community {
     /// Returns the keys in the order of time. They cover all days, unless the community does not share.
     pub(crate) fn keys(&self) -> Vec<DatedKey> {
         let Some(sharing) = &self.sharing else {
@@ -48,7 +48,7 @@ impl Model {
         firsts.zip(lasts).map(key).collect()
     }
 
-    fn key(&self, sharing: &SharingModel, period: Period) -> DatedKey {
+    fn key(&self, sharing: &SharingTerms, period: Period) -> DatedKey {
         let no_shares = BTreeMap::new();
         let mut kind = sharing.key;
         let mut shares = &sharing.shares;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use meters::Layout;
 use serde::Deserialize;
 
-use super::Model;
+use super::Community;
 use crate::Error;
 
 /// An entry in `files`.
@@ -47,7 +47,7 @@ impl TryFrom<toml::Value> for GivenLayout {
     }
 }
 
-impl Model {
+impl Community {
     /// Returns how to read `files`. A layout file's path is relative to `folder`.
     pub(crate) fn layout_of(&self, files: &FilesBlock, folder: &Path) -> Result<Layout, Error> {
         let mut layout = match &files.layout {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer};
 use toml::Value;
 
 use super::battery::{matching, watts};
-use super::{Delivery, Model};
+use super::{Community, Delivery};
 use crate::CommunityError;
 use crate::input::limits;
 
@@ -75,9 +75,9 @@ pub(crate) struct Tree {
     pub(crate) batteries_first: bool,
 }
 
-impl Model {
+impl Community {
     /// Whether the community has `[[line]]` blocks.
-    pub(crate) fn has_lines(&self) -> bool {
+    pub fn has_lines(&self) -> bool {
         !self.lines.is_empty()
     }
 

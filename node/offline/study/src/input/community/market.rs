@@ -7,7 +7,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use toml::Value;
 
-use super::Model;
+use super::Community;
 use crate::CommunityError;
 use crate::input::quantity::Share;
 
@@ -84,7 +84,7 @@ impl MarketBlock {
     }
 }
 
-impl Model {
+impl Community {
     pub(super) fn check_market(&self) -> Result<(), CommunityError> {
         let Some(market) = &self.market else {
             return Ok(());

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Model;
+use super::Community;
 use super::terms::Ppa;
 
-impl Model {
+impl Community {
     /// Whether any buyer has agreements with several sellers.
     fn has_competing_sellers(&self) -> bool {
         let mut sellers = BTreeMap::new();

@@ -1,6 +1,6 @@
 //! A community: its members, tariffs, agreements and sharing.
 //!
-//! `file` is the schema of the community file, and [`Model`] is what the rest of the crate computes with.
+//! `file` is the schema of the community file, and [`Community`] is what the rest of the crate computes with.
 
 pub(crate) mod assignment;
 pub(crate) mod battery;
@@ -37,17 +37,20 @@ use lines::LineBlock;
 use operation::OperationBlock;
 use period::Times;
 use rate::Rate;
-use terms::{MemberModel, MemberTerms, Ppa, ResultsBlock, SeriesBlock, SharingModel, TariffBlock};
+use terms::{Member, MemberTerms, Ppa, ResultsBlock, SeriesBlock, SharingTerms, TariffBlock};
 use timed::{KeyChange, Pricing};
 use trades::TradesBlock;
 
 /// A community under one variant: all that its file says, and no results.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(from = "file::CommunityFile")]
-pub(crate) struct Model {
-    pub(crate) name: String,
-    pub(crate) time_zone: Option<String>,
-    pub(crate) currency: String,
+pub struct Community {
+    /// The display name.
+    pub name: String,
+    /// The time zone of time-of-use prices, and of meter files without an offset.
+    pub time_zone: Option<String>,
+    /// The currency of all prices.
+    pub currency: String,
     pub(crate) grid_co2: Option<Rate<Intensity>>,
     pub(crate) files: Vec<FilesBlock>,
     /// Whether meter files are read strictly.
@@ -56,12 +59,14 @@ pub(crate) struct Model {
     pub(crate) no_guess: bool,
     pub(crate) series: Vec<SeriesBlock>,
     pub(crate) tariffs: Vec<TariffBlock>,
-    pub(crate) member: Vec<MemberModel>,
+    /// The members, in the order of the file.
+    pub member: Vec<Member>,
     pub(crate) batteries: Vec<BatteryBlock>,
     pub(crate) lines: Vec<LineBlock>,
-    pub(crate) ppa: Vec<Ppa>,
+    /// The agreements between members, in the order of the file.
+    pub ppa: Vec<Ppa>,
     pub(crate) random_ppa: Option<RandomAgreements>,
-    pub(crate) sharing: Option<SharingModel>,
+    pub(crate) sharing: Option<SharingTerms>,
     pub(crate) market: Option<MarketBlock>,
     pub(crate) trades: Option<TradesBlock>,
     pub(crate) fairness: Option<FairnessBlock>,
@@ -76,7 +81,7 @@ pub(crate) struct Model {
 /// Parameters for randomly generated agreements.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RandomAgreements {
+pub(crate) struct RandomAgreements {
     /// How many.
     pub count: usize,
     /// The price per kWh.
@@ -113,7 +118,7 @@ pub enum Delivery {
 /// The key that surplus is shared by.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum SharingKey {
+pub(crate) enum SharingKey {
     /// Each member gets an agreed share; the unused part goes to the grid.
     Fixed,
     /// In proportion to each member's need in the quarter-hour.
@@ -122,7 +127,7 @@ pub enum SharingKey {
 
 /// A price, or the rule that finds one for each quarter-hour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SharingPrice {
+pub(crate) enum SharingPrice {
     /// A fixed price.
     Agreed(Price),
     /// A rule by its name.
@@ -143,16 +148,15 @@ impl<'de> Deserialize<'de> for SharingPrice {
         }
         let text = serde::de::value::StringDeserializer::<D::Error>::new(text);
         Price::deserialize(text).map(Self::Agreed).map_err(|error| {
-            let names = PriceRule::all().map(PriceRule::name);
-            let names = names.collect::<Vec<_>>().join(", ");
+            let names = PriceRule::ALL.map(PriceRule::name).join(", ");
             serde::de::Error::custom(format!("{}, or one of {names}", error.to_string().trim_end()))
         })
     }
 }
 
-impl Model {
+impl Community {
     /// Returns the index of a member's tariff.
-    pub(crate) fn tariff_index(&self, member: &MemberModel) -> usize {
+    pub(crate) fn tariff_index(&self, member: &Member) -> usize {
         let mut tariffs = self.tariffs.iter();
         tariffs
             .position(|tariff| Some(&tariff.name) == member.tariff.as_ref())
@@ -164,13 +168,18 @@ impl Model {
         self.member.iter().position(|member| member.name == name)
     }
 
+    /// Returns the index of the member with this name, or else of all who match it as a pattern in which `*`
+    /// stands for any text.
+    pub fn members_matching(&self, pattern: &str) -> Vec<usize> {
+        battery::matching(self.member.iter().map(|member| &member.name), pattern)
+    }
+
     /// The same members and tariffs without any trade between members.
     pub(crate) fn without_trading(&self) -> Self {
         Self {
             ppa: Vec::new(),
             sharing: None,
             random_ppa: None,
-
             sweep_point: None,
             ..self.without_market()
         }

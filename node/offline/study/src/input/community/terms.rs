@@ -1,4 +1,4 @@
-//! The parts of a community's model: series, tariffs, members, agreements and sharing.
+//! The parts of a community: series, tariffs, members, agreements and sharing.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -34,7 +34,7 @@ pub(crate) enum Measure {
 
 impl SeriesBlock {
     /// Returns what the series measures, and how many millionths of its unit make one unit of a [`Price`] or
-    /// an [`crate::Intensity`].
+    /// an [`Intensity`](crate::input::quantity::Intensity).
     pub(crate) fn measure(&self, currency: &str) -> Option<(Measure, i64)> {
         Self::measure_of(&self.unit, currency)
     }
@@ -109,9 +109,10 @@ impl TariffBlock {
 }
 
 /// A member of the community.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct MemberModel {
-    pub(crate) name: String,
+#[derive(Clone, Debug)]
+pub struct Member {
+    /// The member's unique name.
+    pub name: String,
     /// As written. Without any, the member's name is its meter's id.
     pub(crate) meters: Vec<Meter>,
     pub(crate) tariff: Option<String>,
@@ -119,7 +120,7 @@ pub(crate) struct MemberModel {
     pub(crate) contact: Contact,
 }
 
-impl MemberModel {
+impl Member {
     /// Returns the ids that `meters` lists.
     pub(crate) fn meter_ids(&self) -> impl Iterator<Item = &String> {
         self.meters.iter().map(|meter| &meter.id)
@@ -138,14 +139,19 @@ pub(crate) struct MemberTerms {
 
 /// A power purchase agreement.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Ppa {
+pub struct Ppa {
     pub(crate) name: Option<String>,
-    pub(crate) seller: String,
-    pub(crate) buyer: String,
-    pub(crate) at_most: Option<WattHours>,
-    pub(crate) delivery: Delivery,
+    /// A member's name.
+    pub seller: String,
+    /// A member's name.
+    pub buyer: String,
+    /// The cap per quarter-hour.
+    pub at_most: Option<WattHours>,
+    /// How the quantity is determined.
+    pub delivery: Delivery,
     pub(crate) priority: Option<i64>,
-    pub(crate) price: Price,
+    /// Per kWh, where no entry of `at` applies; of a series, the fixed part.
+    pub price: Price,
     /// What overrides `price`: its series, then the entries of `at`. The last match wins.
     pub(crate) prices: Vec<(Times, Rate<Price>)>,
     pub(crate) period: Period,
@@ -160,6 +166,11 @@ pub(crate) struct Ppa {
 }
 
 impl Ppa {
+    /// Returns the price, unless it varies with time.
+    pub fn fixed_price(&self) -> Option<Price> {
+        self.prices.is_empty().then_some(self.price)
+    }
+
     /// The lower is served first. The default is the ledger's.
     pub(crate) fn priority(&self) -> i64 {
         self.priority.unwrap_or(1)
@@ -178,7 +189,7 @@ impl Ppa {
 
 /// How the surplus that agreements leave is shared.
 #[derive(Clone, Debug)]
-pub(crate) struct SharingModel {
+pub(crate) struct SharingTerms {
     pub(crate) key: SharingKey,
     pub(crate) shares: BTreeMap<String, Share>,
     pub(crate) first: Vec<Vec<String>>,
@@ -191,7 +202,7 @@ pub(crate) struct SharingModel {
     pub(crate) vat: bool,
 }
 
-impl Default for SharingModel {
+impl Default for SharingTerms {
     /// Sharing by need, free of charge.
     fn default() -> Self {
         Self {

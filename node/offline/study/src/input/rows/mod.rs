@@ -13,7 +13,7 @@ use std::path::Path;
 use meters::Problem;
 
 use crate::Error;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::table::guarded;
 pub(crate) use cell::Cell;
 
@@ -68,7 +68,7 @@ impl Names {
         Self(aliases.chain(names.cloned().zip(0..)).collect())
     }
 
-    pub(crate) fn of_members(community: &Model) -> Self {
+    pub(crate) fn of_members(community: &Community) -> Self {
         Self::new(community.member.iter().map(|member| &member.name))
     }
 
@@ -144,7 +144,7 @@ type Record<'r> = dyn for<'a> FnMut(Line, &Layout, &dyn Fn(usize) -> Cell<'a>) -
 /// `member`; others are ignored.
 pub(crate) fn read<const N: usize>(
     path: &Path,
-    community: &Model,
+    community: &Community,
     columns: [&str; N],
     take: impl FnMut(Row<N>) -> Result<(), String>,
 ) -> Result<(), Error> {

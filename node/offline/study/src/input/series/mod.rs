@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use meters::{Clock, Layout, Problem, Report};
 
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::terms::{Measure, SeriesBlock};
 use crate::input::{layout_syntax, sources};
 use crate::{CommunityError, Error};
@@ -50,7 +50,7 @@ impl Series {
     /// Reads the values of `epochs`, and describes how the file was read and what was assumed.
     pub(crate) fn read(
         block: &SeriesBlock,
-        community: &Model,
+        community: &Community,
         folder: &Path,
         epochs: &Range<u64>,
     ) -> Result<(Self, String, Vec<String>), Error> {
@@ -74,7 +74,7 @@ struct Row {
 /// What the files of a series have for some epochs. There may be gaps.
 pub(crate) struct SeriesFiles<'a> {
     block: &'a SeriesBlock,
-    community: &'a Model,
+    community: &'a Community,
     epochs: &'a Range<u64>,
     paths: Vec<PathBuf>,
     /// By epoch. It includes each file's nearest rows outside `epochs`, to locate gaps by.
@@ -86,7 +86,7 @@ pub(crate) struct SeriesFiles<'a> {
 impl<'a> SeriesFiles<'a> {
     pub(crate) fn read(
         block: &'a SeriesBlock,
-        community: &'a Model,
+        community: &'a Community,
         folder: &Path,
         epochs: &'a Range<u64>,
     ) -> Result<Self, Error> {

@@ -14,7 +14,7 @@ use super::quarter::{GridExchange, Quarter};
 use super::saved_trades;
 use super::totals::Totals;
 use crate::CommunityError;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::rate::Rate;
 use crate::input::community::trades::TradesBlock;
 use crate::input::meter_values::MeterValues;
@@ -65,7 +65,7 @@ fn clamp_towards_zero(amount: i64, limit: i64) -> i64 {
 impl Auction {
     /// Returns `None` if the community has no auction.
     pub(super) fn new(
-        community: &Model,
+        community: &Community,
         values: &MeterValues,
         prices: &PriceTable,
     ) -> Result<Option<Self>, CommunityError> {

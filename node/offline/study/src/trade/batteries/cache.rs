@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::{Plan, planning};
 use crate::CommunityError;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::lines::Tree;
 use crate::input::meter_values::MeterValues;
 use crate::input::tariff::PriceTable;
@@ -14,15 +14,15 @@ use crate::input::timeline::Timeline;
 #[derive(Default)]
 pub(in crate::trade) struct LastPlan {
     /// Each plan is kept with the variant that it was made for.
-    unlimited: Mutex<Option<(Model, Arc<Plan>)>>,
-    limited: Mutex<Option<(Model, Arc<Plan>)>>,
+    unlimited: Mutex<Option<(Community, Arc<Plan>)>>,
+    limited: Mutex<Option<(Community, Arc<Plan>)>>,
 }
 
 impl LastPlan {
     /// Returns the plan of a community's batteries, before any lines act.
     pub(in crate::trade) fn of(
         &self,
-        community: &Model,
+        community: &Community,
         values: &MeterValues,
         prices: &PriceTable,
     ) -> Result<Arc<Plan>, CommunityError> {
@@ -31,7 +31,7 @@ impl LastPlan {
         }
 
         let mut last = self.unlimited.lock().unwrap_or_else(PoisonError::into_inner);
-        let fits = |(other, _): &(Model, _)| {
+        let fits = |(other, _): &(Community, _)| {
             other.is_same_without_trading_and_lines(community)
                 && other.member_terms().eq(community.member_terms())
                 && planning::reach(other) == planning::reach(community)
@@ -51,12 +51,12 @@ impl LastPlan {
         &self,
         tree: Tree,
         unlimited: Arc<Plan>,
-        community: &Model,
+        community: &Community,
         values: &MeterValues,
         timeline: &Timeline,
     ) -> Result<Arc<Plan>, CommunityError> {
         let mut last = self.limited.lock().unwrap_or_else(PoisonError::into_inner);
-        let fits = |(other, plan): &(Model, Arc<Plan>)| {
+        let fits = |(other, plan): &(Community, Arc<Plan>)| {
             other.is_same_without_trading(community) && plan.is_made_of(&unlimited)
         };
         let plan = match last.take().filter(fits) {

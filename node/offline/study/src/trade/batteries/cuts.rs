@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use crate::details::{CutMap, LineLimits, LineResults};
 use crate::input::community::lines::{Line, Tree};
+use crate::trade::line_results::{CutMap, LineLimits, LineResults};
 
 /// The most members, and periods, in the report's maps of cuts.
 const MAX_MAP_MEMBERS: usize = 40;

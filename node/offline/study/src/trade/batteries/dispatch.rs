@@ -11,8 +11,7 @@ use super::cuts::{Cuts, curtailed_wh, unserved_wh};
 use super::kind::{Kind, Step, Strategy};
 use super::{Plan, Unit, loads, trips};
 use crate::CommunityError;
-use crate::details::Details;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::lines::Tree;
 use crate::input::limits;
 use crate::input::meter_values::MeterValues;
@@ -20,6 +19,7 @@ use crate::input::quantity::Factor;
 use crate::input::tariff::cost;
 use crate::input::timeline::Timeline;
 use crate::trade::lines::{self, ChargeRange, Solver};
+use crate::trade::outcome::Outcome;
 use crate::trade::quarter::Quarter;
 
 /// Quarter-hours that a study dispatches at once.
@@ -99,7 +99,7 @@ impl Setup {
     fn new(
         tree: Option<Tree>,
         unlimited: Arc<Plan>,
-        community: &Model,
+        community: &Community,
         timeline: &Timeline,
     ) -> Result<Self, CommunityError> {
         let clock = Clock::of(community.time_zone.as_deref());
@@ -158,7 +158,7 @@ impl Dispatcher {
     /// Returns a dispatcher that can take over from a plan at any step.
     pub(in crate::trade) fn new(
         plan: &Arc<Plan>,
-        community: &Model,
+        community: &Community,
         timeline: &Timeline,
     ) -> Result<Self, CommunityError> {
         Ok(Self::with_setup(match &plan.limited {
@@ -340,7 +340,7 @@ impl Plan {
     pub(super) fn within(
         tree: Tree,
         unlimited: Arc<Self>,
-        community: &Model,
+        community: &Community,
         values: &MeterValues,
         timeline: &Timeline,
     ) -> Result<Self, CommunityError> {
@@ -501,11 +501,11 @@ impl Plan {
     }
 
     /// Adds the lines' results and warnings.
-    pub(super) fn report_lines(&self, details: &mut Details) {
+    pub(super) fn report_lines(&self, outcome: &mut Outcome) {
         let Some(Limited { setup, cuts, flows }) = &self.limited else {
             return;
         };
-        details.lines = setup.tree.as_ref().map(|tree| cuts.results(tree, flows));
+        outcome.lines = setup.tree.as_ref().map(|tree| cuts.results(tree, flows));
 
         let pairs = self.units.iter().zip(&setup.unlimited.units);
         let scheduled = pairs.filter(|(unit, _)| {
@@ -519,7 +519,7 @@ impl Plan {
             .map(|(own, planned)| u64::from(own.abs_diff(*planned)))
             .sum();
         if departed > 0 {
-            details.warnings.push(format!(
+            outcome.warnings.push(format!(
                 "the lines made batteries depart from their schedules by {departed} Wh in all; only `community` plans for a line, \
                  and only for the root"
             ));
@@ -536,7 +536,7 @@ impl Plan {
         if self.units.iter().any(charges_too_late) {
             let warning = "cars with the control `own-use` go unserved, because they draw from the grid only just before a trip; \
                            control = \"own-bill\" or \"on-arrival\" charges earlier, unless the root has `batteries_first`";
-            details.warnings.push(warning.to_owned());
+            outcome.warnings.push(warning.to_owned());
         }
     }
 }

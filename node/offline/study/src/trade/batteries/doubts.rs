@@ -11,12 +11,12 @@ use market::auction::Pricing;
 use super::reach::Reach;
 use crate::input::community::market::{Bids, Forecast};
 use crate::input::community::terms::Ppa;
-use crate::input::community::{Delivery, Model};
+use crate::input::community::{Community, Delivery};
 use crate::input::quantity::WHOLE;
 use crate::input::tariff::{PriceTable, Prices};
 
 /// Returns the doubts, each as a clause that follows "because".
-pub(super) fn of(community: &Model, table: &PriceTable) -> Vec<&'static str> {
+pub(super) fn of(community: &Community, table: &PriceTable) -> Vec<&'static str> {
     let terms = Terms { community, table };
     let has_pool = community.has_market() || community.sharing.is_some();
     let doubts = [
@@ -42,7 +42,7 @@ pub(super) fn of(community: &Model, table: &PriceTable) -> Vec<&'static str> {
 }
 
 struct Terms<'a> {
-    community: &'a Model,
+    community: &'a Community,
     table: &'a PriceTable,
 }
 

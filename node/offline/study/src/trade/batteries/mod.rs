@@ -110,7 +110,7 @@ impl Plan {
         self.apply_cuts(quarter);
 
         // Batteries and cuts have changed the needs, so the own use that metering recorded is replaced.
-        if let Some(own_use) = totals.coverage.own_use.last_mut() {
+        if let Some(own_use) = totals.outcome.coverage.own_use.last_mut() {
             *own_use = quarter
                 .members
                 .iter()

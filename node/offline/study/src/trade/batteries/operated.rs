@@ -6,7 +6,7 @@ use meters::Clock;
 use super::trips::EndCharge;
 use super::{Plan, loads, trips};
 use crate::CommunityError;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::timeline::Timeline;
 
 /// One member's battery in operation.
@@ -23,7 +23,7 @@ impl Plan {
     /// Returns a member's batteries before the first quarter-hour, in the order of the file.
     pub(in crate::trade) fn operate(
         &self,
-        community: &Model,
+        community: &Community,
         timeline: &Timeline,
         member: usize,
     ) -> Result<Vec<Operated>, CommunityError> {

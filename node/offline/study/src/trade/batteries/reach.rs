@@ -5,7 +5,7 @@ use jiff::civil::Date;
 use super::turns::Contract;
 use crate::input::community::keys::Buyer;
 use crate::input::community::period::Period;
-use crate::input::community::{Delivery, Model, SharingKey};
+use crate::input::community::{Community, Delivery, SharingKey};
 use crate::input::quantity::WHOLE;
 use crate::trade::agreements::Limit;
 use crate::trade::quarter::prorate;
@@ -91,7 +91,7 @@ pub(super) struct Reach {
 }
 
 impl Reach {
-    pub(super) fn of(community: &Model) -> Self {
+    pub(super) fn of(community: &Community) -> Self {
         let keys = community.keys();
         let has_pool = community.has_market() || !keys.is_empty();
         // A market is open to all, whatever the key.
@@ -134,7 +134,7 @@ impl Reach {
         reach
     }
 
-    fn find_rivals(&self, community: &Model) -> Vec<Rival> {
+    fn find_rivals(&self, community: &Community) -> Vec<Rival> {
         let mut ranked = Vec::from_iter(community.physical_agreements().zip(community.merit_order()));
         ranked.sort_by_key(|(_, rank)| *rank);
 
@@ -178,7 +178,7 @@ impl Reach {
 }
 
 /// Enters each agreement that delivers to or from an owner as a link of its parties.
-fn add_links(members: &mut [Access], community: &Model) {
+fn add_links(members: &mut [Access], community: &Community) {
     for ppa in &community.ppa {
         let [seller, buyer] =
             [&ppa.seller, &ppa.buyer].map(|name| community.member_index(name).expect("checked"));

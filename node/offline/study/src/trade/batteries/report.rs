@@ -3,11 +3,11 @@
 use std::ops::Range;
 
 use super::{Plan, Unit, doubts};
-use crate::details::Details;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::battery::{BatteryBlock, Control};
 use crate::input::tariff::PriceTable;
 use crate::table::{Column, Columns};
+use crate::trade::outcome::Outcome;
 
 /// What a battery did in one step or in several.
 #[derive(Clone, Copy, Default)]
@@ -81,29 +81,29 @@ impl Plan {
     }
 
     /// Adds the batteries' columns and notes to the results.
-    pub(in crate::trade) fn report(&self, community: &Model, prices: &PriceTable, details: &mut Details) {
-        self.report_lines(details);
+    pub(in crate::trade) fn report(&self, community: &Community, prices: &PriceTable, outcome: &mut Outcome) {
+        self.report_lines(outcome);
         let Some(steps) = self.units.first().map(|unit| unit.schedule.len()) else {
             return;
         };
 
-        self.add_columns(community, steps, details);
-        self.add_notes(&community.batteries, details);
-        self.add_warnings(&community.batteries, details);
+        self.add_columns(community, steps, outcome);
+        self.add_notes(&community.batteries, outcome);
+        self.add_warnings(&community.batteries, outcome);
         if self.is_joint {
-            self.add_gap(community, prices, details);
+            self.add_gap(community, prices, outcome);
         }
     }
 
-    fn add_columns(&self, community: &Model, steps: usize, details: &mut Details) {
+    fn add_columns(&self, community: &Community, steps: usize, outcome: &mut Outcome) {
         let count = community.member.len();
         let mut variant = Sums::new(1);
         let mut members = Sums::new(count);
         let mut quarters = Sums::new(steps);
-        details.car_use = vec![0; count];
-        details.flexible_use = vec![0; count];
-        details.car_charge = vec![0; count];
-        details.initial_delivery = vec![0; count];
+        outcome.car_use = vec![0; count];
+        outcome.flexible_use = vec![0; count];
+        outcome.car_charge = vec![0; count];
+        outcome.initial_delivery = vec![0; count];
 
         for unit in &self.units {
             let mut total = Activity::default();
@@ -118,8 +118,8 @@ impl Plan {
             members.add(unit.member, total);
 
             if let Some(shifted) = unit.shifted() {
-                details.shifted.resize(count, 0);
-                details.shifted[unit.member] += shifted;
+                outcome.shifted.resize(count, 0);
+                outcome.shifted[unit.member] += shifted;
             }
 
             // The ratios count what cars and flexible loads kept as use, and an initial charge as nobody's
@@ -127,28 +127,28 @@ impl Plan {
             let block = &community.batteries[unit.block];
             if block.is_stationary() {
                 let delivered = block.initial_delivery(total.stored_wh).min(total.discharged_wh);
-                details.initial_delivery[unit.member] += delivered;
+                outcome.initial_delivery[unit.member] += delivered;
             } else {
                 let uses = match unit.demand {
-                    Some(_) => &mut details.flexible_use,
-                    None => &mut details.car_use,
+                    Some(_) => &mut outcome.flexible_use,
+                    None => &mut outcome.car_use,
                 };
                 uses[unit.member] += total.charged_wh - total.discharged_wh;
-                details.car_charge[unit.member] += total.stored_wh - block.initial_charge();
+                outcome.car_charge[unit.member] += total.stored_wh - block.initial_charge();
             }
         }
 
-        details.variant.extend(variant.columns());
-        details.members.extend(members.columns());
-        details.quarters.extend(quarters.columns());
+        outcome.variant_columns.extend(variant.columns());
+        outcome.member_columns.extend(members.columns());
+        outcome.quarter_columns.extend(quarters.columns());
     }
 
-    fn add_notes(&self, blocks: &[BatteryBlock], details: &mut Details) {
-        let mut note = |text: &str| details.notes.push(text.to_owned());
+    fn add_notes(&self, blocks: &[BatteryBlock], outcome: &mut Outcome) {
+        let mut note = |text: &str| outcome.notes.push(text.to_owned());
         note(
             "The baseline has no stationary batteries, and its cars charge on arrival; savings don't include the cost of batteries",
         );
-        if !details.shifted.is_empty() {
+        if !outcome.shifted.is_empty() {
             note(
                 "Flexible loads run as metered in the baseline. Their stores lose no heat, so real ones save less; their energy counts \
                  as `charged_wh`, not as `used_wh`",
@@ -177,7 +177,7 @@ impl Plan {
     }
 
     /// Adds `battery_gap` with the note that explains it, and warns wherever it would be no bound.
-    fn add_gap(&self, community: &Model, prices: &PriceTable, details: &mut Details) {
+    fn add_gap(&self, community: &Community, prices: &PriceTable, outcome: &mut Outcome) {
         let mut installed = self.units.iter().map(|unit| &community.batteries[unit.block]);
         let doubts = if installed.any(BatteryBlock::serves_community) {
             doubts::of(community, prices)
@@ -185,7 +185,7 @@ impl Plan {
             Vec::new()
         };
         if !doubts.is_empty() {
-            details.warnings.push(format!(
+            outcome.warnings.push(format!(
                 "the schedules of batteries with the control `community` may not be optimal, and no `battery_gap` bounds what they miss, because {}",
                 doubts.join(", and ")
             ));
@@ -201,32 +201,34 @@ impl Plan {
             "The battery control `community` treats the members as one customer, without fees on shared energy; `battery_gap` is the \
              most that better schedules could save the members, and is empty where the terms of trading allow no such bound"
         };
-        details.notes.push(note.to_owned());
+        outcome.notes.push(note.to_owned());
 
         let bound = if doubts.is_empty() { self.gap } else { None };
         let gap = bound.map(|millionths| millionths as f64 / 1e6);
-        details.variant.push(("battery_gap", Column::Real(vec![gap])));
+        outcome
+            .variant_columns
+            .push(("battery_gap", Column::Real(vec![gap])));
     }
 
-    fn add_warnings(&self, blocks: &[BatteryBlock], details: &mut Details) {
+    fn add_warnings(&self, blocks: &[BatteryBlock], outcome: &mut Outcome) {
         let has_empty_trips = |block: &BatteryBlock| block.trips.as_ref().is_some_and(Vec::is_empty);
         if blocks.iter().any(has_empty_trips) {
             let warning = "`trips = []` makes a battery a car, which the baseline charges too; remove that from a home battery";
-            details.warnings.push(warning.to_owned());
+            outcome.warnings.push(warning.to_owned());
         }
         if !self.is_joint && blocks.iter().any(|block| block.serves_community()) && self.unserved() > 0 {
             let warning = "nobody trades, so batteries with the control `community` act as under `own-bill`, and don't plan for the lines; \
                            add [sharing] to let them";
-            details.warnings.push(warning.to_owned());
+            outcome.warnings.push(warning.to_owned());
         }
         if self.adjusted > 0 {
-            details.warnings.push(format!(
+            outcome.warnings.push(format!(
                 "schedules were adjusted by {} Wh in all, because batteries count whole watt-hours",
                 self.adjusted
             ));
         }
         if self.is_nonconvex {
-            details.warnings.push("`sell` is at times negative or above the price of buying, so the schedules of `own-bill` and `community` may not be optimal".to_owned());
+            outcome.warnings.push("`sell` is at times negative or above the price of buying, so the schedules of `own-bill` and `community` may not be optimal".to_owned());
         }
     }
 }

@@ -20,9 +20,9 @@ use super::magnitude::Bound;
 use super::outcome::Account;
 use super::totals::Totals;
 use super::{Inputs, Market};
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::meter_values::MeterValues;
-use crate::{Community, CommunityError, Error};
+use crate::{CommunityError, Error};
 pub use ranges::ObservationRanges;
 
 /// The largest order in watt-hours, and its largest price: the limits of a bid file.
@@ -41,7 +41,7 @@ pub struct Agent {
 }
 
 impl Agent {
-    fn new(member: usize, batteries: &[Operated], community: &Model, values: &MeterValues) -> Self {
+    fn new(member: usize, batteries: &[Operated], community: &Community, values: &MeterValues) -> Self {
         let blocks = batteries
             .iter()
             .map(|battery| &community.batteries[battery.block]);
@@ -163,7 +163,7 @@ impl Run {
         // The payments of `bill-sharing-period` depend on the whole period, so the last quarter-hour gets
         // them.
         if self.epoch == self.window.end {
-            let (outcome, _) = self.totals.clone().finish(self.market.prices());
+            let outcome = self.totals.clone().finish(self.market.prices());
             for ((account, total), before) in accounts.iter_mut().zip(outcome.accounts).zip(&self.bills) {
                 account.bill = total.bill - before;
             }
@@ -177,9 +177,7 @@ impl Run {
 
 /// A community's market under the control of agents. The other members act as the community file says.
 pub struct SteppedMarket {
-    community: Arc<Model>,
-    /// The same, as programs see it.
-    released: Community,
+    community: Arc<Community>,
     values: MeterValues,
     agents: Vec<Agent>,
     /// By member: its index among the agents.
@@ -191,7 +189,7 @@ pub struct SteppedMarket {
 
 impl SteppedMarket {
     pub(crate) fn new(
-        community: Model,
+        community: Community,
         values: MeterValues,
         names: Option<&[String]>,
     ) -> Result<Self, CommunityError> {
@@ -228,13 +226,11 @@ impl SteppedMarket {
         for (agent, member) in members.into_iter().enumerate() {
             agent_of[member] = Some(agent);
         }
-        let released = Community::from(community);
         Ok(Self {
             agent_of,
             run: start.clone(),
             start,
-            community: Arc::clone(&released.model),
-            released,
+            community: Arc::new(community),
             values,
             agents,
         })
@@ -242,7 +238,7 @@ impl SteppedMarket {
 
     /// Returns the community.
     pub fn community(&self) -> &Community {
-        &self.released
+        &self.community
     }
 
     /// Returns the meter values.
@@ -272,11 +268,6 @@ impl SteppedMarket {
         }))
     }
 
-    /// Returns to the first quarter-hour.
-    pub fn reset(&mut self) {
-        self.run = self.start.clone();
-    }
-
     /// Starts a run over a part of the period. Batteries begin with the charge that their `control` gives
     /// them by then.
     pub fn reset_to(&mut self, window: Range<u64>) -> Result<(), Error> {
@@ -287,7 +278,7 @@ impl SteppedMarket {
             return Err(CommunityError::new(message).into());
         }
 
-        self.reset();
+        self.run = self.start.clone();
         let skipped_steps = (window.start - self.values.first) as usize;
         for battery in self.run.batteries.iter_mut().flatten() {
             self.start.market.batteries.skip(battery, skipped_steps);
@@ -320,7 +311,6 @@ impl SteppedMarket {
 
     /// Returns each agent's unserved and curtailed watt-hours in the quarter-hour that was traded last, or
     /// zeros before the first.
-    #[doc(hidden)]
     pub fn last_cuts(&self) -> Vec<[i64; 2]> {
         let cut = |agent: &Agent| {
             if self.run.epoch > self.run.window.start {

@@ -8,7 +8,6 @@ use crate::input::community::market::Bids;
 /// The largest amounts that an agent observes, in watt-hours, while all agents order at most their largest
 /// load and at the suppliers' prices.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct ObservationRanges {
     /// Used in a quarter-hour.
     pub used: i64,

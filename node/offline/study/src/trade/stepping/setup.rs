@@ -1,13 +1,13 @@
 //! Checks a community, and chooses its agents.
 
 use crate::CommunityError;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::market::Forecast;
 use crate::input::limits::SCHEDULE_ROWS;
 use crate::input::market_files::MAX_ORDERS;
 
 /// Returns the indexes of the members who act. Without `names`, these are all who have something to decide.
-pub(super) fn choose(community: &Model, names: Option<&[String]>) -> Result<Vec<usize>, CommunityError> {
+pub(super) fn choose(community: &Community, names: Option<&[String]>) -> Result<Vec<usize>, CommunityError> {
     let can_act = |member: &usize| {
         let mut blocks = community.batteries.iter();
         community.market.is_some() || blocks.any(|block| block.belongs_to(&community.member[*member].name))
@@ -42,7 +42,7 @@ pub(super) fn choose(community: &Model, names: Option<&[String]>) -> Result<Vec<
 }
 
 /// Refuses what a study could not replay from files.
-pub(super) fn check(community: &Model, steps: usize) -> Result<(), CommunityError> {
+pub(super) fn check(community: &Community, steps: usize) -> Result<(), CommunityError> {
     let too_long = |what: &str, limit: usize| {
         let limit = limit / 1_000_000;
         CommunityError::new(format!(

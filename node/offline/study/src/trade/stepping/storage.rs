@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::CommunityError;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::meter_values::MeterValues;
 use crate::input::tariff::cost;
 use crate::trade::Market;
@@ -18,7 +18,6 @@ use crate::trade::observation::{Energy, observe_market};
 
 /// What a battery did in a quarter-hour. Charging is positive, and is measured at the terminals.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct BatteryStep {
     /// An agent's decision. Without one, the battery follows its `control`.
     pub wanted_wh: Option<i64>,
@@ -60,7 +59,7 @@ pub(crate) struct Storage {
 
 impl Storage {
     /// The batteries begin `epoch` with the charge that their `control` gives them by then.
-    pub(crate) fn new(mut market: Market, community: &Model, epoch: u64) -> Result<Self, CommunityError> {
+    pub(crate) fn new(mut market: Market, community: &Community, epoch: u64) -> Result<Self, CommunityError> {
         market.auction = None;
         let timeline = &market.prices().timeline;
 
@@ -216,7 +215,12 @@ impl Storage {
     }
 
     /// Returns the meter values and the agreements' deliveries of epochs that are over.
-    pub(crate) fn energy(&self, community: &Model, values: &MeterValues, epochs: Range<u64>) -> Vec<Energy> {
+    pub(crate) fn energy(
+        &self,
+        community: &Community,
+        values: &MeterValues,
+        epochs: Range<u64>,
+    ) -> Vec<Energy> {
         observe_market(self.market.clone(), community, values, epochs).energy
     }
 }

@@ -15,7 +15,7 @@ use super::reach::Reach;
 use super::trips::EndCharge;
 use super::{Plan, Unit, loads, trips};
 use crate::CommunityError;
-use crate::input::community::Model;
+use crate::input::community::Community;
 use crate::input::community::battery::{BatteryBlock, Control};
 use crate::input::limits;
 use crate::input::meter_values::MeterValues;
@@ -23,7 +23,7 @@ use crate::input::tariff::PriceTable;
 
 /// A variant's inputs, with the models of its batteries.
 struct Planner<'a> {
-    community: &'a Model,
+    community: &'a Community,
     values: &'a MeterValues,
     table: &'a PriceTable,
     clock: Clock,
@@ -63,7 +63,7 @@ impl LastTariff {
 
 /// Returns `None` unless batteries are planned for the community. Without trading, they are planned for their
 /// owners.
-pub(super) fn reach(community: &Model) -> Option<Reach> {
+pub(super) fn reach(community: &Community) -> Option<Reach> {
     let mut blocks = community.batteries.iter();
     let is_joint = community.has_trades() && blocks.any(|block| block.control == Control::Community);
     is_joint.then(|| Reach::of(community))
@@ -71,7 +71,7 @@ pub(super) fn reach(community: &Model) -> Option<Reach> {
 
 /// Returns the schedules of all of a variant's batteries, before any lines act.
 pub(super) fn plan(
-    community: &Model,
+    community: &Community,
     values: &MeterValues,
     table: &PriceTable,
 ) -> Result<Plan, CommunityError> {
@@ -93,7 +93,7 @@ pub(super) fn plan(
 
 impl<'a> Planner<'a> {
     fn new(
-        community: &'a Model,
+        community: &'a Community,
         values: &'a MeterValues,
         table: &'a PriceTable,
     ) -> Result<Self, CommunityError> {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::input::community::period::Period;
 use crate::input::community::terms::Ppa;
-use crate::input::community::{Delivery, Model};
+use crate::input::community::{Community, Delivery};
 use crate::input::tariff::PriceTable;
 use crate::trade::agreements::Limit;
 
@@ -57,7 +57,7 @@ impl PartialEq for Contract {
 impl Contract {
     /// Returns, in the order of delivery, the agreements of all who buy from an owner or from an owner's
     /// seller.
-    pub(in crate::trade::batteries) fn around_owners(community: &Model, is_owner: &[bool]) -> Vec<Self> {
+    pub(in crate::trade::batteries) fn around_owners(community: &Community, is_owner: &[bool]) -> Vec<Self> {
         let mut contracts = Self::all(community, is_owner);
 
         let of_owners = |contract: &&Self| is_owner[contract.seller] || is_owner[contract.buyer];
@@ -71,7 +71,7 @@ impl Contract {
     }
 
     /// Returns the agreements that can deliver energy: the firm ones first, and otherwise in merit order.
-    fn all(community: &Model, is_owner: &[bool]) -> Vec<Self> {
+    fn all(community: &Community, is_owner: &[bool]) -> Vec<Self> {
         let numbered = community.ppa.iter().enumerate();
         let physical = numbered.filter(|(_, ppa)| ppa.delivery != Delivery::Cfd);
         let mut ranked = Vec::from_iter(physical.zip(community.merit_order()));
