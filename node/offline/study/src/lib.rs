@@ -2,9 +2,9 @@
 //!
 //! `input` reads the community file and the meter files, `trade` simulates each variant, `assessment` and
 //! [`indicators`] compare the variants, and `output` writes the tables, the report and the manifest.
-//! `ledger_setup` and `certify` express the variants in a ledger, `replay` does so member by member for the
-//! simulator, and `verify` checks a folder of results. `operation` prepares the file for a cluster that
-//! bills by it. A variant's terms are a [`Community`], and its results an [`Outcome`].
+//! `certify` expresses the variants in a ledger, `replay` does so member by member for the simulator, and
+//! `verify` checks a folder of results. `operation` prepares the file for a cluster that bills by it. A
+//! variant's terms are a [`Community`], and its results an [`Outcome`].
 //!
 //! Energy and money are integers, and what one member pays another receives. The deliveries equal the
 //! ledger's, because agreements use the same allocation ([`allocation`]). HTTP, Raft and the layouts of meter
@@ -16,7 +16,6 @@ mod certify;
 mod digest;
 pub mod indicators;
 mod input;
-mod ledger_setup;
 mod operation;
 mod output;
 mod prepared;

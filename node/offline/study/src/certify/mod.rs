@@ -6,6 +6,7 @@
 pub(crate) mod firm_reason;
 mod group;
 pub(crate) mod layout;
+mod ledger_setup;
 
 use std::io;
 use std::ops::Range;
