@@ -2,7 +2,7 @@
 //! bytes of the log.
 //!
 //! It shares no code with the ledger. [`entry`] decodes log entries, and [`model`] holds assets, statements
-//! and seals. Rules 1 are in `rules_v1`; sections 3 to 6 in `rules_v2`, [`allocation`], [`quantities`] and
+//! and seals. Rules 1 are in `rules_1`; sections 3 to 6 in `current`, [`allocation`], [`quantities`] and
 //! [`reading`]; section 8 in [`book`] and [`parties`]; section 7 in [`digest`] and [`proof`]; section 11 in
 //! [`market`]. [`comparison`] applies one committed log to both the oracle and a ledger, and reports the
 //! differences.
@@ -12,6 +12,7 @@ pub mod answer;
 pub mod book;
 pub mod by_epoch;
 pub mod comparison;
+mod current;
 pub mod digest;
 pub mod entry;
 pub mod grant;
@@ -24,7 +25,6 @@ pub mod parties;
 pub mod proof;
 pub mod quantities;
 pub mod reading;
-mod rules_v1;
-mod rules_v2;
+mod rules_1;
 pub mod subject;
 pub mod versions;
