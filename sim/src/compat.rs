@@ -41,9 +41,9 @@ pub(crate) mod support_names {
 }
 
 pub(crate) mod child_names {
-    pub use checkers::checker::THE_COMMAND as REFUSED;
+    pub const REFUSED: &str = checkers::Checker::TheCommand.name();
 }
 
 pub(crate) mod watchdog_names {
-    pub use checkers::checker::THE_RUN as CHECKER;
+    pub const CHECKER: &str = checkers::Checker::TheRun.name();
 }

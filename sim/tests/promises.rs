@@ -36,7 +36,7 @@ fn fired_checkers(report: &Report) -> Vec<&'static str> {
     report
         .violations
         .iter()
-        .map(|violation| violation.checker)
+        .map(|violation| violation.checker.name())
         .collect()
 }
 

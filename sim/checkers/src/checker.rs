@@ -1,131 +1,178 @@
-//! The names of the checkers, as in [`Violation::checker`](crate::Violation::checker), in reports, and in a
-//! scenario's `breaks CHECKER`. docs/reference/checkers.md says what each one demands.
-//!
-//! They are constants and not an enum, because released types and functions take them as strings. Scenarios
-//! and users' scripts contain them, so a name never changes.
+//! The checkers' names, as they appear in reports and in a scenario's `breaks CHECKER`. Scenarios and users'
+//! scripts contain them, so a name never changes.
 
-pub const AGREEMENT: &str = "agreement";
-pub const ALARM: &str = "alarm";
-pub const ANSWERS: &str = "answers";
-pub const ARCHIVE: &str = "archive";
-pub const ATTESTATION: &str = "attestation";
-pub const AUDIT: &str = "audit";
-pub const AUTHORITY: &str = "authority";
-pub const BILLING: &str = "billing";
-pub const BILLS: &str = "bills";
-pub const BOOKS: &str = "books";
-pub const CERTIFICATE_PROGRESS: &str = "certificate progress";
-pub const CERTIFICATE_SOUNDNESS: &str = "certificate soundness";
-pub const CERTIFICATES: &str = "certificates";
-pub const CONSERVATION: &str = "conservation";
-pub const CONTRACT_CAPS: &str = "contract caps";
-pub const DURABILITY: &str = "durability";
-pub const ELECTION_SAFETY: &str = "election safety";
-pub const ENCRYPTION: &str = "encryption";
-pub const EVENTS: &str = "events";
-pub const EXACTLY_ONCE: &str = "exactly once";
-pub const FAIL_STOP: &str = "fail-stop";
-pub const FORGERY: &str = "forgery";
-pub const FORWARD: &str = "forward";
-pub const HONEST_ANSWERS: &str = "honest answers";
-pub const IMMUTABILITY: &str = "immutability";
-pub const ISOLATION: &str = "isolation";
-pub const LAWS: &str = "laws";
-pub const LEADER_COMPLETENESS: &str = "leader completeness";
-pub const LINEARIZABLE_READS: &str = "linearizable reads";
-pub const LIVENESS: &str = "liveness";
-pub const LOG_MATCHING: &str = "log matching";
-pub const MAJORITY_PROGRESS: &str = "majority progress";
-pub const MARKET: &str = "market";
-pub const METRICS: &str = "metrics";
-pub const MONOTONIC: &str = "monotonic";
-pub const ONE_CHAIN: &str = "one chain";
-pub const ONE_HEADER: &str = "one header";
-pub const ONE_HISTORY: &str = "one history";
-pub const ORACLE: &str = "oracle";
-pub const PANIC: &str = "panic";
-pub const READINGS: &str = "readings";
-pub const RECOVERY: &str = "recovery";
-pub const REPLAY: &str = "replay";
-pub const RIGHTS: &str = "rights";
-pub const STATE_MACHINE_SAFETY: &str = "state machine safety";
-/// The name under which a run that does not terminate is reported.
-pub const THE_RUN: &str = "the run";
-pub const TIME: &str = "time";
-pub const TOKENS: &str = "tokens";
-pub const UPKEEP: &str = "upkeep";
-pub const UPSTREAM: &str = "upstream";
+use std::fmt;
 
-// Only in runs with programs.
-pub const LOCKSTEP: &str = "lockstep";
-pub const PROGRAM: &str = "program";
+use serde::{Deserialize, Serialize};
 
-// Only on real processes.
-pub const STAYS_UP: &str = "stays up";
-pub const STOPS_IN_GOOD_ORDER: &str = "stops in good order";
+/// Declares [`Checker`] from one list, so that its text, its JSON and [`Checker::ALL`] can't differ.
+macro_rules! checkers {
+    ($($(#[$doc:meta])* $variant:ident = $name:literal,)*) => {
+        /// A checker of one guarantee. docs/reference/checkers.md says what each one demands.
+        ///
+        /// Checkers sort by their names, which is the order of a report.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[allow(missing_docs, reason = "the reference describes them")]
+        pub enum Checker {
+            $($(#[$doc])* #[serde(rename = $name)] $variant,)*
+        }
 
-// Only in `sim raft`, which has no ledger.
-pub const DENSE: &str = "dense";
-pub const INTEGRITY: &str = "integrity";
-pub const LINEARIZABLE: &str = "linearizable";
-pub const SNAPSHOT: &str = "snapshot";
+        impl Checker {
+            /// All checkers, in order.
+            pub const ALL: &[Checker] = &[$(Checker::$variant),*];
 
-/// Not a checker: a search reports under this name that a run missed an expectation.
-pub const EXPECTATION: &str = "expectation";
-/// Not a checker: a child process rejected its arguments or its input file, and did not run.
-pub const THE_COMMAND: &str = "the command";
+            /// The name in reports and scenarios.
+            pub const fn name(self) -> &'static str {
+                match self {
+                    $(Checker::$variant => $name,)*
+                }
+            }
+        }
+    };
+}
 
-/// The names that `breaks CHECKER` suggests, in alphabetical order. A test demands a planted bug for each,
-/// with a few exceptions.
-pub const SUGGESTED: &[&str] = &[
-    AGREEMENT,
-    ALARM,
-    ANSWERS,
-    ARCHIVE,
-    ATTESTATION,
-    AUDIT,
-    AUTHORITY,
-    BILLING,
-    BILLS,
-    BOOKS,
-    CERTIFICATE_PROGRESS,
-    CERTIFICATE_SOUNDNESS,
-    CERTIFICATES,
-    CONSERVATION,
-    CONTRACT_CAPS,
-    DURABILITY,
-    ELECTION_SAFETY,
-    ENCRYPTION,
-    EVENTS,
-    EXACTLY_ONCE,
-    FAIL_STOP,
-    FORGERY,
-    FORWARD,
-    HONEST_ANSWERS,
-    IMMUTABILITY,
-    ISOLATION,
-    LAWS,
-    LEADER_COMPLETENESS,
-    LINEARIZABLE_READS,
-    LIVENESS,
-    LOG_MATCHING,
-    MAJORITY_PROGRESS,
-    MARKET,
-    METRICS,
-    MONOTONIC,
-    ONE_CHAIN,
-    ONE_HEADER,
-    ONE_HISTORY,
-    ORACLE,
-    PANIC,
-    READINGS,
-    RECOVERY,
-    REPLAY,
-    RIGHTS,
-    STATE_MACHINE_SAFETY,
-    THE_RUN,
-    TIME,
-    TOKENS,
-    UPKEEP,
-    UPSTREAM,
-];
+checkers! {
+    Agreement = "agreement",
+    Alarm = "alarm",
+    Answers = "answers",
+    Archive = "archive",
+    Attestation = "attestation",
+    Audit = "audit",
+    Authority = "authority",
+    Billing = "billing",
+    Bills = "bills",
+    Books = "books",
+    CertificateProgress = "certificate progress",
+    CertificateSoundness = "certificate soundness",
+    Certificates = "certificates",
+    Conservation = "conservation",
+    ContractCaps = "contract caps",
+    /// Only in `sim raft`, which has no ledger.
+    Dense = "dense",
+    /// Only in runs with programs: a program's own unsafe retry.
+    DoubleBooking = "double booking",
+    Durability = "durability",
+    ElectionSafety = "election safety",
+    Encryption = "encryption",
+    Events = "events",
+    ExactlyOnce = "exactly once",
+    /// Not a checker: a search reports under this name that a run missed an expectation.
+    Expectation = "expectation",
+    FailStop = "fail-stop",
+    Forgery = "forgery",
+    Forward = "forward",
+    HonestAnswers = "honest answers",
+    Immutability = "immutability",
+    /// Only in `sim raft`, which has no ledger.
+    Integrity = "integrity",
+    Isolation = "isolation",
+    Laws = "laws",
+    LeaderCompleteness = "leader completeness",
+    /// Only in `sim raft`, which has no ledger.
+    Linearizable = "linearizable",
+    LinearizableReads = "linearizable reads",
+    Liveness = "liveness",
+    /// Only in runs with programs.
+    Lockstep = "lockstep",
+    LogMatching = "log matching",
+    MajorityProgress = "majority progress",
+    Market = "market",
+    Metrics = "metrics",
+    Monotonic = "monotonic",
+    OneChain = "one chain",
+    OneHeader = "one header",
+    OneHistory = "one history",
+    Oracle = "oracle",
+    Panic = "panic",
+    /// Only in runs with programs.
+    Program = "program",
+    Readings = "readings",
+    Recovery = "recovery",
+    Replay = "replay",
+    Rights = "rights",
+    /// Only in `sim raft`, which has no ledger.
+    Snapshot = "snapshot",
+    StateMachineSafety = "state machine safety",
+    /// Only on real processes.
+    StaysUp = "stays up",
+    /// Only on real processes.
+    StopsInGoodOrder = "stops in good order",
+    /// Not a checker: a child process rejected its arguments or its input file, and did not run.
+    TheCommand = "the command",
+    /// A run that does not terminate is reported under this name.
+    TheRun = "the run",
+    Time = "time",
+    Tokens = "tokens",
+    Upkeep = "upkeep",
+    Upstream = "upstream",
+}
+
+impl Checker {
+    /// The checker with this name, if there is one.
+    pub fn named(name: &str) -> Option<Checker> {
+        Checker::ALL
+            .iter()
+            .copied()
+            .find(|checker| checker.name() == name)
+    }
+
+    /// Whether it checks a guarantee of a simulated cluster. `breaks CHECKER` suggests these, and a test
+    /// demands a planted bug for each, with a few exceptions.
+    pub fn is_suggested(self) -> bool {
+        !matches!(
+            self,
+            Checker::Dense
+                | Checker::DoubleBooking
+                | Checker::Expectation
+                | Checker::Integrity
+                | Checker::Linearizable
+                | Checker::Lockstep
+                | Checker::Program
+                | Checker::Snapshot
+                | Checker::StaysUp
+                | Checker::StopsInGoodOrder
+                | Checker::TheCommand
+        )
+    }
+
+    /// The checkers for which [`Checker::is_suggested`] holds, in order.
+    pub fn suggested() -> impl Iterator<Item = Checker> {
+        Checker::ALL
+            .iter()
+            .copied()
+            .filter(|checker| checker.is_suggested())
+    }
+}
+
+impl fmt::Display for Checker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn checkers_sort_by_their_names() {
+        for pair in Checker::ALL.windows(2) {
+            assert!(pair[0].name() < pair[1].name(), "{pair:?}");
+        }
+    }
+
+    #[test]
+    fn a_checker_is_printed_serialised_and_parsed_as_its_name() {
+        assert_eq!(format!("{:<10}|", Checker::FailStop), "fail-stop |");
+        assert_eq!(Checker::named("FailStop"), None);
+
+        for &checker in Checker::ALL {
+            let name = checker.to_string();
+            assert_eq!(Checker::named(&name), Some(checker));
+            assert_eq!(json!(checker), json!(name));
+            assert_eq!(serde_json::from_value(json!(name)).ok(), Some(checker));
+        }
+    }
+}

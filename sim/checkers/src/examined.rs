@@ -1,6 +1,6 @@
 //! Counts what the checkers that run after the end examine, as their [`Evidence`].
 
-use crate::checker;
+use crate::Checker;
 use crate::evidence::Evidence;
 use crate::history::{History, Operation, Outcome};
 use crate::oracle::comparison::Comparison;
@@ -31,7 +31,7 @@ pub(crate) fn history(history: &History, evidence: &mut Evidence) {
         count(writes().filter(is_acknowledged))
     };
     evidence.add(
-        checker::DURABILITY,
+        Checker::Durability,
         found,
         format!("acknowledged write(s) found on {nodes}"),
     );
@@ -42,16 +42,16 @@ pub(crate) fn history(history: &History, evidence: &mut Evidence) {
         _ => 0,
     };
     evidence.add(
-        checker::AGREEMENT,
+        Checker::Agreement,
         journals,
         format!("journal(s) equal on {nodes}"),
     );
 
     let answered = writes().filter(|write| write.outcome != Outcome::Unknown);
     let responses = count(answered) + count(&history.reads) + count(&history.private_reads);
-    evidence.add(checker::HONEST_ANSWERS, responses, "response(s) well-formed");
+    evidence.add(Checker::HonestAnswers, responses, "response(s) well-formed");
     evidence.add(
-        checker::EXACTLY_ONCE,
+        Checker::ExactlyOnce,
         count(&history.repeats),
         "retr(ies) answered as before",
     );
@@ -60,42 +60,42 @@ pub(crate) fn history(history: &History, evidence: &mut Evidence) {
     let sealed = count(journals.filter(|journal| journal["watermark"].as_u64() > Some(0)))
         + count(history.reads.iter().filter(|read| !read.sealed.is_empty()));
     evidence.add(
-        checker::IMMUTABILITY,
+        Checker::Immutability,
         sealed,
         "read(s) of sealed journals compared",
     );
     evidence.add(
-        checker::LINEARIZABLE_READS,
+        Checker::LinearizableReads,
         count(&history.reads),
         "read(s) ordered among the writes",
     );
 
     let with_metrics = history.shown.values().filter(|shown| !shown.metrics.is_empty());
-    evidence.add(checker::METRICS, count(with_metrics), "node(s) compared");
+    evidence.add(Checker::Metrics, count(with_metrics), "node(s) compared");
 }
 
 /// Adds the evidence of the checkers that need the replayed log.
 pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence: &mut Evidence) {
     let book = &comparison.book;
     let entries = count(&comparison.states);
-    evidence.add(checker::REPLAY, entries, "log entr(ies) replayed");
-    evidence.add(checker::ORACLE, entries, "log entr(ies) compared");
+    evidence.add(Checker::Replay, entries, "log entr(ies) replayed");
+    evidence.add(Checker::Oracle, entries, "log entr(ies) compared");
     evidence.add(
-        checker::AUTHORITY,
+        Checker::Authority,
         count(&comparison.first_answers),
         "signed action(s) compared",
     );
 
     let keyed = history.operations.iter().filter(|write| write.keyed);
     evidence.add(
-        checker::EXACTLY_ONCE,
+        Checker::ExactlyOnce,
         count(keyed),
         "write(s) compared with the log",
     );
 
     let signatures = book.blocks.values().flat_map(|block| &block.signers);
     evidence.add(
-        checker::CERTIFICATE_SOUNDNESS,
+        Checker::CertificateSoundness,
         count(signatures),
         "signature(s) counted alike",
     );
@@ -105,32 +105,32 @@ pub(crate) fn replay<S>(history: &History, comparison: &Comparison<S>, evidence:
     let queries = || shown().flat_map(|shown| &shown.asked);
     let journals = shown().take(1).flat_map(|shown| &shown.journals);
     let responses = count(journals) + count(queries());
-    evidence.add(checker::ANSWERS, responses, "response(s) equal to the oracle's");
+    evidence.add(Checker::Answers, responses, "response(s) equal to the oracle's");
 
     let proofs = shown().flat_map(|shown| &shown.proofs);
-    evidence.add(checker::CERTIFICATES, count(proofs), "proof(s) verified offline");
+    evidence.add(Checker::Certificates, count(proofs), "proof(s) verified offline");
 
     let seals = queries().flat_map(|query| tokens::seals(&query.body));
     let with_token = seals.filter(|seal| seal["seal"].is_string());
-    evidence.add(checker::TOKENS, count(with_token), "token(s) verified");
+    evidence.add(Checker::Tokens, count(with_token), "token(s) verified");
 }
 
 /// Records that those checkers had nothing to examine, because the committed log is empty or has gaps.
 pub(crate) fn no_replay(evidence: &mut Evidence) {
     for checker in [
-        checker::ANSWERS,
-        checker::ARCHIVE,
-        checker::AUTHORITY,
-        checker::CERTIFICATE_SOUNDNESS,
-        checker::CERTIFICATES,
-        checker::CONSERVATION,
-        checker::CONTRACT_CAPS,
-        checker::LAWS,
-        checker::ORACLE,
-        checker::REPLAY,
-        checker::RIGHTS,
-        checker::TOKENS,
-        checker::UPSTREAM,
+        Checker::Answers,
+        Checker::Archive,
+        Checker::Authority,
+        Checker::CertificateSoundness,
+        Checker::Certificates,
+        Checker::Conservation,
+        Checker::ContractCaps,
+        Checker::Laws,
+        Checker::Oracle,
+        Checker::Replay,
+        Checker::Rights,
+        Checker::Tokens,
+        Checker::Upstream,
     ] {
         evidence.add(checker, 0, "log entr(ies)");
     }

@@ -12,10 +12,8 @@
 //!
 //! This crate must not depend on the product, the Raft library, clocks, processes or the simulator.
 
-#[doc(hidden)]
-pub mod checker;
+mod checker;
 pub mod clients;
-mod compat;
 pub mod consensus;
 pub mod coverage;
 pub mod evidence;
@@ -30,6 +28,7 @@ pub mod storage;
 pub mod wal;
 pub mod wording;
 
+pub use checker::Checker;
 pub use oracle::subject;
 
 use serde::Serialize;
@@ -41,8 +40,8 @@ use crate::history::History;
 pub struct Violation {
     /// When the violation was detected, in milliseconds since the run began.
     pub at_ms: u64,
-    /// The checker's name, which is one of those in [`checker`].
-    pub checker: &'static str,
+    /// The checker that detected it.
+    pub checker: Checker,
     /// The message.
     pub what: String,
 }
@@ -54,14 +53,14 @@ pub(crate) const NO_TIME: u64 = 0;
 /// Runs the checkers that need only the client history. A violation without a time of its own gets that of
 /// the last response.
 pub fn check(history: &History) -> Vec<Violation> {
-    let checks: [(&'static str, Vec<(u64, String)>); 7] = [
-        (checker::HONEST_ANSWERS, history.oddities.clone()),
-        (checker::AGREEMENT, consensus::agreement::check(history)),
-        (checker::EXACTLY_ONCE, clients::exactly_once::repeated(history)),
-        (checker::DURABILITY, clients::durability::check(history)),
-        (checker::IMMUTABILITY, clients::immutability::check(history)),
-        (checker::LINEARIZABLE_READS, clients::reads::check(history)),
-        (checker::METRICS, clients::metrics::check(history)),
+    let checks: [(Checker, Vec<(u64, String)>); 7] = [
+        (Checker::HonestAnswers, history.oddities.clone()),
+        (Checker::Agreement, consensus::agreement::check(history)),
+        (Checker::ExactlyOnce, clients::exactly_once::repeated(history)),
+        (Checker::Durability, clients::durability::check(history)),
+        (Checker::Immutability, clients::immutability::check(history)),
+        (Checker::LinearizableReads, clients::reads::check(history)),
+        (Checker::Metrics, clients::metrics::check(history)),
     ];
 
     let last_ms = history.last_ms();

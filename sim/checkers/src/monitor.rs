@@ -30,8 +30,8 @@ use super::signatures::attestation::Attestations;
 use super::signatures::{certificates, tokens};
 use super::storage::archive;
 use super::wal::{self, DiskView, Record, Tail};
+use crate::Checker;
 use crate::Violation;
-use crate::checker;
 use crate::evidence::Evidence;
 use crate::examined;
 use crate::history::services::Services;
@@ -45,27 +45,27 @@ use crate::oracle::subject::Subject;
 const MAX_VIOLATIONS_PER_CHECKER: usize = 5;
 
 /// The checkers that need the nodes' final state.
-const OF_FINAL_STATE: &[&str] = &[
-    checker::AGREEMENT,
-    checker::ANSWERS,
-    checker::ARCHIVE,
-    checker::CERTIFICATES,
-    checker::DURABILITY,
-    checker::METRICS,
-    checker::RECOVERY,
-    checker::TOKENS,
+const OF_FINAL_STATE: &[Checker] = &[
+    Checker::Agreement,
+    Checker::Answers,
+    Checker::Archive,
+    Checker::Certificates,
+    Checker::Durability,
+    Checker::Metrics,
+    Checker::Recovery,
+    Checker::Tokens,
 ];
 /// The checkers that read the nodes' disks.
-const OF_DISKS: &[&str] = &[
-    checker::ATTESTATION,
-    checker::ELECTION_SAFETY,
-    checker::LEADER_COMPLETENESS,
-    checker::LOG_MATCHING,
-    checker::MONOTONIC,
-    checker::ONE_HEADER,
-    checker::REPLAY,
-    checker::STATE_MACHINE_SAFETY,
-    checker::UPKEEP,
+const OF_DISKS: &[Checker] = &[
+    Checker::Attestation,
+    Checker::ElectionSafety,
+    Checker::LeaderCompleteness,
+    Checker::LogMatching,
+    Checker::Monotonic,
+    Checker::OneHeader,
+    Checker::Replay,
+    Checker::StateMachineSafety,
+    Checker::Upkeep,
 ];
 
 /// How far a node's disk has been read.
@@ -356,11 +356,11 @@ impl Monitor {
                         self.attestations.entry(bytes, committed);
                     }
                     self.evidence
-                        .add(checker::LOG_MATCHING, 1, "stored entr(ies) compared");
+                        .add(Checker::LogMatching, 1, "stored entr(ies) compared");
                 }
                 Record::Vote(_) | Record::Committed(_) => {
                     self.evidence.add(
-                        checker::MONOTONIC,
+                        Checker::Monotonic,
                         1,
                         "stored vote(s) and commit mark(s) in order",
                     );
@@ -426,7 +426,7 @@ impl Monitor {
     }
 
     /// Records the violations of a checker that runs outside the monitor.
-    pub fn complain(&mut self, at_ms: u64, checker: &'static str, what: impl IntoIterator<Item = String>) {
+    pub fn complain(&mut self, at_ms: u64, checker: Checker, what: impl IntoIterator<Item = String>) {
         self.record_violations(at_ms, what.into_iter().map(|what| (checker, what)));
     }
 
@@ -443,7 +443,7 @@ impl Monitor {
     }
 
     /// Records what a checker that runs outside the monitor has examined; see [`Evidence::add`].
-    pub fn checked(&mut self, checker: &'static str, count: u64, what: &'static str) {
+    pub fn checked(&mut self, checker: Checker, count: u64, what: &'static str) {
         self.evidence.add(checker, count, what);
     }
 
@@ -457,12 +457,12 @@ impl Monitor {
         let mut evidence = self.evidence.clone();
 
         // These take part even if no record ever becomes durable.
-        evidence.add(checker::LOG_MATCHING, 0, "record(s)");
-        evidence.add(checker::MONOTONIC, 0, "record(s)");
+        evidence.add(Checker::LogMatching, 0, "record(s)");
+        evidence.add(Checker::Monotonic, 0, "record(s)");
         self.raft.add_evidence(&mut evidence);
         self.attestations.add_evidence(&mut evidence);
         evidence.add(
-            checker::RECOVERY,
+            Checker::Recovery,
             self.recovery.completed(),
             "recover(ies) within the deadlines",
         );
@@ -475,7 +475,7 @@ impl Monitor {
             );
         }
         for node in &self.faulty_ledgers {
-            let checkers = [OF_FINAL_STATE, &[checker::REPLAY]].concat();
+            let checkers = [OF_FINAL_STATE, &[Checker::Replay]].concat();
             evidence.leave_out(*node, "its ledger is made to compute wrongly", &checkers);
         }
         for node in &self.halted {
@@ -543,17 +543,17 @@ impl Monitor {
         self.serving.end(end_ms);
 
         self.record_timed(
-            checker::MAJORITY_PROGRESS,
+            Checker::MajorityProgress,
             progress::check(history, &self.stability),
         );
         self.record_timed(
-            checker::MAJORITY_PROGRESS,
+            Checker::MajorityProgress,
             progress::steady(history, &self.serving),
         );
 
         let acknowledged = progress::acknowledged(history, &self.stability);
         self.checked(
-            checker::MAJORITY_PROGRESS,
+            Checker::MajorityProgress,
             acknowledged,
             "write(s) acknowledged by a stable majority",
         );
@@ -563,16 +563,16 @@ impl Monitor {
     fn check_isolation(&mut self, end_ms: u64, history: &History) {
         self.isolation.end(end_ms);
 
-        self.record_timed(checker::ISOLATION, self.isolation.check(history));
+        self.record_timed(Checker::Isolation, self.isolation.check(history));
         self.record_timed(
-            checker::ISOLATION,
+            Checker::Isolation,
             self.isolation.check_programs(&self.services.program_reads),
         );
 
         let refused = self.isolation.refused(history);
         self.count("a stale read refused", refused);
         self.checked(
-            checker::ISOLATION,
+            Checker::Isolation,
             refused,
             "read(s) refused by a node without a majority",
         );
@@ -621,22 +621,22 @@ impl Monitor {
         market::examined(&book.markets, &mut self.evidence);
 
         // What the nodes stored and returned.
-        self.complain(at_ms, checker::REPLAY, snapshot_differences);
+        self.complain(at_ms, Checker::Replay, snapshot_differences);
         self.complain(
             at_ms,
-            checker::REPLAY,
+            Checker::Replay,
             replay::memberships(log, &self.memberships),
         );
-        self.complain(at_ms, checker::RECOVERY, replay::half_changed(history, log));
-        self.complain(at_ms, checker::REPLAY, replay::shown(history, &comparison));
+        self.complain(at_ms, Checker::Recovery, replay::half_changed(history, log));
+        self.complain(at_ms, Checker::Replay, replay::shown(history, &comparison));
         self.check_archive::<S>(at_ms, book);
-        self.complain(at_ms, checker::ANSWERS, answers::check(history, book));
+        self.complain(at_ms, Checker::Answers, answers::check(history, book));
         let of_proofs = certificates::check_proofs::<S>(history, book, !self.lacks_signers);
-        self.complain(at_ms, checker::CERTIFICATES, of_proofs);
-        self.complain(at_ms, checker::TOKENS, tokens::check(history, book));
+        self.complain(at_ms, Checker::Certificates, of_proofs);
+        self.complain(at_ms, Checker::Tokens, tokens::check(history, book));
         self.complain(
             at_ms,
-            checker::MARKET,
+            Checker::Market,
             market::check::<S>(&book.markets, &self.services),
         );
 
@@ -673,12 +673,12 @@ impl Monitor {
         }
 
         self.evidence.add(
-            checker::ARCHIVE,
+            Checker::Archive,
             tables.len() as u64,
             "file(s) compared with the log",
         );
         let violations = archive::tables(&tables, book, S::rows);
-        self.complain(at_ms, checker::ARCHIVE, violations);
+        self.complain(at_ms, Checker::Archive, violations);
     }
 
     /// Checks that the nodes signed the replayed headers, and that none of them stopped signing.
@@ -713,11 +713,11 @@ impl Monitor {
         let (compared, violations) = program_reads::check(&reads, &history.operations, book, known_to);
 
         self.checked(
-            checker::LINEARIZABLE_READS,
+            Checker::LinearizableReads,
             compared,
             "read(s) of programs compared with the log",
         );
-        self.record_timed(checker::LINEARIZABLE_READS, violations);
+        self.record_timed(Checker::LinearizableReads, violations);
     }
 
     fn check_services(&mut self, history: &History, log: &BTreeMap<u64, Payload>, book: &Book) {
@@ -733,12 +733,12 @@ impl Monitor {
     fn check_rights<S>(&mut self, history: &History, comparison: &Comparison<S>) {
         let verdict = rights::check(history, &self.growth, comparison);
         self.checked(
-            checker::RIGHTS,
+            Checker::Rights,
             verdict.seen.values().sum(),
             "request(s) compared with the grants",
         );
 
-        self.record_timed(checker::RIGHTS, verdict.found);
+        self.record_timed(Checker::Rights, verdict.found);
         for (state, times) in verdict.seen {
             self.count(state, times);
         }
@@ -756,7 +756,7 @@ impl Monitor {
     }
 
     /// Records one checker's violations, each of which has its own time.
-    fn record_timed(&mut self, checker: &'static str, violations: Vec<(u64, String)>) {
+    fn record_timed(&mut self, checker: Checker, violations: Vec<(u64, String)>) {
         for (at_ms, what) in violations {
             self.record_violation(at_ms, checker, what);
         }
@@ -768,7 +768,7 @@ impl Monitor {
         }
     }
 
-    fn record_violation(&mut self, at_ms: u64, checker: &'static str, what: String) {
+    fn record_violation(&mut self, at_ms: u64, checker: Checker, what: String) {
         let known = self
             .violations
             .iter()

@@ -7,8 +7,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::evidence::Evidence;
 use checkers::history::History;
 use checkers::history::services::Services;
@@ -68,7 +68,7 @@ impl LogCollector {
         if conclusion.replayed.is_none() {
             conclusion.violations.push(Violation {
                 at_ms,
-                checker: checker::REPLAY,
+                checker: Checker::Replay,
                 what: "the start of the log is missing, so it could not be replayed".to_owned(),
             });
         }

@@ -8,8 +8,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::consensus::agreement::StateDigests;
 use serde_json::{Value, json};
 
@@ -57,16 +57,16 @@ impl Observations {
         if let (Some(applied), Some(state)) = (status["applied"].as_u64(), status["state"].as_str())
             && let Some(what) = self.states.compare_polled(node, applied, state.to_owned())
         {
-            violate(checker::AGREEMENT, what);
+            violate(Checker::Agreement, what);
         }
         if let Some(alarms) = status["alarms"].as_array().filter(|alarms| !alarms.is_empty()) {
-            violate(checker::ALARM, format!("n{node} raised alarms: {alarms:?}"));
+            violate(Checker::Alarm, format!("n{node} raised alarms: {alarms:?}"));
         }
         let Some(term) = status["term"].as_u64() else {
             return;
         };
         if self.terms.insert(node, term).is_some_and(|before| before > term) {
-            violate(checker::MONOTONIC, format!("n{node} went back to term {term}"));
+            violate(Checker::Monotonic, format!("n{node} went back to term {term}"));
         }
 
         // In openraft a vote is for a term and a node, so a leader can give way within its term, but only to
@@ -78,7 +78,7 @@ impl Observations {
             && last > leader
         {
             violate(
-                checker::ELECTION_SAFETY,
+                Checker::ElectionSafety,
                 format!("in term {term}, n{node} went back from the leader n{last} to n{leader}"),
             );
         }
@@ -142,7 +142,7 @@ mod tests {
         observations
             .violations
             .iter()
-            .map(|violation| violation.checker)
+            .map(|violation| violation.checker.name())
             .collect()
     }
 

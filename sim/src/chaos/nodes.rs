@@ -8,8 +8,8 @@ use std::io;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use local_cluster::{NodeProcess, NodeSpec, last_log_line, read_log};
 use rustix::process::{Pid, Signal};
 
@@ -150,7 +150,7 @@ impl Nodes {
     pub(super) async fn stop(&mut self, at_ms: u64) -> Vec<Violation> {
         let violation = |checker, what| Violation { at_ms, checker, what };
         let panics = self.panics().into_iter();
-        let mut violations: Vec<Violation> = panics.map(|what| violation(checker::PANIC, what)).collect();
+        let mut violations: Vec<Violation> = panics.map(|what| violation(Checker::Panic, what)).collect();
         for id in self.ids() {
             self.signal(id, Signal::CONT);
             self.signal(id, Signal::TERM);
@@ -164,14 +164,14 @@ impl Nodes {
                             "n{id} failed after SIGTERM ({status}): {}",
                             self.last_log_line(id)
                         );
-                        violations.push(violation(checker::STOPS_IN_GOOD_ORDER, what));
+                        violations.push(violation(Checker::StopsInGoodOrder, what));
                     }
                 } else if tokio::time::Instant::now() > deadline {
                     let what = format!(
                         "n{id} is still running {} s after SIGTERM",
                         SHUTDOWN_TIMEOUT.as_secs()
                     );
-                    violations.push(violation(checker::STOPS_IN_GOOD_ORDER, what));
+                    violations.push(violation(Checker::StopsInGoodOrder, what));
                     self.kill(id);
                 } else {
                     tokio::time::sleep(Duration::from_millis(20)).await;

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use checkers::Checker;
 use checkers::coverage;
 use clap::Args;
 use serde_json::json;
@@ -226,7 +227,7 @@ impl ScenarioArgs {
 /// that one of `expected_checkers` can fire.
 fn run_case(
     case: &RunSpec,
-    expected_checkers: &[&str],
+    expected_checkers: &[Checker],
     output: &OutputArgs,
     html: Option<&Path>,
     in_text: ActionLogs,
@@ -288,7 +289,7 @@ fn print(run: &RunReport, json: bool, listing: Listing) -> bool {
 }
 
 /// Enables the named planted bug, if any, and returns the checkers that should detect it.
-fn plant(name: Option<&String>) -> io::Result<&'static [&'static str]> {
+fn plant(name: Option<&String>) -> io::Result<&'static [Checker]> {
     let planted = name.map(|name| mutants::plant(name)).transpose();
     let planted = planted.map_err(io::Error::other)?;
     Ok(planted.map_or(&[][..], |mutant| mutant.expected))

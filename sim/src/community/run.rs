@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::rc::Rc;
 
-use checkers::{Violation, checker};
+use checkers::{Checker, Violation};
 
 use super::Scenario;
 use super::clients::Shared;
@@ -84,7 +84,7 @@ fn check_books(
         }
         Err(what) => report.violations.push(Violation {
             at_ms: report.timeline.events.last().map_or(0, |event| event.at_ms),
-            checker: checker::BOOKS,
+            checker: Checker::Books,
             what: what.clone(),
         }),
     }
@@ -97,7 +97,7 @@ fn check_books(
         ""
     };
     let equal = format!("quarter-hour(s) equal to the study's to the watt-hour{qualifier}");
-    report.checked(checker::BOOKS, epochs.with_faults.len() as u64, equal);
+    report.checked(Checker::Books, epochs.with_faults.len() as u64, equal);
 
     let same_books = scenario
         .clock
@@ -107,7 +107,7 @@ fn check_books(
             sealed.clearing.cleared_ms.is_some() && sealed.clearing.has_orders_of(&scenario.replay, *epoch)
         });
     let same = "book(s) with the study's orders, fills and payments";
-    report.checked(checker::BOOKS, same_books.count() as u64, same);
+    report.checked(Checker::Books, same_books.count() as u64, same);
 
     report.ok = report.violations.is_empty();
     costs.ok()
@@ -175,7 +175,7 @@ fn run_fault_free(
     }
 
     report.ok = false;
-    report.end_early(&[checker::BOOKS]);
+    report.end_early(&[Checker::Books]);
     for mut program in own.programs {
         program.name.push_str(", fault-free");
         faulty.programs.push(program);

@@ -6,7 +6,7 @@ use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use checkers::{Violation, checker};
+use checkers::{Checker, Violation};
 use ledger::model::seal::Seal;
 use ledger::model::statement::Kind;
 use ledger::{Epoch, Ledger, ROOT, Timestamp};
@@ -65,11 +65,11 @@ struct Ending {
     /// Whether too few nodes are sound for certificates.
     lacks_signers: bool,
     /// The checker that failed at the end, and why.
-    failure: Option<(&'static str, String)>,
+    failure: Option<(Checker, String)>,
 }
 
 impl Ending {
-    fn failed(checker: &'static str, what: String) -> Self {
+    fn failed(checker: Checker, what: String) -> Self {
         Ending {
             failure: Some((checker, what)),
             ..Ending::default()
@@ -86,23 +86,23 @@ impl Ending {
             Some(epochs) => {
                 let values = epochs.iter().map(|epoch| epoch.booked.len() as u64).sum();
                 report.checked(
-                    checker::DURABILITY,
+                    Checker::Durability,
                     values,
                     "acknowledged value(s) found in the ledger",
                 );
             }
-            None => report.end_early(&[checker::AGREEMENT, checker::DURABILITY]),
+            None => report.end_early(&[Checker::Agreement, Checker::Durability]),
         }
 
         match &self.epochs {
             Some(epochs) if self.is_certified() => {
                 report.checked(
-                    checker::LIVENESS,
+                    Checker::Liveness,
                     epochs.len() as u64,
                     "quarter-hour(s) sealed and certified",
                 );
             }
-            _ => report.end_early(&[checker::BOOKS, checker::LIVENESS]),
+            _ => report.end_early(&[Checker::Books, Checker::Liveness]),
         }
         if self.lacks_signers {
             report.count(NEVER_BILLED, 1);
@@ -211,7 +211,7 @@ impl<'a> Simulation<'a> {
         }
 
         if let Some(why) = self.world.clients_failed() {
-            return Some(Ending::failed(checker::ANSWERS, why));
+            return Some(Ending::failed(Checker::Answers, why));
         }
         if now_ms > self.deadline_ms {
             return Some(self.end_at_deadline());
@@ -239,7 +239,7 @@ impl<'a> Simulation<'a> {
             let what = format!(
                 "not everything was sealed and certified {CERTIFY_TIMEOUT_MS} ms after the last grace period"
             );
-            return Ending::failed(checker::LIVENESS, what);
+            return Ending::failed(Checker::Liveness, what);
         }
 
         // So few sound nodes owe no certificate, but they must still have every acknowledged value.
@@ -289,7 +289,7 @@ impl<'a> Simulation<'a> {
                 epochs: Some(epochs),
                 ..Ending::default()
             },
-            Err(what) => Ending::failed(checker::DURABILITY, what),
+            Err(what) => Ending::failed(Checker::Durability, what),
         })
     }
 
@@ -324,7 +324,7 @@ impl<'a> Simulation<'a> {
             evidence.leave_out(
                 *node,
                 "it is not a member at the end",
-                &[checker::AGREEMENT, checker::LIVENESS],
+                &[Checker::Agreement, Checker::Liveness],
             );
         }
         report.add_evidence(evidence);

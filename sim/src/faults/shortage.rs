@@ -1,7 +1,7 @@
 //! Too few sound voters: so many are damaged or dishonest that certificates, or even writes, are not
 //! promised.
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::oracle::book::quorum;
 use checkers::wording::counted;
 
@@ -70,11 +70,11 @@ impl Shortage {
     }
 
     /// Whether a checker's guarantee was not promised, in whole or in part.
-    pub(crate) fn suspends(&self, checker: &str) -> bool {
+    pub(crate) fn suspends(&self, checker: Checker) -> bool {
         match checker {
-            checker::CERTIFICATE_PROGRESS => true,
-            checker::MAJORITY_PROGRESS => !self.count.can_write(),
-            checker::CERTIFICATES | checker::LIVENESS | checker::RECOVERY => self.is_lasting,
+            Checker::CertificateProgress => true,
+            Checker::MajorityProgress => !self.count.can_write(),
+            Checker::Certificates | Checker::Liveness | Checker::Recovery => self.is_lasting,
             _ => false,
         }
     }
@@ -120,10 +120,10 @@ mod tests {
     #[test]
     fn only_what_the_sound_voters_cannot_do_is_suspended() {
         let checkers = [
-            "certificate progress",
-            "majority progress",
-            "recovery",
-            "durability",
+            Checker::CertificateProgress,
+            Checker::MajorityProgress,
+            Checker::Recovery,
+            Checker::Durability,
         ];
         for (counts, expected) in [
             (&[(4, 5)][..], None),

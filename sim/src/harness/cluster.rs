@@ -13,8 +13,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::consensus::agreement::StateDigests;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Timestamp};
 use parking_lot::Mutex;
@@ -117,7 +117,7 @@ pub(crate) fn sound_gateways(case: &RunSpec, view: &Shared) -> crate::clients::p
 }
 
 impl ClusterView {
-    fn record_violation(&mut self, checker: &'static str, what: String) {
+    fn record_violation(&mut self, checker: Checker, what: String) {
         let (at_ms, _) = trace::current();
         trace::record(format_args!("VIOLATION {checker}: {what}"));
         self.violations.push(Violation { at_ms, checker, what });
@@ -131,13 +131,13 @@ impl ClusterView {
         let before = self.applied.insert(node, applied);
         if before.is_some_and(|before| before > applied) {
             self.record_violation(
-                checker::MONOTONIC,
+                Checker::Monotonic,
                 format!("the applied index of n{node} went back to {applied}"),
             );
         }
 
         if let Some(what) = self.states.compare_sampled(node, applied, state) {
-            self.record_violation(checker::AGREEMENT, what);
+            self.record_violation(Checker::Agreement, what);
         }
     }
 
@@ -178,7 +178,7 @@ impl ClusterView {
             divergence.reported = true;
             let since = divergence.since_ms.unwrap_or(at_ms);
             let what = format!("the ledger of n{node} diverged at {since} ms and the node raised no alarm");
-            self.record_violation(checker::ALARM, what);
+            self.record_violation(Checker::Alarm, what);
         }
     }
 
@@ -570,7 +570,7 @@ impl Sampler<'_> {
                 "n{node} is healthy, but raised an alarm: {}",
                 status.alarms.join("; ")
             );
-            view.record_violation(checker::ALARM, what);
+            view.record_violation(Checker::Alarm, what);
             return ControlFlow::Break(());
         }
         ControlFlow::Continue(())

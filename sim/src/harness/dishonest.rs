@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::consensus::agreement::{self, Chains};
 use checkers::consensus::raft::Finding;
 use checkers::wal;
@@ -41,7 +41,7 @@ pub(super) struct Dishonest {
     /// The lowest number of uncertified blocks on an honest node, at the last sample of a forged log.
     uncertified: usize,
     /// The checkers that have reported a violation.
-    reported: BTreeSet<&'static str>,
+    reported: BTreeSet<Checker>,
     /// When the next sample is due.
     next_ms: u64,
 }
@@ -82,7 +82,7 @@ impl Dishonest {
         for (node, gateway) in &honest {
             self.check_refusals(*node, gateway, &mut found);
             let forged = self.check_certified(gateway, view);
-            found.extend(forged.map(|what| (checker::FORGERY, what)));
+            found.extend(forged.map(|what| (Checker::Forgery, what)));
         }
         if self.forges_log {
             self.check_forged_log(world, &honest, &mut found);
@@ -110,7 +110,7 @@ impl Dishonest {
             // snapshots.
             if !self.faulty.contains(&sender) && !self.forges_log {
                 found.push((
-                    checker::FORGERY,
+                    Checker::Forgery,
                     format!("n{sender} is honest, but n{node} {notice}"),
                 ));
             }
@@ -145,13 +145,13 @@ impl Dishonest {
         for &(node, gateway) in honest {
             if let Some(alarm) = gateway.status().alarms.first() {
                 found.push((
-                    checker::ALARM,
+                    Checker::Alarm,
                     format!("n{node} is honest, but raised an alarm: {alarm}"),
                 ));
             }
             if let Some(why) = gateway.checkpoint_problem() {
                 found.push((
-                    checker::UPKEEP,
+                    Checker::Upkeep,
                     format!(
                         "node {node}: the log can't be compacted: {}",
                         without_advice(&why)
@@ -162,7 +162,7 @@ impl Dishonest {
             let ledger = gateway.ledger().read();
             if ledger.now().get() > latest_clock_ms + HOUR_MS {
                 found.push((
-                    checker::TIME,
+                    Checker::Time,
                     format!("the ledger time of n{node} is over an hour ahead of every clock"),
                 ));
             }
@@ -215,19 +215,19 @@ impl Dishonest {
             .filter(|(_, sender)| self.forgers.contains(sender));
         report.count(REFUSED, refused.count() as u64);
 
-        let checkers: &[&'static str] = if self.forges_log {
-            &[checker::FORGERY, checker::ONE_HISTORY]
+        let checkers: &[Checker] = if self.forges_log {
+            &[Checker::Forgery, Checker::OneHistory]
         } else if self.forgers.is_empty() {
             &[]
         } else {
-            &[checker::FORGERY]
+            &[Checker::Forgery]
         };
         for checker in checkers {
-            report.checked(checker, self.compared.len() as u64, "block(s) compared");
+            report.checked(*checker, self.compared.len() as u64, "block(s) compared");
         }
         if self.forges_log {
             report.checked(
-                checker::ONE_CHAIN,
+                Checker::OneChain,
                 self.chains.signatures(),
                 "signature(s) compared",
             );

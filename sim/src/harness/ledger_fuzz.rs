@@ -4,7 +4,7 @@
 //! also generates a few [`Log`]s, compares the ledger with the oracle on them, resumes from snapshots at
 //! random indexes, and compares it with a ledger that archives.
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::history::services::Services;
 use checkers::market;
@@ -16,23 +16,23 @@ use loggen::{Archiving, Log, Rng};
 use crate::harness::product::Product;
 
 /// Returns the violations in the first log that has any, each with its checker.
-pub(crate) fn check(seed: u64) -> Vec<(&'static str, String)> {
+pub(crate) fn check(seed: u64) -> Vec<(Checker, String)> {
     Log::of_run(seed)
         .map(|(seed, log)| check_log(seed, &log))
         .find(|violations| !violations.is_empty())
         .unwrap_or_default()
 }
 
-fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
+fn check_log(seed: u64, log: &Log) -> Vec<(Checker, String)> {
     let (snapshots, mut violations) = compare_with_archiving(log, &mut Rng(seed));
 
     let (comparison, differences) = replay::check::<Product>(&log.entries, &snapshots, &Files::new());
-    violations.extend(differences.into_iter().map(|what| (checker::REPLAY, what)));
+    violations.extend(differences.into_iter().map(|what| (Checker::Replay, what)));
     let mismatches = comparison.differences.iter();
     violations.extend(mismatches.map(|d| (d.kind.checker(), format!("at entry {}, {}", d.index, d.what))));
     violations.extend(invariants::check(&comparison.book));
     let broken = market::check::<Product>(&comparison.book.markets, &Services::default());
-    violations.extend(broken.into_iter().map(|what| (checker::MARKET, what)));
+    violations.extend(broken.into_iter().map(|what| (Checker::Market, what)));
 
     for (_, what) in &mut violations {
         *what = format!("ledger fuzzing, generated log {seed}: {what}");
@@ -42,7 +42,7 @@ fn check_log(seed: u64, log: &Log) -> Vec<(&'static str, String)> {
 
 /// Applies a log to two ledgers and compares them: one keeps everything in memory, the other archives epochs
 /// and restarts at random. Returns snapshots of the first ledger, and the violations.
-fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static str, String)>) {
+fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(Checker, String)>) {
     let mut in_memory = Ledger::new();
     let mut archiving = Archiving::default();
     let mut snapshots = Snapshots::new();
@@ -51,7 +51,7 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
     for (index, payload) in &log.entries {
         if let Some(difference) = apply_to_both(&mut in_memory, &mut archiving, *index, payload) {
             violations.push((
-                checker::REPLAY,
+                Checker::Replay,
                 format!("at entry {index} the archiving ledger {difference}"),
             ));
             break;
@@ -63,7 +63,7 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
             4 => {
                 if let Err(what) = archiving.restart() {
                     violations.push((
-                        checker::REPLAY,
+                        Checker::Replay,
                         format!("at entry {index}, the archiving ledger: {what}"),
                     ));
                     break;
@@ -75,7 +75,7 @@ fn compare_with_archiving(log: &Log, rng: &mut Rng) -> (Snapshots, Vec<(&'static
         if rng.chance(8) {
             if !has_valid_checkpoint(&archiving.ledger, &in_memory) {
                 violations.push((
-                    checker::REPLAY,
+                    Checker::Replay,
                     format!("at entry {index} the archiving ledger's checkpoint would be refused"),
                 ));
             }

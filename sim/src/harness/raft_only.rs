@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::evidence::Evidence;
 use checkers::wording::{counted, list, or_none};
 use parking_lot::Mutex;
@@ -88,7 +88,7 @@ struct AppliedLog {
 type Shared = Arc<Mutex<Oracle>>;
 
 impl Oracle {
-    fn record_violation(&mut self, checker: &'static str, what: String) {
+    fn record_violation(&mut self, checker: Checker, what: String) {
         let (at_ms, _) = trace::current();
         trace::record(format_args!("VIOLATION {checker}: {what}"));
         self.violations.push(Violation { at_ms, checker, what });
@@ -102,7 +102,7 @@ impl Oracle {
             Payload::App(bytes) => {
                 let Some(id) = read_payload(bytes) else {
                     let what = format!("n{node} applied a corrupt payload at index {index}");
-                    return self.record_violation(checker::INTEGRITY, what);
+                    return self.record_violation(Checker::Integrity, what);
                 };
                 Some(id)
             }
@@ -117,7 +117,7 @@ impl Oracle {
         }
         if index != next {
             self.record_violation(
-                checker::DENSE,
+                Checker::Dense,
                 format!("n{node} applied index {index}; expected {next}"),
             );
         }
@@ -139,7 +139,7 @@ impl Oracle {
                 actual.describe(),
                 known.describe()
             );
-            self.record_violation(checker::AGREEMENT, what);
+            self.record_violation(Checker::Agreement, what);
         }
     }
 
@@ -150,13 +150,13 @@ impl Oracle {
         let next = restored.next;
         if next != index + 1 {
             let what = format!("n{node} restored index {index} from a snapshot whose next index is {next}");
-            self.record_violation(checker::SNAPSHOT, what);
+            self.record_violation(Checker::Snapshot, what);
         }
 
         let is_wrong = |index: &u64, id: u64| self.log.get(index).is_none_or(|known| known.id != Some(id));
         if let Some((index, id)) = restored.ids.iter().find(|(index, id)| is_wrong(index, **id)) {
             let what = format!("the snapshot of n{node} has the wrong payload {id} at index {index}");
-            self.record_violation(checker::AGREEMENT, what);
+            self.record_violation(Checker::Agreement, what);
         }
 
         self.applied_logs.insert(node, restored);
@@ -337,7 +337,7 @@ async fn read(replica: &Replica, node: u64, oracle: &Shared) {
         && acked > index
     {
         let what = format!("n{node} read at index {index} after index {acked} was acknowledged");
-        oracle.record_violation(checker::LINEARIZABLE, what);
+        oracle.record_violation(Checker::Linearizable, what);
     }
 }
 
@@ -360,7 +360,7 @@ fn propose(replica: Replica, rng: &mut Rng, oracle: Shared) {
             let mut oracle = oracle.lock();
             if indexes.len() != ids.len() {
                 let what = format!("{} payloads got {} indexes", ids.len(), indexes.len());
-                oracle.record_violation(checker::INTEGRITY, what);
+                oracle.record_violation(Checker::Integrity, what);
             }
             oracle.acked.extend(indexes.into_iter().zip(ids));
         }
@@ -443,7 +443,7 @@ fn check_durability(oracle: &mut Oracle) {
     }
 
     for what in lost.into_iter().take(5) {
-        oracle.record_violation(checker::DURABILITY, what);
+        oracle.record_violation(Checker::Durability, what);
     }
 }
 
@@ -457,31 +457,31 @@ fn evidence(oracle: &Oracle, excused: &BTreeSet<u64>, is_complete: bool) -> Evid
         "acknowledged write(s) compared with {}",
         counted(nodes, "node(s)")
     );
-    evidence.add(checker::DURABILITY, acked, found);
+    evidence.add(Checker::Durability, acked, found);
     evidence.add(
-        checker::AGREEMENT,
+        Checker::Agreement,
         oracle.compared,
         "applied entr(ies) equal to the first copy",
     );
-    evidence.add(checker::DENSE, oracle.applied, "entr(ies) applied in order");
-    evidence.add(checker::INTEGRITY, oracle.applied, "entr(ies) intact");
+    evidence.add(Checker::Dense, oracle.applied, "entr(ies) applied in order");
+    evidence.add(Checker::Integrity, oracle.applied, "entr(ies) intact");
     evidence.add(
-        checker::LINEARIZABLE,
+        Checker::Linearizable,
         oracle.reads,
         "read(s) ordered after the writes",
     );
-    evidence.add(checker::SNAPSHOT, oracle.restored, "snapshot(s) restored");
+    evidence.add(Checker::Snapshot, oracle.restored, "snapshot(s) restored");
     evidence.add(
-        checker::LIVENESS,
+        Checker::Liveness,
         nodes.saturating_sub(excused.len() as u64),
         "node(s) recovered",
     );
 
     for node in excused {
-        evidence.leave_out(*node, "a fault damages its disk", &[checker::LIVENESS]);
+        evidence.leave_out(*node, "a fault damages its disk", &[Checker::Liveness]);
     }
     if !is_complete {
-        evidence.end_early(&[checker::LIVENESS]);
+        evidence.end_early(&[Checker::Liveness]);
     }
     evidence
 }
@@ -543,7 +543,7 @@ pub(crate) fn run_spec(case: &RunSpec) -> std::io::Result<Report> {
     let is_complete = oracle.violations.is_empty();
     if is_complete && let Some(why) = problem {
         oracle.record_violation(
-            checker::LIVENESS,
+            Checker::Liveness,
             format!("{RECOVERY_DEADLINE_MS} ms after the last fault {why}"),
         );
     }

@@ -10,8 +10,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::history::History;
 use checkers::history::services::Services;
 use parking_lot::Mutex;
@@ -77,11 +77,11 @@ impl Case {
 /// Runs a case. If `expected_checkers` is empty, the first violation ends the run. Otherwise the run
 /// continues until one of those checkers reports a violation, for at most [`AFTER_VIOLATION_MS`]: with a
 /// planted bug, it matters which checker detects it.
-pub fn run(case: &Case, expected_checkers: &[&str]) -> io::Result<Report> {
+pub fn run(case: &Case, expected_checkers: &[Checker]) -> io::Result<Report> {
     run_spec(&case.into(), expected_checkers).map(Report::from)
 }
 
-pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result<RunReport> {
+pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[Checker]) -> io::Result<RunReport> {
     let mut run = Run::set_up(case)?;
     if run.dishonest.forges_log {
         return run.with_forged_log();
@@ -91,9 +91,9 @@ pub(crate) fn run_spec(case: &RunSpec, expected_checkers: &[&str]) -> io::Result
     let awaits_forgery = case
         .expect
         .iter()
-        .any(|expect| expect.broken() == Some(checker::FORGERY));
+        .any(|expect| expect.broken() == Some(Checker::Forgery));
     let awaited_checkers = if awaits_forgery {
-        &[checker::FORGERY]
+        &[Checker::Forgery]
     } else {
         expected_checkers
     };
@@ -240,7 +240,7 @@ impl<'a> Run<'a> {
     }
 
     /// Advances virtual time until the clients finish, the time limit passes or a violation ends the run.
-    fn step_until_done(&mut self, expected_checkers: &[&str]) -> io::Result<()> {
+    fn step_until_done(&mut self, expected_checkers: &[Checker]) -> io::Result<()> {
         let mut at_rest = false;
         while !self.world.clients_done()
             && self.world.now_ms() < self.world.quiet_from_ms() + self.time_limit_ms
@@ -313,7 +313,7 @@ impl<'a> Run<'a> {
     }
 
     /// Records the time of the first violation, and returns whether the run must end now; see [`run`].
-    fn violation_ends_run(&mut self, expected_checkers: &[&str]) -> bool {
+    fn violation_ends_run(&mut self, expected_checkers: &[Checker]) -> bool {
         if !self.observer.watch.is_broken() && self.view.lock().violations.is_empty() {
             return false;
         }
@@ -380,12 +380,12 @@ impl<'a> Run<'a> {
         });
         self.observer
             .watch
-            .complain(self.world.now_ms(), checker::ENCRYPTION, what);
+            .complain(self.world.now_ms(), Checker::Encryption, what);
 
         let searched = self.world.net().searched();
         self.observer
             .watch
-            .checked(checker::ENCRYPTION, searched, "TLS segment(s) searched");
+            .checked(Checker::Encryption, searched, "TLS segment(s) searched");
     }
 
     /// Counts the disk faults and corrupt ledgers that nodes detected.
@@ -434,10 +434,10 @@ impl<'a> Run<'a> {
         };
 
         if !is_complete || conclusion.is_err() {
-            report.end_early(&[checker::LIVENESS]);
+            report.end_early(&[Checker::Liveness]);
         }
         report.checked(
-            checker::LIVENESS,
+            Checker::Liveness,
             history.operations.len() as u64,
             "write(s) and the final checks finished",
         );
@@ -460,7 +460,7 @@ impl<'a> Run<'a> {
         if must_finish && let Some(what) = liveness {
             report.violations.push(Violation {
                 at_ms,
-                checker: checker::LIVENESS,
+                checker: Checker::Liveness,
                 what,
             });
         }

@@ -12,6 +12,7 @@ pub(crate) mod trade;
 
 use std::collections::BTreeMap;
 
+use checkers::Checker;
 use checkers::Violation;
 use checkers::consensus::lasting::Period;
 use checkers::evidence::Evidence;
@@ -172,7 +173,7 @@ impl Report {
 
     /// Records that a checker examined `count` of `what`; see [`Evidence::add`]. Without this, its guarantee
     /// is not reported as met.
-    pub(crate) fn checked(&mut self, checker: &'static str, count: u64, what: impl Into<String>) {
+    pub(crate) fn checked(&mut self, checker: Checker, count: u64, what: impl Into<String>) {
         let mut evidence = Evidence::default();
         evidence.add(checker, count, what.into());
         self.add_evidence(evidence);
@@ -202,7 +203,7 @@ impl Report {
     }
 
     /// Records that the run ended early, so that these checkers could not finish.
-    pub(crate) fn end_early(&mut self, unfinished: &[&'static str]) {
+    pub(crate) fn end_early(&mut self, unfinished: &[Checker]) {
         let mut evidence = Evidence::default();
         evidence.end_early(unfinished);
         self.add_evidence(evidence);

@@ -1,18 +1,18 @@
 //! What a run on real processes can't observe.
 
-use checkers::checker;
+use checkers::Checker;
 
 use super::{DELIVERED, LASTED, PEER_BYTES, PROMISE_COUNTERS};
 
 /// The checkers that must watch the nodes' disks, clocks and memory at every moment.
-pub(crate) const CHECKERS: [&str; 7] = [
-    checker::CERTIFICATE_PROGRESS,
-    checker::ISOLATION,
-    checker::MAJORITY_PROGRESS,
-    checker::ONE_HEADER,
-    checker::RECOVERY,
-    checker::TIME,
-    checker::UPKEEP,
+pub(crate) const CHECKERS: [Checker; 7] = [
+    Checker::CertificateProgress,
+    Checker::Isolation,
+    Checker::MajorityProgress,
+    Checker::OneHeader,
+    Checker::Recovery,
+    Checker::Time,
+    Checker::Upkeep,
 ];
 
 /// The counters that come from such watching, or from final checks that only the simulator makes.

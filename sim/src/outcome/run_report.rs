@@ -1,6 +1,6 @@
 //! The whole result of a run, and its conversion from and to the public [`Report`], which can't gain fields.
 
-use checkers::checker;
+use checkers::Checker;
 use serde::Serialize;
 
 use super::Report;
@@ -50,8 +50,8 @@ impl RunReport {
             .count() as u64;
         let requests = programs.iter().map(|program| program.requests).sum();
         let report = &mut self.report;
-        report.checked(checker::PROGRAM, succeeded, "program(s) exited with code 0");
-        report.checked(checker::LOCKSTEP, requests, "request(s) of programs relayed");
+        report.checked(Checker::Program, succeeded, "program(s) exited with code 0");
+        report.checked(Checker::Lockstep, requests, "request(s) of programs relayed");
         self.programs.extend(programs);
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::consensus::agreement::all_equal;
 use checkers::evidence::Evidence;
 use serde::{Deserialize, Serialize};
@@ -97,7 +97,7 @@ impl Agreement {
             return None;
         }
 
-        let left_out = evidence.left_out_of(checker::AGREEMENT);
+        let left_out = evidence.left_out_of(Checker::Agreement);
         let around = |span| AroundFault::new(span, timeline, &events, &left_out, deliveries);
         let lasting = timeline.events.iter().filter_map(|event| match &event.what {
             EventKind::Lasting(period) => Some(LastingDeliveries {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::wording::{counted, list};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -180,15 +180,17 @@ impl<'a> Assessment<'a> {
     }
 
     /// The verdict on each guarantee, in alphabetical order.
-    pub(crate) fn guarantee_verdicts(&self) -> Vec<(&'static str, Verdict)> {
-        let names = self.guarantees.names().into_iter();
-        names.map(|name| (name, self.guarantees.verdict(name))).collect()
+    pub(crate) fn guarantee_verdicts(&self) -> Vec<(Checker, Verdict)> {
+        let checkers = self.guarantees.checkers().into_iter();
+        checkers
+            .map(|checker| (checker, self.guarantees.verdict(checker)))
+            .collect()
     }
 
     /// Whether the nodes computed the same seals. `None` if none was compared, or if the run ended before
     /// that was certain.
     pub(crate) fn nodes_agree(&self) -> Option<bool> {
-        match self.guarantees.verdict(checker::AGREEMENT) {
+        match self.guarantees.verdict(Checker::Agreement) {
             Verdict::Violated(..) => Some(false),
             Verdict::Met(_) if self.report.has_ledger() => Some(true),
             _ => None,
@@ -244,7 +246,7 @@ impl<'a> Assessment<'a> {
     /// Returns a JSON object with the assessment added to it.
     pub(crate) fn added_to(&self, mut object: Value) -> Value {
         let guarantees = self.guarantee_verdicts().into_iter();
-        let guarantees = guarantees.map(|(name, verdict)| self.guarantee_json(name, &verdict));
+        let guarantees = guarantees.map(|(checker, verdict)| self.guarantee_json(checker, &verdict));
         let left_out = self.guarantees.evidence.left_out();
         let left_out = left_out.map(|(node, why)| json!({"node": node, "why": why}));
 
@@ -276,25 +278,25 @@ impl<'a> Assessment<'a> {
         entries.into()
     }
 
-    fn guarantee_json(&self, name: &str, verdict: &Verdict) -> Value {
+    fn guarantee_json(&self, checker: Checker, verdict: &Verdict) -> Value {
         let evidence = &self.guarantees.evidence;
         let mut counts = Vec::new();
         if verdict.is_met() {
-            for (count, what) in evidence.counts(name) {
+            for (count, what) in evidence.counts(checker) {
                 counts.push(json!({"count": count, "what": what}));
             }
         }
 
         let violations = self.report.violations.iter();
-        let violations = violations.filter(|violation| violation.checker == name);
+        let violations = violations.filter(|violation| violation.checker == checker);
         let violations = violations.map(|violation| {
             let events = related::events(&self.report.timeline, violation);
             json!({"at_ms": violation.at_ms, "what": violation.what, "events": events})
         });
 
-        let mut entry = verdict_json(name, verdict);
+        let mut entry = verdict_json(checker.name(), verdict);
         entry["counts"] = counts.into();
-        entry["left_out"] = json!(evidence.left_out_of(name));
+        entry["left_out"] = json!(evidence.left_out_of(checker));
         entry["violations"] = violations.collect();
         entry
     }

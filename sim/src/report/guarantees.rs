@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::evidence::Evidence;
 use checkers::wording::counted;
 
@@ -28,14 +28,14 @@ impl<'a> Guarantees<'a> {
         }
     }
 
-    /// The names of the checkers that took part in the run, in alphabetical order.
-    pub(crate) fn names(&self) -> BTreeSet<&'static str> {
+    /// The checkers that took part in the run, in alphabetical order.
+    pub(crate) fn checkers(&self) -> BTreeSet<Checker> {
         let violated = self.report.violations.iter().map(|violation| violation.checker);
         self.evidence.checkers().chain(violated).collect()
     }
 
     /// The verdict on one guarantee.
-    pub(crate) fn verdict(&self, checker: &str) -> Verdict {
+    pub(crate) fn verdict(&self, checker: Checker) -> Verdict {
         let mut violations = self.report.violations.iter();
         if let Some(first) = violations.find(|violation| violation.checker == checker) {
             return Verdict::wrong(first.what.clone());
@@ -49,14 +49,14 @@ impl<'a> Guarantees<'a> {
         };
 
         // Equal journals without a seal say nothing about the nodes' results.
-        if checker == checker::AGREEMENT && self.report.has_ledger() && self.evidence.seals_compared == 0 {
+        if checker == Checker::Agreement && self.report.has_ledger() && self.evidence.seals_compared == 0 {
             return Verdict::NotChecked("no seal was compared between nodes".into());
         }
         Verdict::met_without(counts, &self.evidence.left_out_of(checker))
     }
 
     /// Why this run can't show that a guarantee holds, whatever its checker has examined.
-    fn why_suspended(&self, checker: &str) -> Option<String> {
+    fn why_suspended(&self, checker: Checker) -> Option<String> {
         if self.report.is_real() && only_simulated::CHECKERS.contains(&checker) {
             return Some("only the simulator can observe it".into());
         }
@@ -67,7 +67,7 @@ impl<'a> Guarantees<'a> {
         }
 
         // The checker's evidence would be from the time before or after the fault that the scenario is about.
-        let is_of_progress = [checker::MAJORITY_PROGRESS, checker::CERTIFICATE_PROGRESS].contains(&checker);
+        let is_of_progress = [Checker::MajorityProgress, Checker::CertificateProgress].contains(&checker);
         if is_of_progress && self.had_unsupported_line() {
             return Some("the network was worse than GridSeal supports".into());
         }
@@ -88,15 +88,18 @@ impl<'a> Guarantees<'a> {
 
     /// The verdict on all guarantees except the `expected` violations. Those that were not checked don't fail
     /// it.
-    pub(crate) fn all_except(&self, expected: &[&str]) -> Verdict {
+    pub(crate) fn all_except(&self, expected: &[Checker]) -> Verdict {
         let mut violations = self.report.violations.iter();
         if let Some(first) = violations.find(|violation| !expected.contains(&violation.checker)) {
             return Verdict::wrong(format!("{}: {}", first.checker, first.what));
         }
 
-        let mut names = self.names();
-        names.retain(|name| !expected.contains(name));
-        let met = names.iter().filter(|name| self.verdict(name).is_met()).count();
+        let mut checkers = self.checkers();
+        checkers.retain(|checker| !expected.contains(checker));
+        let met = checkers
+            .iter()
+            .filter(|checker| self.verdict(**checker).is_met())
+            .count();
         Verdict::Met(counted(met as u64, "guarantee(s) checked"))
     }
 }

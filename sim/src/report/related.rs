@@ -221,7 +221,7 @@ mod tests {
         };
         let violation = Violation {
             at_ms: 9,
-            checker: "durability",
+            checker: checkers::Checker::Durability,
             what: "n2's journal of roof in epoch 5 lacks c1-7".into(),
         };
         let times = super::events(&timeline, &violation)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 
-use checkers::checker;
+use checkers::Checker;
 use ledger::state::rules_version::NEWEST;
 use serde::Deserialize;
 
@@ -76,16 +76,16 @@ pub(crate) enum Service {
     Isolation,
 }
 
-/// Each service with its name in a scenario file, which is that of its checker, in the order of the enum.
-const SERVICES: [(Service, &str); 8] = [
-    (Service::Bills, checker::BILLS),
-    (Service::Events, checker::EVENTS),
-    (Service::Readings, checker::READINGS),
-    (Service::Audit, checker::AUDIT),
-    (Service::Billing, checker::BILLING),
-    (Service::Market, checker::MARKET),
-    (Service::Forward, checker::FORWARD),
-    (Service::Isolation, checker::ISOLATION),
+/// Each service with its checker, whose name it has in a scenario file, in the order of the enum.
+const SERVICES: [(Service, Checker); 8] = [
+    (Service::Bills, Checker::Bills),
+    (Service::Events, Checker::Events),
+    (Service::Readings, Checker::Readings),
+    (Service::Audit, Checker::Audit),
+    (Service::Billing, Checker::Billing),
+    (Service::Market, Checker::Market),
+    (Service::Forward, Checker::Forward),
+    (Service::Isolation, Checker::Isolation),
 ];
 
 impl Service {
@@ -113,7 +113,7 @@ impl Kind {
 
     pub(crate) fn name(self) -> &'static str {
         let operations = OPERATIONS.iter().map(|(_, name, _)| *name);
-        let services = SERVICES.iter().map(|(_, name)| *name);
+        let services = SERVICES.iter().map(|(_, checker)| checker.name());
         operations
             .chain(services)
             .nth(self.0)

@@ -379,7 +379,7 @@ mod tests {
                 about: "Two lines,\nand a \"quote\".".into(),
                 corrupt: byzantine.take(seed as usize % 5).collect(),
                 mute: [format!("c1-{seed}")].into(),
-                expect: vec![Expect::Breaks("durability".into()), Expect::Alarm(2)],
+                expect: vec![Expect::Breaks(checkers::Checker::Durability), Expect::Alarm(2)],
                 ..RunSpec::of_seed(seed, 5, 30_000)
             };
             let text = case.to_toml();

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::consensus::lasting::Period;
 use parking_lot::Mutex;
 use serde::Deserialize;
@@ -30,8 +30,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub struct Violation {
     /// The virtual time at which it was detected, in milliseconds.
     pub at_ms: u64,
-    /// The name of the checker that detected it.
-    pub checker: String,
+    /// The checker that detected it.
+    pub checker: Checker,
     /// A description of the violation.
     pub what: String,
 }
@@ -65,7 +65,7 @@ impl Outcome {
     /// Why the child did not run, if it rejected its input.
     pub(crate) fn refusal(&self) -> Option<&str> {
         let first = self.violations.first()?;
-        (first.checker == checker::THE_COMMAND).then_some(first.what.as_str())
+        (first.checker == Checker::TheCommand).then_some(first.what.as_str())
     }
 }
 
@@ -206,9 +206,9 @@ pub(crate) fn run_case(program: &Path, args: &[OsString], limit: Duration) -> io
     let violation = Violation {
         at_ms: 0,
         checker: if invalid_input {
-            checker::THE_COMMAND.into()
+            Checker::TheCommand
         } else {
-            checker::THE_RUN.into()
+            Checker::TheRun
         },
         what,
     };
@@ -284,7 +284,7 @@ mod tests {
         let json = r#"{"seed":1,"ok":false,"trace":"ab","events":9,"virtual_s":1.5,"wall_s":0.1,
             "violations":[{"at_ms":3,"checker":"durability","what":"lost"}],"counts":{"done":4},"story":[[1,"x"]]}"#;
         let outcome: Outcome = serde_json::from_str(json).unwrap();
-        assert_eq!(outcome.violations[0].checker, "durability");
+        assert_eq!(outcome.violations[0].checker, Checker::Durability);
         assert_eq!(outcome.counts["done"], 4);
     }
 }

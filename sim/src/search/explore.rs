@@ -6,7 +6,7 @@ use std::io;
 use std::ops::Range;
 use std::time::Duration;
 
-use checkers::checker;
+use checkers::Checker;
 use clap::Args;
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -68,7 +68,7 @@ pub struct FailedSeed {
     /// The seed.
     pub seed: u64,
     /// The checker that reported the first violation.
-    pub checker: String,
+    pub checker: Checker,
     /// The time of that violation, in virtual milliseconds.
     pub at_ms: u64,
     /// The description of that violation.
@@ -83,7 +83,7 @@ impl fmt::Display for FailedSeed {
             at_ms,
             what,
         } = self;
-        if checker == checker::THE_RUN {
+        if *checker == Checker::TheRun {
             write!(f, "seed {seed} did not finish: {what}")
         } else {
             write!(f, "seed {seed} failed at {at_ms} ms, {checker}: {what}")
@@ -201,7 +201,7 @@ impl fmt::Display for Exploration {
         match self
             .failed
             .iter()
-            .find(|failed| failed.checker != checker::THE_RUN)
+            .find(|failed| failed.checker != Checker::TheRun)
         {
             Some(first) if self.disasters => writeln!(
                 f,
@@ -295,10 +295,10 @@ mod tests {
         }
     }
 
-    fn outcome(faults: impl Iterator<Item = &'static str>, checkers: &[&str]) -> Outcome {
-        let violation = |checker: &&str| child::Violation {
+    fn outcome(faults: impl Iterator<Item = &'static str>, checkers: &[Checker]) -> Outcome {
+        let violation = |checker: &Checker| child::Violation {
             at_ms: 5,
-            checker: (*checker).into(),
+            checker: *checker,
             what: "a violation".into(),
         };
         Outcome {
@@ -340,14 +340,17 @@ mod tests {
     #[test]
     fn failing_seeds_are_listed_in_order_with_their_first_violation() {
         let mut exploration = Exploration::default();
-        exploration.add(9, outcome([].into_iter(), &["durability", "agreement"]));
-        exploration.add(3, outcome([].into_iter(), &["liveness"]));
+        exploration.add(
+            9,
+            outcome([].into_iter(), &[Checker::Durability, Checker::Agreement]),
+        );
+        exploration.add(3, outcome([].into_iter(), &[Checker::Liveness]));
         exploration.add(4, outcome([].into_iter(), &[]));
         exploration.finish(&[], 1.0);
         let listed: Vec<(u64, &str)> = exploration
             .failed
             .iter()
-            .map(|failed| (failed.seed, failed.checker.as_str()))
+            .map(|failed| (failed.seed, failed.checker.name()))
             .collect();
         assert_eq!(listed, [(3, "liveness"), (9, "durability")]);
         assert!(!exploration.ok);
@@ -357,7 +360,7 @@ mod tests {
                 .contains(&format!("2 seeds FAILED: `{} shrink --seed 3`", program::name()))
         );
         let mut timed_out = Exploration::default();
-        timed_out.add(5, outcome([].into_iter(), &[checker::THE_RUN]));
+        timed_out.add(5, outcome([].into_iter(), &[Checker::TheRun]));
         timed_out.finish(&[], 1.0);
         let text = timed_out.to_string();
         assert!(!timed_out.ok && text.contains("1 seeds did not finish"), "{text}");

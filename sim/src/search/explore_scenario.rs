@@ -7,7 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checkers::checker;
+use checkers::Checker;
 use clap::Args;
 use parking_lot::Mutex;
 use serde::Serialize;
@@ -98,9 +98,10 @@ impl Summary {
     }
 
     fn add(&mut self, case: &RunSpec, seed: u64, run: &CaseOutcome) {
-        let is_expected = |checker: &str| case.expect.iter().any(|expect| expect.broken() == Some(checker));
+        let is_expected =
+            |checker: Checker| case.expect.iter().any(|expect| expect.broken() == Some(checker));
         let mut violations = run.outcome.violations.iter();
-        let violation = violations.find(|violation| !is_expected(&violation.checker));
+        let violation = violations.find(|violation| !is_expected(violation.checker));
         self.seeds += 1;
         self.worst.add(&format!("seed {seed}"), &run.availability);
         self.agreement_not_checked += u64::from(run.nodes_agree.is_none());
@@ -111,15 +112,15 @@ impl Summary {
             tally.met += u64::from(judgement.met);
         }
         let (checker, at_ms, what) = match (violation, run.unmet.first()) {
-            (Some(violation), _) => (violation.checker.as_str(), violation.at_ms, &violation.what),
-            (None, Some(unmet)) => (checker::EXPECTATION, case.duration_ms, unmet),
+            (Some(violation), _) => (violation.checker, violation.at_ms, &violation.what),
+            (None, Some(unmet)) => (Checker::Expectation, case.duration_ms, unmet),
             (None, None) => return,
         };
         self.ok = false;
         let position = self.failed.partition_point(|failed| failed.seed < seed);
         let failed = FailedSeed {
             seed,
-            checker: checker.to_owned(),
+            checker,
             at_ms,
             what: what.clone(),
         };
@@ -150,8 +151,8 @@ impl fmt::Display for Summary {
             .lines(&self.moments)
             .iter()
             .try_for_each(|line| writeln!(f, "{line}"))?;
-        self.failed.iter().try_for_each(|failed| match &*failed.checker {
-            checker::EXPECTATION => writeln!(f, "seed {}: {}", failed.seed, failed.what),
+        self.failed.iter().try_for_each(|failed| match failed.checker {
+            Checker::Expectation => writeln!(f, "seed {}: {}", failed.seed, failed.what),
             _ => writeln!(f, "{failed}"),
         })
     }
@@ -261,22 +262,22 @@ mod tests {
     #[test]
     fn a_seed_passes_only_if_it_finishes_and_meets_every_expectation() {
         let case = RunSpec {
-            expect: vec![Expect::Breaks("durability".into()), Expect::Alarm(1)],
+            expect: vec![Expect::Breaks(Checker::Durability), Expect::Alarm(1)],
             ..RunSpec::default()
         };
         let mut summary = Summary::new(&case);
         for (seed, checker, unmet, met) in [
-            (4, checker::THE_RUN, None, vec![]),
-            (1, "durability", None, vec![true, true, true]),
+            (4, Checker::TheRun, None, vec![]),
+            (1, Checker::Durability, None, vec![true, true, true]),
             (
                 2,
-                "durability",
+                Checker::Durability,
                 Some("alarm on node 1: none"),
                 vec![true, true, false],
             ),
             (
                 3,
-                "agreement",
+                Checker::Agreement,
                 Some("breaks durability: no"),
                 vec![false, false, true],
             ),

@@ -12,7 +12,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checkers::checker;
+use checkers::Checker;
 use clap::Args;
 
 use crate::faults::Fault;
@@ -195,9 +195,9 @@ impl ShrinkArgs {
 /// The failure that every candidate must keep.
 enum Goal {
     /// This checker reports a violation.
-    Violation(String),
+    Violation(Checker),
     /// A user's program fails in this way, which this checker reports.
-    Program(ProgramFailure, String),
+    Program(ProgramFailure, Checker),
     /// All guarantees hold, but an expectation gets this verdict.
     Unmet(Expect, Judgement),
 }
@@ -241,12 +241,12 @@ impl Goal {
             .and_then(ProgramFailure::of);
         let reported = violations
             .iter()
-            .find(|found| matches!(found.checker.as_str(), checker::PROGRAM | checker::LOCKSTEP));
+            .find(|found| matches!(found.checker, Checker::Program | Checker::Lockstep));
         if let Some((failure, violation)) = failure.zip(reported) {
-            return Some(Goal::Program(failure, violation.checker.clone()));
+            return Some(Goal::Program(failure, violation.checker));
         }
         if let Some(violation) = violations.first() {
-            return Some(Goal::Violation(violation.checker.clone()));
+            return Some(Goal::Violation(violation.checker));
         }
         let mut judged = case.expect.iter().zip(run.judgements());
         let (expect, judgement) =
@@ -256,7 +256,7 @@ impl Goal {
 
     fn expectation(&self) -> Expect {
         match self {
-            Goal::Violation(checker) | Goal::Program(_, checker) => Expect::Breaks(checker.clone()),
+            Goal::Violation(checker) | Goal::Program(_, checker) => Expect::Breaks(*checker),
             Goal::Unmet(expect, _) => expect.clone(),
         }
     }
@@ -266,7 +266,7 @@ impl Goal {
     /// expected, if they still occur in its `run`.
     fn regression_test(&self, shrunk: &RunSpec, original: &[Expect], run: &CaseOutcome) -> RunSpec {
         let own = self.expectation();
-        let occurs = |checker: &str| {
+        let occurs = |checker: Checker| {
             run.outcome
                 .violations
                 .iter()

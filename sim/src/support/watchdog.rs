@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-use checkers::checker::THE_RUN;
+use checkers::Checker;
 use serde_json::json;
 
 use crate::support::trace::Origin;
@@ -89,14 +89,14 @@ fn report(seed: u64, at_ms: u64, machine: u64, json: bool) -> String {
     );
     let virtual_s = Duration::from_millis(at_ms).as_secs_f64();
     if json {
-        let violation = json!({"at_ms": at_ms, "checker": THE_RUN, "what": what});
+        let violation = json!({"at_ms": at_ms, "checker": Checker::TheRun, "what": what});
         json!({
             "seed": seed, "ok": false, "trace": "", "virtual_s": virtual_s, "wall_s": TURN_TIMEOUT.as_secs_f64(),
             "violations": [violation], "counts": {},
         })
         .to_string()
     } else {
-        format!("seed {seed}: CHECK FAILED\n  {virtual_s:.3} {THE_RUN}: {what}")
+        format!("seed {seed}: CHECK FAILED\n  {virtual_s:.3} {Checker::TheRun}: {what}")
     }
 }
 
@@ -109,8 +109,8 @@ mod tests {
         let outcome: crate::search::child::Outcome =
             serde_json::from_str(&report(7, 1_500, 3, true)).unwrap();
         assert_eq!(
-            (outcome.violations[0].checker.as_str(), outcome.virtual_s),
-            (THE_RUN, 1.5)
+            (outcome.violations[0].checker, outcome.virtual_s),
+            (Checker::TheRun, 1.5)
         );
         assert!(
             outcome.violations[0]

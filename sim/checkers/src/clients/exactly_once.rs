@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::checker;
+use crate::Checker;
 use crate::clients::requests;
 use crate::consensus::raft::Finding;
 use crate::history::{History, Operation, Outcome};
@@ -47,7 +47,7 @@ pub fn repeated(history: &History) -> Vec<(u64, String)> {
 }
 
 /// Compares each operation's outcome with the log's result for the same nonce.
-pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'static str, String)> {
+pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, Checker, String)> {
     let mut by_nonce: BTreeMap<Nonce, Vec<&FirstAnswer>> = BTreeMap::new();
     for first in &comparison.first_answers {
         by_nonce.entry(first.nonce).or_default().push(first);
@@ -78,11 +78,11 @@ pub fn check<S>(history: &History, comparison: &Comparison<S>) -> Vec<(u64, &'st
 
 /// Describes how an operation's results in the log contradict what its client was told.
 fn contradiction(operation: &Operation, results: &[&FirstAnswer]) -> Option<Finding> {
-    let not_once = |what: &str| Some((checker::EXACTLY_ONCE, what.to_owned()));
+    let not_once = |what: &str| Some((Checker::ExactlyOnce, what.to_owned()));
     let result = match results {
         [] if operation.outcome == Outcome::Done => {
             return Some((
-                checker::DURABILITY,
+                Checker::Durability,
                 "was acknowledged, but is not in the log".to_owned(),
             ));
         }
@@ -94,7 +94,7 @@ fn contradiction(operation: &Operation, results: &[&FirstAnswer]) -> Option<Find
 
     let refusal_in_log = result.code.as_ref();
     match (&operation.outcome, refusal_in_log) {
-        (Outcome::Done, None) => mismatch(operation, result).map(|message| (checker::ANSWERS, message)),
+        (Outcome::Done, None) => mismatch(operation, result).map(|message| (Checker::Answers, message)),
         (Outcome::Done, Some(_)) => not_once("was acknowledged, but refused in the log"),
         (Outcome::Refused(..), None) => not_once("was refused, but executed in the log"),
         (Outcome::Refused(_, returned), Some(logged)) if returned != logged => {

@@ -7,14 +7,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::checker;
+use crate::Checker;
 use crate::evidence::Evidence;
 use crate::history::{History, Outcome, ProgramWrite};
 use crate::oracle::comparison::FirstAnswer;
 use crate::oracle::entry::Action;
-
-/// The checker name of a program's unsafe retry.
-pub const DOUBLE_BOOKING: &str = "double booking";
 
 /// The counter of the programs' writes in [`History::counts`].
 pub const WRITES: &str = "writes of programs";
@@ -44,7 +41,7 @@ pub fn check(
     writes: &[ProgramWrite],
     log: &[FirstAnswer],
     last_index: u64,
-) -> Vec<(u64, &'static str, String)> {
+) -> Vec<(u64, Checker, String)> {
     if writes.is_empty() {
         return Vec::new();
     }
@@ -70,7 +67,7 @@ fn accepted(log: &[FirstAnswer]) -> impl Iterator<Item = &FirstAnswer> {
 fn lost_writes<'a>(
     writes: impl Iterator<Item = &'a ProgramWrite>,
     log: &[FirstAnswer],
-) -> Vec<(u64, &'static str, String)> {
+) -> Vec<(u64, Checker, String)> {
     let indexes: BTreeSet<u64> = accepted(log).map(|answer| answer.index).collect();
 
     let mut violations = Vec::new();
@@ -83,7 +80,7 @@ fn lost_writes<'a>(
                 "{} of the program `{}` was acknowledged with the log index {index}, where the log has no accepted write",
                 write.action, write.program
             );
-            violations.push((write.asked_ms, checker::DURABILITY, what));
+            violations.push((write.asked_ms, Checker::Durability, what));
         }
     }
     violations
@@ -154,21 +151,21 @@ pub(crate) fn examined(history: &History, writes: &[ProgramWrite], last_index: u
 
     let acknowledged = known().filter(|write| write.outcome == Outcome::Done && write.index.is_some());
     evidence.add(
-        checker::DURABILITY,
+        Checker::Durability,
         acknowledged.count() as u64,
         "acknowledged write(s) of programs found in the log",
     );
 
     let settlements = known().map(|write| write.settles.len() as u64).sum();
     evidence.add(
-        DOUBLE_BOOKING,
+        Checker::DoubleBooking,
         settlements,
         "settlement(s) sent by programs compared with the log",
     );
 }
 
 /// Compares how often a value is booked with the requests that contained it.
-fn judge(value: Value<'_>, requests: &[Request<'_>], booked: usize) -> Option<(u64, &'static str, String)> {
+fn judge(value: Value<'_>, requests: &[Request<'_>], booked: usize) -> Option<(u64, Checker, String)> {
     let Value {
         meter,
         epoch,
@@ -193,13 +190,13 @@ fn judge(value: Value<'_>, requests: &[Request<'_>], booked: usize) -> Option<(u
             "{subject} was acknowledged to the program `{program}` {}, but is booked {booked_times}",
             times(acknowledged)
         );
-        return Some((first.asked_ms, checker::DURABILITY, what));
+        return Some((first.asked_ms, Checker::Durability, what));
     }
     if booked > possible {
         let what = format!(
             "{subject} is booked {booked_times}, but the requests of the program `{program}` allow at most {possible}"
         );
-        return Some((first.asked_ms, checker::EXACTLY_ONCE, what));
+        return Some((first.asked_ms, Checker::ExactlyOnce, what));
     }
 
     // The nodes did what they were asked to, but the program may have asked for more than it meant to.
@@ -212,7 +209,7 @@ fn judge(value: Value<'_>, requests: &[Request<'_>], booked: usize) -> Option<(u
         "{subject} is booked {booked_times}, because the program `{}` retried it {mistake}; send the same key with every attempt",
         retry.program
     );
-    Some((retry.asked_ms, DOUBLE_BOOKING, what))
+    Some((retry.asked_ms, Checker::DoubleBooking, what))
 }
 
 /// The first retry that the nodes could not recognise as one, if the value is booked more often than the

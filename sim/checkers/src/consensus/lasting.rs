@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::raft::Finding;
 use super::situation::{DEGRADED_WRITES_MS, Situation, WRITES_MS, certificates_ms};
-use crate::checker;
+use crate::Checker;
 use crate::evidence::Evidence;
 use crate::wording::nodes;
 
@@ -120,7 +120,7 @@ struct Current {
     uncertified: BTreeMap<u64, u64>,
     has_certified: bool,
     /// The checkers that have reported a violation.
-    reported: BTreeSet<&'static str>,
+    reported: BTreeSet<Checker>,
 }
 
 impl Current {
@@ -237,10 +237,10 @@ impl Lasting {
         self.track_blocks(sample);
 
         let checks = [
-            (checker::MAJORITY_PROGRESS, self.stalled_writes()),
-            (checker::MAJORITY_PROGRESS, self.current.refused_change.clone()),
-            (checker::CERTIFICATE_PROGRESS, self.overdue_certificate()),
-            (checker::LIVENESS, self.cycle()),
+            (Checker::MajorityProgress, self.stalled_writes()),
+            (Checker::MajorityProgress, self.current.refused_change.clone()),
+            (Checker::CertificateProgress, self.overdue_certificate()),
+            (Checker::Liveness, self.cycle()),
         ];
 
         // Each checker reports at most once in a period.
@@ -286,9 +286,9 @@ impl Lasting {
     /// Adds what was examined.
     pub fn add_evidence(&self, evidence: &mut Evidence) {
         let writes = "write(s) acknowledged in a lasting topology";
-        evidence.add(checker::MAJORITY_PROGRESS, self.writes_checked, writes);
+        evidence.add(Checker::MajorityProgress, self.writes_checked, writes);
         evidence.add(
-            checker::CERTIFICATE_PROGRESS,
+            Checker::CertificateProgress,
             self.blocks_checked,
             "block(s) certified in time",
         );
@@ -465,7 +465,7 @@ mod tests {
         }
     }
 
-    fn broken(lasting: &mut Lasting, sample: Sample) -> Vec<&'static str> {
+    fn broken(lasting: &mut Lasting, sample: Sample) -> Vec<Checker> {
         Vec::from_iter(lasting.look(sample).into_iter().map(|(checker, _)| checker))
     }
 
@@ -483,7 +483,7 @@ mod tests {
             assert!(broken(&mut lasting, sample(due_ms - 1, 30, 10)).is_empty());
             assert_eq!(
                 broken(&mut lasting, sample(due_ms, 30, 10)),
-                [checker::CERTIFICATE_PROGRESS]
+                [Checker::CertificateProgress]
             );
             assert!(
                 broken(&mut lasting, sample(due_ms + 1, 30, 10)).is_empty(),
@@ -498,7 +498,7 @@ mod tests {
     fn a_star_owes_writes_only_with_its_promise_and_while_all_voters_are_healthy() {
         let between_homes = [(2, 3), (2, 4), (3, 4)];
         for (server, cut, unhealthy, expected) in [
-            (Some(1), None, &[][..], &[checker::MAJORITY_PROGRESS][..]),
+            (Some(1), None, &[][..], &[Checker::MajorityProgress][..]),
             (None, None, &[], &[]),
             (Some(1), Some((1, 4)), &[], &[]),
             (Some(1), None, &[(4, Condition::Unreachable)], &[]),
@@ -530,7 +530,7 @@ mod tests {
         let mut evidence = Evidence::default();
         lasting.add_evidence(&mut evidence);
         assert_eq!(
-            evidence.describe(checker::CERTIFICATE_PROGRESS).as_deref(),
+            evidence.describe(Checker::CertificateProgress).as_deref(),
             Ok("1 block certified in time")
         );
     }
@@ -564,7 +564,7 @@ mod tests {
             (write(2, 27_999, GivenUp), &[]),
             (write(3, 28_000, GivenUp), &[]),
             (write(2, 28_000, Unanswered), &[]),
-            (write(2, 28_000, GivenUp), &[checker::MAJORITY_PROGRESS]),
+            (write(2, 28_000, GivenUp), &[Checker::MajorityProgress]),
         ] {
             lasting.note(write);
             assert_eq!(
@@ -592,7 +592,7 @@ mod tests {
             for sent_ms in (first_ms..90_000).step_by(2_000) {
                 lasting.note(write(serving, sent_ms, Acknowledged));
                 lasting.note_refused_change("change1-1", "contract.replace", write(1, sent_ms, GivenUp));
-                if broken(&mut lasting, sample(sent_ms + 1_000, 10, 5)) == [checker::MAJORITY_PROGRESS] {
+                if broken(&mut lasting, sample(sent_ms + 1_000, 10, 5)) == [Checker::MajorityProgress] {
                     broken_ms = Some(sent_ms);
                 }
             }
@@ -611,7 +611,7 @@ mod tests {
         lasting.note(write(2, 16_000, GivenUp));
         assert_eq!(
             broken(&mut lasting, sample(17_000, 10, 5)),
-            [checker::MAJORITY_PROGRESS]
+            [Checker::MajorityProgress]
         );
     }
 
@@ -629,7 +629,7 @@ mod tests {
                 (write(3, 32_000, Acknowledged), &[]),
                 (write(2, 52_999, GivenUp), &[]),
                 (write(3, 53_000, GivenUp), &[]),
-                (write(2, 53_000, GivenUp), &[checker::MAJORITY_PROGRESS]),
+                (write(2, 53_000, GivenUp), &[Checker::MajorityProgress]),
             ] {
                 lasting.note(write);
                 let found = broken(&mut lasting, sample(write.ended_ms, 10, 5));
@@ -666,7 +666,7 @@ mod tests {
             (write(3, 30_999, GivenUp), &[][..]),
             (write(4, 31_000, GivenUp), &[]),
             (write(5, 31_000, GivenUp), &[]),
-            (write(3, 31_000, GivenUp), &[checker::MAJORITY_PROGRESS]),
+            (write(3, 31_000, GivenUp), &[Checker::MajorityProgress]),
         ] {
             lasting.note(write);
             let found = broken(&mut lasting, sample(write.ended_ms, 10, 5));

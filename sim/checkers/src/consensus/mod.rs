@@ -12,6 +12,3 @@ pub mod replay;
 pub mod situation;
 #[doc(hidden)]
 pub mod star;
-
-#[doc(hidden)]
-pub use crate::compat::consensus_names::*;

@@ -8,14 +8,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::checker;
+use crate::Checker;
 use crate::evidence::Evidence;
 use crate::oracle::comparison::Payload;
 use crate::wal::{Leader, LogId, Record, Vote};
 use crate::wording::{self, or_none};
 
 /// A violation: the checker's name and a message.
-pub type Finding = (&'static str, String);
+pub type Finding = (Checker, String);
 
 fn describe((Leader { term, node }, is_elected): Vote) -> String {
     let kind = if is_elected { "leader" } else { "candidate" };
@@ -121,17 +121,17 @@ impl Raft {
         let leaders = self.leaders.len() as u64;
         let committed = self.committed.len() as u64;
         evidence.add(
-            checker::ELECTION_SAFETY,
+            Checker::ElectionSafety,
             leaders,
             "leader(s) with a quorum's votes",
         );
         evidence.add(
-            checker::STATE_MACHINE_SAFETY,
+            Checker::StateMachineSafety,
             committed,
             "committed entr(ies) on a quorum of disks",
         );
         evidence.add(
-            checker::LEADER_COMPLETENESS,
+            Checker::LeaderCompleteness,
             self.new_leader_entries,
             "entr(ies) of a new leader",
         );
@@ -193,7 +193,7 @@ impl Raft {
                 let voted = self.disks.get(&node).and_then(|disk| disk.vote);
                 if let (Some(before), None) = (voted, vote) {
                     let message = format!("n{node} started a log segment without its {}", describe(before));
-                    self.findings.push((checker::MONOTONIC, message));
+                    self.findings.push((Checker::Monotonic, message));
                 }
 
                 if let Some(vote) = vote {
@@ -243,7 +243,7 @@ impl Raft {
     /// Reports a discontinuity in a node's write-ahead log.
     pub fn broken(&mut self, node: u64, message: &str) {
         self.findings
-            .push((checker::FAIL_STOP, format!("the log of n{node}: {message}")));
+            .push((Checker::FailStop, format!("the log of n{node}: {message}")));
     }
 
     /// A node reports that it has applied the log up to `index`. Each of these entries must be on a quorum of
@@ -258,7 +258,7 @@ impl Raft {
                     "n{node} has applied entry {i}, but no quorum has synced it: it is on the disks of {}",
                     wording::nodes(&stored_on)
                 );
-                self.findings.push((checker::DURABILITY, message));
+                self.findings.push((Checker::Durability, message));
                 self.first_unbacked.get_or_insert(i);
             }
 
@@ -330,7 +330,7 @@ impl Raft {
                 "n{node} leads term {term}, but no quorum has stored a vote for it: the votes are on the disks of {}",
                 wording::nodes(&voters)
             );
-            self.findings.push((checker::ELECTION_SAFETY, message));
+            self.findings.push((Checker::ElectionSafety, message));
         }
     }
 
@@ -344,7 +344,7 @@ impl Raft {
                     "{id} is committed, but in the end no quorum has it: it is on the disks of {}",
                     wording::nodes(&stored_on)
                 );
-                self.findings.push((checker::DURABILITY, message));
+                self.findings.push((Checker::Durability, message));
             }
         }
     }
@@ -413,7 +413,7 @@ impl Raft {
         let disk = self.disks.entry(node).or_default();
         if let Some(before) = disk.vote.filter(|before| *before > vote) {
             self.findings.push((
-                checker::MONOTONIC,
+                Checker::Monotonic,
                 format!(
                     "n{node} replaced its {} with the earlier {}",
                     describe(before),
@@ -429,7 +429,7 @@ impl Raft {
         let disk = self.disks.entry(node).or_default();
         if let Some(before) = disk.committed.filter(|before| before.index > mark.index) {
             self.findings.push((
-                checker::MONOTONIC,
+                Checker::Monotonic,
                 format!("the commit mark of n{node} went from {before} back to {mark}"),
             ));
         }
@@ -444,7 +444,7 @@ impl Raft {
             match self.committed.get(&id.index) {
                 Some(known) if *known != id => {
                     let message = format!("n{node} marks {id} as committed, but {known} is committed");
-                    self.findings.push((checker::STATE_MACHINE_SAFETY, message));
+                    self.findings.push((Checker::StateMachineSafety, message));
                 }
                 None if self.is_post_mortem && self.known.contains_key(&id) => {
                     self.committed.insert(id.index, id);
@@ -464,7 +464,7 @@ impl Raft {
                 "n{node} marks {mark} as committed, but the last entry on its disk is {}",
                 or_none(last)
             );
-            self.findings.push((checker::STATE_MACHINE_SAFETY, message));
+            self.findings.push((Checker::StateMachineSafety, message));
         }
     }
 
@@ -478,7 +478,7 @@ impl Raft {
         if removes_entries && disk.covered.is_none_or(|covered| covered < upto.index) {
             let message =
                 format!("n{node} purged its log up to {upto}, but no snapshot on its disk covers that");
-            self.findings.push((checker::DURABILITY, message));
+            self.findings.push((Checker::Durability, message));
         }
         if removes_entries {
             *self.seen.entry("a log purged").or_default() += 1;
@@ -504,10 +504,10 @@ impl Raft {
     fn check_follows(&mut self, node: u64, id: LogId, before: LogId) {
         if before.index + 1 != id.index {
             let message = format!("on the disk of n{node}, {id} follows {before}");
-            self.findings.push((checker::LOG_MATCHING, message));
+            self.findings.push((Checker::LogMatching, message));
         } else if before.leader > id.leader {
             let message = format!("on the disk of n{node}, {id} follows the newer {before}");
-            self.findings.push((checker::LOG_MATCHING, message));
+            self.findings.push((Checker::LogMatching, message));
         }
     }
 
@@ -534,13 +534,13 @@ impl Raft {
 
         if known.payload != *payload {
             let message = format!("n{node} has a different command for {id} than was seen before");
-            self.findings.push((checker::LOG_MATCHING, message));
+            self.findings.push((Checker::LogMatching, message));
         } else if let Some(actual) = before
             && let Some(expected) = known.before
             && actual != expected
         {
             let message = format!("the entry before {id} is {expected}, but on n{node} it is {actual}");
-            self.findings.push((checker::LOG_MATCHING, message));
+            self.findings.push((Checker::LogMatching, message));
         } else {
             // The first copy may have followed a snapshot, which doesn't show these two.
             known.before = known.before.or(before);
@@ -564,7 +564,7 @@ impl Raft {
         let has_committed = self.disks.get(&node).is_some_and(|disk| disk.holds(committed));
         if replaces_committed || !has_committed {
             let message = format!("n{node} appends {id}, but lacks the earlier committed {committed}");
-            self.findings.push((checker::LEADER_COMPLETENESS, message));
+            self.findings.push((Checker::LeaderCompleteness, message));
         }
     }
 
@@ -577,7 +577,7 @@ impl Raft {
 
         if let Some(id) = removed.values().find(|id| self.had_to_keep(**id, mark)) {
             let message = format!("n{node} drops {id}, which is committed");
-            self.findings.push((checker::STATE_MACHINE_SAFETY, message));
+            self.findings.push((Checker::StateMachineSafety, message));
         }
 
         if removed.values().any(|id| self.is_command(id)) {
@@ -588,7 +588,7 @@ impl Raft {
             && new_last.is_some_and(|new_last| new_last != last)
         {
             let message = format!("n{node} truncates its log after {last}, which it does not have");
-            self.findings.push((checker::LOG_MATCHING, message));
+            self.findings.push((Checker::LogMatching, message));
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::agreement;
 use super::raft::Finding;
-use crate::checker;
+use crate::Checker;
 use crate::oracle::digest::hex;
 use crate::wording::{self, or_none, short};
 
@@ -92,7 +92,7 @@ impl Recovery {
                 goal.failure(),
                 describe_nodes(nodes, goal)
             );
-            violations.push((checker::RECOVERY, message));
+            violations.push((Checker::Recovery, message));
         }
         violations
     }

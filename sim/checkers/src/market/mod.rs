@@ -8,16 +8,13 @@ mod settlement;
 
 use std::fmt::Display;
 
-use crate::checker;
+use crate::Checker;
 use crate::evidence::Evidence;
 use crate::history::market::OrderRequest;
 use crate::history::services::Services;
 use crate::oracle::market::results::{Results, SealedEpoch};
 use crate::oracle::orders::Clearing;
 use crate::oracle::subject::Subject;
-
-#[doc(hidden)]
-pub use crate::compat::market_names::*;
 
 const LAWS: [&str; 11] = [
     "an acknowledged order is in its book",
@@ -84,11 +81,11 @@ pub(crate) fn examined(results: &Results, evidence: &mut Evidence) {
     if !results.markets.is_empty() {
         let settled = results.sealed.iter().map(|sealed| sealed.imbalances.len() as u64);
         evidence.add(
-            checker::MARKET,
+            Checker::Market,
             results.accepted.len() as u64,
             "list(s) of orders",
         );
-        evidence.add(checker::MARKET, results.clearings.len() as u64, "clearing(s)");
-        evidence.add(checker::MARKET, settled.sum(), "settlement(s) of fills");
+        evidence.add(Checker::Market, results.clearings.len() as u64, "clearing(s)");
+        evidence.add(Checker::Market, settled.sum(), "settlement(s) of fills");
     }
 }

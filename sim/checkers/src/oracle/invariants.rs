@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::checker;
+use crate::Checker;
 use crate::evidence::Evidence;
 use crate::oracle::book::Book;
 use crate::oracle::by_epoch::ByEpoch;
@@ -12,14 +12,14 @@ use crate::oracle::model::{Oracle, ROOT, Statement};
 use crate::wording::{list, or_none};
 
 /// Returns the violations, each with the name of the guarantee that it violates.
-pub fn check(book: &Book) -> Vec<(&'static str, String)> {
+pub fn check(book: &Book) -> Vec<(Checker, String)> {
     let labelled =
         |checker, messages: Vec<String>| messages.into_iter().map(move |message| (checker, message));
-    labelled(checker::CONSERVATION, conservation(&book.oracle))
-        .chain(labelled(checker::CONTRACT_CAPS, caps(&book.oracle)))
-        .chain(labelled(checker::LAWS, book.oracle.law_violations.clone()))
-        .chain(labelled(checker::UPSTREAM, upstream(book)))
-        .chain(labelled(checker::AUTHORITY, book.unconsented.clone()))
+    labelled(Checker::Conservation, conservation(&book.oracle))
+        .chain(labelled(Checker::ContractCaps, caps(&book.oracle)))
+        .chain(labelled(Checker::Laws, book.oracle.law_violations.clone()))
+        .chain(labelled(Checker::Upstream, upstream(book)))
+        .chain(labelled(Checker::Authority, book.unconsented.clone()))
         .collect()
 }
 
@@ -30,14 +30,14 @@ pub(crate) fn examined(book: &Book, evidence: &mut Evidence) {
     let deliveries = deliveries.count() as u64;
     evidence.deliveries_compared += deliveries;
     evidence.add(
-        checker::CONSERVATION,
+        Checker::Conservation,
         oracle.seals.len() as u64,
         "seal(s) balanced",
     );
-    evidence.add(checker::CONTRACT_CAPS, deliveries, "deliver(ies) within the caps");
-    evidence.add(checker::LAWS, oracle.law_checks, "contract(s) in sealed epochs");
+    evidence.add(Checker::ContractCaps, deliveries, "deliver(ies) within the caps");
+    evidence.add(Checker::Laws, oracle.law_checks, "contract(s) in sealed epochs");
     evidence.add(
-        checker::UPSTREAM,
+        Checker::Upstream,
         sealed_groups(book).len() as u64,
         "sealed group(s) balanced",
     );

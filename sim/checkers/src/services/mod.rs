@@ -13,7 +13,7 @@ use std::fmt::Display;
 
 use serde_json::Value;
 
-use crate::checker;
+use crate::Checker;
 use crate::history::History;
 use crate::history::services::Services;
 use crate::oracle::book::Book;
@@ -27,35 +27,35 @@ pub(crate) fn check(
     services: &Services,
     log: &BTreeMap<u64, Payload>,
     book: &Book,
-) -> [(&'static str, &'static str, Findings); 6] {
+) -> [(Checker, &'static str, Findings); 6] {
     [
         (
-            checker::AUDIT,
+            Checker::Audit,
             "log entr(ies) audited",
             audit::check(services, log, book),
         ),
         (
-            checker::BILLING,
+            Checker::Billing,
             "billing run(s) added up",
             billing::check(services, book),
         ),
         (
-            checker::BILLS,
+            Checker::Bills,
             "bill(s) equal to the seals",
             bills::check(services, book),
         ),
         (
-            checker::EVENTS,
+            Checker::Events,
             "event(s) compared with the log",
             events::check(services, book),
         ),
         (
-            checker::FORWARD,
+            Checker::Forward,
             "forwarded epoch(s) booked exactly",
             forward::check(services, book),
         ),
         (
-            checker::READINGS,
+            Checker::Readings,
             "meter reading(s) booked exactly",
             readings::check(history, book),
         ),

@@ -9,8 +9,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::tokens;
+use crate::Checker;
 use crate::NO_TIME;
-use crate::checker;
 use crate::consensus::raft::Finding;
 use crate::evidence::Evidence;
 use crate::history::History;
@@ -78,8 +78,8 @@ impl Attestations {
     /// Adds what has been examined so far.
     pub(crate) fn add_evidence(&self, evidence: &mut Evidence) {
         let signed = self.signed.len() as u64;
-        evidence.add(checker::ATTESTATION, signed, "signature(s) of committed blocks");
-        evidence.add(checker::ONE_HEADER, signed, "signature(s) persisted first");
+        evidence.add(Checker::Attestation, signed, "signature(s) of committed blocks");
+        evidence.add(Checker::OneHeader, signed, "signature(s) persisted first");
     }
 
     /// Checks the last signed header that a node's disk now records. The log is committed up to `committed`.
@@ -94,7 +94,7 @@ impl Attestations {
         {
             let message =
                 format!("the last signed block on the disk of n{node} went back from {before} to {index}");
-            self.findings.push((checker::ONE_HEADER, message));
+            self.findings.push((Checker::OneHeader, message));
         }
         self.sign(node, index, header, committed);
     }
@@ -142,7 +142,7 @@ impl Attestations {
 
             if self.on_disk.get(&node).is_none_or(|recorded| *recorded < index) {
                 let message = format!("n{node} sent a signature for block {index} before persisting it");
-                self.findings.push((checker::ONE_HEADER, message));
+                self.findings.push((Checker::OneHeader, message));
             }
             if !self.faulty_signers.contains(&node) {
                 self.sign(node, index, attestation.header, committed);
@@ -160,7 +160,7 @@ impl Attestations {
         if headers.len() > 1 {
             let headers = list(headers.iter().map(|header| short(&hex(header)).to_owned()));
             self.findings.push((
-                checker::ONE_HEADER,
+                Checker::OneHeader,
                 format!("n{node} signed several headers for block {index}: {headers}"),
             ));
         }
@@ -169,7 +169,7 @@ impl Attestations {
                 "n{node} signed block {index}, but the log is committed only up to entry {}",
                 or_none(committed)
             );
-            self.findings.push((checker::ATTESTATION, message));
+            self.findings.push((Checker::Attestation, message));
         }
     }
 
@@ -199,7 +199,7 @@ impl Attestations {
                     seal.epoch,
                     or_none(signed)
                 );
-                findings.push((seal.at_ms, (checker::ATTESTATION, message)));
+                findings.push((seal.at_ms, (Checker::Attestation, message)));
             }
         }
         findings
@@ -224,7 +224,7 @@ impl Attestations {
             let had_entry = self.had.get(&node).is_some_and(|had| had.contains(&block));
             if !had_entry && !self.excused.contains(&node) {
                 let message = format!("n{node} issued a token for block {block}, whose entry it never had");
-                findings.push((at_ms, (checker::ATTESTATION, message)));
+                findings.push((at_ms, (Checker::Attestation, message)));
             }
         }
         findings
@@ -249,7 +249,7 @@ impl Attestations {
                     "n{node} returns block {newest}, but its last signed block is {}",
                     or_none(signed)
                 );
-                findings.push((checker::ATTESTATION, message));
+                findings.push((Checker::Attestation, message));
             }
         }
         findings
@@ -266,7 +266,7 @@ impl Attestations {
                     short(&hex(wrong)),
                     short(&or_none(replayed.map(|digest| hex(&digest))))
                 );
-                findings.push((checker::ATTESTATION, message));
+                findings.push((Checker::Attestation, message));
             }
         }
         findings

@@ -3,6 +3,3 @@
 pub mod attestation;
 pub mod certificates;
 pub mod tokens;
-
-#[doc(hidden)]
-pub use crate::compat::signatures_names::*;

@@ -13,7 +13,7 @@ fn failed_checkers(attestations: &mut Attestations) -> Vec<&'static str> {
     attestations
         .take_found()
         .into_iter()
-        .map(|(checker, _)| checker)
+        .map(|(checker, _)| checker.name())
         .collect()
 }
 
@@ -132,7 +132,7 @@ fn signed_headers_must_match_the_replay() {
         let found: Vec<_> = wrong
             .check(&comparison.book)
             .into_iter()
-            .map(|(checker, _)| checker)
+            .map(|(checker, _)| checker.name())
             .collect();
         assert_eq!(found, ["attestation"]);
     }

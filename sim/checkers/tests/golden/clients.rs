@@ -57,7 +57,10 @@ fn good() -> History {
 fn failed_checkers(change: impl FnOnce(&mut History)) -> Vec<&'static str> {
     let mut history = good();
     change(&mut history);
-    let mut checkers: Vec<_> = check(&history).into_iter().map(|found| found.checker).collect();
+    let mut checkers: Vec<_> = check(&history)
+        .into_iter()
+        .map(|found| found.checker.name())
+        .collect();
     checkers.dedup();
     checkers
 }

@@ -62,7 +62,7 @@ fn violations_of(checker: &str, oracle: Oracle) -> usize {
     let mut book = Book::default();
     book.oracle = oracle;
     let found = check(&book).into_iter();
-    found.filter(|(name, _)| *name == checker).count()
+    found.filter(|(found, _)| found.name() == checker).count()
 }
 
 fn upstream_violations(oracle: Oracle) -> usize {

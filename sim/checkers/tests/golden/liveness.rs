@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use checkers::Checker;
 use checkers::consensus::agreement::States;
 use checkers::consensus::progress::{self, Ceiling, Period, SETTLED_MS, Stability, TRIED_MS, WAITED_MS};
 use checkers::consensus::recovery::{CERTIFIED_MS, EQUAL_MS, LEADER_MS, Recovery, View};
@@ -32,7 +33,7 @@ fn violations(nodes: &BTreeMap<u64, View>) -> Vec<(u64, String)> {
                 .look(at, Some(nodes))
                 .into_iter()
                 .map(|(checker, message)| {
-                    assert_eq!(checker, "recovery");
+                    assert_eq!(checker, Checker::Recovery);
                     (at - 100, message)
                 }),
         );
@@ -301,8 +302,8 @@ fn coverage_reports_missing_states_and_ignores_unlisted_ones() {
 #[test]
 fn all_nodes_must_have_the_same_state_at_an_index() {
     let mut states = States::default();
-    let checkers = |found: Vec<(&'static str, String)>| -> Vec<&'static str> {
-        found.into_iter().map(|(checker, _)| checker).collect()
+    let checkers = |found: Vec<(Checker, String)>| -> Vec<&'static str> {
+        found.into_iter().map(|(checker, _)| checker.name()).collect()
     };
     assert_eq!(states.look(1, 1, 5, Some([5; 32])), []);
     assert_eq!(states.look(2, 1, 5, Some([5; 32])), []);

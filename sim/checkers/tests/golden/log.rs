@@ -494,7 +494,7 @@ fn client_outcomes_must_match_the_log() {
         history.operations[operation].outcome = outcome;
         exactly_once::check(&history, &comparison)
             .into_iter()
-            .map(|(_, checker, _)| checker)
+            .map(|(_, checker, _)| checker.name())
             .collect()
     };
     let done = || Outcome::Done;
@@ -529,7 +529,7 @@ fn client_outcomes_must_match_the_log() {
     twice.first_answers.push(again);
     let found: Vec<_> = exactly_once::check(&fixture.history(), &twice)
         .into_iter()
-        .map(|(_, checker, _)| checker)
+        .map(|(_, checker, _)| checker.name())
         .collect();
     assert_eq!(found, ["exactly once"]);
 }
@@ -553,7 +553,7 @@ fn the_index_and_result_in_a_response_must_match_the_log() {
         let found = exactly_once::check(&history, &comparison);
         found
             .into_iter()
-            .map(|(_, checker, what)| (checker, what))
+            .map(|(_, checker, what)| (checker.name(), what))
             .collect()
     };
     assert_eq!(violations(correct.clone()), []);

@@ -6,6 +6,7 @@ use super::faulty_ledgers::Overreports;
 use super::log::Fixture;
 use super::product::Product;
 use super::wal::{Files, frame, head, path};
+use checkers::Checker;
 use checkers::consensus::recovery::{EQUAL_MS, View};
 use checkers::history::History;
 use checkers::monitor::{Conclusion, Monitor, NodeStatus};
@@ -152,7 +153,10 @@ fn a_block_is_signed_once_it_is_committed() {
                 disks.map(|(node, disk)| (node, version, disk as &dyn DiskView)),
             );
         }
-        let found = monitor.violations().iter().map(|violation| violation.checker);
+        let found = monitor
+            .violations()
+            .iter()
+            .map(|violation| violation.checker.name());
         found.collect::<Vec<_>>()
     };
     assert_eq!(found(block), [""; 0]);
@@ -171,7 +175,7 @@ fn failed_checkers(conclusion: &Conclusion) -> Vec<&'static str> {
     let mut checkers: Vec<_> = conclusion
         .violations
         .iter()
-        .map(|violation| violation.checker)
+        .map(|violation| violation.checker.name())
         .collect();
     checkers.dedup();
     checkers
@@ -215,16 +219,16 @@ fn the_committed_log_is_derived_from_the_disks_alone() {
 #[test]
 fn at_most_five_violations_are_kept_per_checker() {
     let mut monitor = Monitor::default();
-    monitor.complain(1, "liveness", None);
+    monitor.complain(1, Checker::Liveness, None);
     assert!(!monitor.is_broken());
     for at_ms in 1..=9 {
-        monitor.complain(at_ms, "liveness", Some("a busy loop".into()));
+        monitor.complain(at_ms, Checker::Liveness, Some("a busy loop".into()));
     }
-    monitor.complain(10, "fail-stop", Some("still running".into()));
+    monitor.complain(10, Checker::FailStop, Some("still running".into()));
     let reported: Vec<_> = monitor
         .violations()
         .iter()
-        .map(|v| (v.at_ms, v.checker))
+        .map(|v| (v.at_ms, v.checker.name()))
         .collect();
     assert_eq!(reported[..5], [1, 2, 3, 4, 5].map(|at_ms| (at_ms, "liveness")));
     assert_eq!(reported[5..], [(10, "fail-stop")]);

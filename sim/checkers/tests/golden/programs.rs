@@ -43,7 +43,7 @@ fn fired(program_writes: &[ProgramWrite], booked: u64) -> Vec<&'static str> {
         },
     }));
     let violations = check(&History::default(), program_writes, &log, 10).into_iter();
-    violations.map(|(_, checker, _)| checker).collect()
+    violations.map(|(_, checker, _)| checker.name()).collect()
 }
 
 #[test]

@@ -89,7 +89,7 @@ fn post_mortem(steps: &str) -> Raft {
 }
 
 fn failed_checkers(mut raft: Raft) -> String {
-    let found = raft.take_found().into_iter().map(|(checker, _)| checker);
+    let found = raft.take_found().into_iter().map(|(checker, _)| checker.name());
     found.collect::<Vec<_>>().join(", ")
 }
 

@@ -7,8 +7,8 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use rustix::process::Signal;
 
 use super::disk_faults::DiskFaults;
@@ -51,7 +51,7 @@ pub(super) struct Processes {
     without_power: BTreeSet<u64>,
     clock_offsets_ms: BTreeMap<u64, i64>,
     /// The name under which an exit without a reason is reported.
-    exit_checker: &'static str,
+    exit_checker: Checker,
     justified_exits: u64,
     pub(super) violations: Vec<Violation>,
 }
@@ -63,7 +63,7 @@ impl Processes {
         nodes: Nodes,
         layout: &Layout,
         log: EventLog,
-        exit_checker: &'static str,
+        exit_checker: Checker,
     ) -> Self {
         for node in nodes.ids() {
             timeline::add(0, Origin::Node(node), EventKind::Up);
@@ -265,12 +265,12 @@ impl Processes {
 
     fn report_survivor(&mut self, node: u64) {
         self.violate(
-            checker::FAIL_STOP,
+            Checker::FailStop,
             format!("n{node} keeps running after a failed sync"),
         );
     }
 
-    fn violate(&mut self, checker: &'static str, what: String) {
+    fn violate(&mut self, checker: Checker, what: String) {
         self.violations.push(Violation {
             at_ms: self.log.now_ms(),
             checker,
@@ -309,7 +309,7 @@ impl Processes {
         }
 
         report.checked(
-            checker::FAIL_STOP,
+            Checker::FailStop,
             self.justified_exits,
             "exit(s) with a valid reason",
         );

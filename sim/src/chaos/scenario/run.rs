@@ -8,8 +8,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::history::History;
 use checkers::history::services::Services;
 use futures::future::join_all;
@@ -87,9 +87,9 @@ impl Run<'_> {
 
         // Both names are released.
         let exit_checker = if self.is_random {
-            checker::STAYS_UP
+            Checker::StaysUp
         } else {
-            checker::FAIL_STOP
+            Checker::FailStop
         };
         let processes = Processes::new(self.case, nodes, layout, log.clone(), exit_checker);
         let mut steps = Steps::new(
@@ -223,22 +223,22 @@ impl Run<'_> {
 
         let is_complete = matches!(ending, Ending::Complete);
         if !is_complete {
-            report.end_early(&[checker::LIVENESS]);
+            report.end_early(&[Checker::Liveness]);
         }
         if let Ending::Failed(why) = ending {
             let what = format!("the final check \"{}\" failed: {why}", history.phase);
             report.violations.push(Violation {
                 at_ms,
-                checker: checker::LIVENESS,
+                checker: Checker::Liveness,
                 what,
             });
         }
         report.checked(
-            checker::LIVENESS,
+            Checker::Liveness,
             history.operations.len() as u64,
             "write(s) and the final checks finished",
         );
-        report.checked(checker::PANIC, self.case.nodes, "log(s) searched");
+        report.checked(Checker::Panic, self.case.nodes, "log(s) searched");
 
         let services = std::mem::take(&mut *self.services.lock());
         let (conclusion, evidence) = collector.check(at_ms, &history, services, is_complete);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::wording::list;
 use ledger::state::rules_version::NEWEST;
 
@@ -114,7 +114,7 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
     found.extend(faults.filter_map(unsupported_fault));
 
     for expect in &case.expect {
-        if matches!(expect, Expect::Refuses(..)) || expect.broken() == Some(checker::FORGERY) {
+        if matches!(expect, Expect::Refuses(..)) || expect.broken() == Some(Checker::Forgery) {
             found.insert(format!("the expectation `{expect}`"));
         }
     }

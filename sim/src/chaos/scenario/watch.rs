@@ -3,8 +3,8 @@
 
 use std::cell::RefCell;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::consensus::agreement::{BlockComparison, BlockDigests};
 use checkers::evidence::Evidence;
 use serde::Deserialize;
@@ -47,7 +47,7 @@ impl Seen {
             BlockComparison::Equal => {}
             BlockComparison::Differs(what) => self.observations.violations.push(Violation {
                 at_ms,
-                checker: checker::AGREEMENT,
+                checker: Checker::Agreement,
                 what,
             }),
         }
@@ -58,9 +58,9 @@ impl Seen {
         let seals = self.blocks.seals_compared();
 
         let mut evidence = Evidence::default();
-        evidence.add(checker::AGREEMENT, seals, "seal(s) compared between nodes");
+        evidence.add(Checker::Agreement, seals, "seal(s) compared between nodes");
         evidence.add(
-            checker::ALARM,
+            Checker::Alarm,
             self.observations.polls,
             "status response(s) without an alarm",
         );

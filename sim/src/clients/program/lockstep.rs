@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checkers::checker;
+use checkers::Checker;
 
 use super::Cluster;
 use super::exchange::Exchange;
@@ -58,10 +58,10 @@ impl Ending {
     }
 
     /// The checker that reports this ending, unless it is a success.
-    pub(super) fn checker(&self) -> Option<&'static str> {
+    pub(super) fn checker(&self) -> Option<Checker> {
         match self {
-            Ending::Exited(status) => (!status.success()).then_some(checker::PROGRAM),
-            _ => Some(checker::LOCKSTEP),
+            Ending::Exited(status) => (!status.success()).then_some(Checker::Program),
+            _ => Some(Checker::Lockstep),
         }
     }
 }

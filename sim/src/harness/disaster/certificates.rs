@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::consensus::agreement;
 use ledger::log::generation::Lineage;
 use ledger::query::certificate::{Proof, Verdict};
@@ -71,7 +71,7 @@ impl Certificates {
     }
 
     /// Returns the violations, each with its checker.
-    pub(super) fn check(&self, report: &mut Report) -> Vec<(&'static str, String)> {
+    pub(super) fn check(&self, report: &mut Report) -> Vec<(Checker, String)> {
         let mut contradicted = BTreeSet::new();
         let mut abandoned = BTreeSet::new();
         for conflict in self.verifier.conflicts() {
@@ -85,7 +85,7 @@ impl Certificates {
 
         report.count("certificates", self.seen.len() as u64);
         report.checked(
-            checker::ONE_HISTORY,
+            Checker::OneHistory,
             self.seen.len() as u64,
             "certificate(s) compared",
         );
@@ -110,7 +110,7 @@ impl Certificates {
                 let epoch = seal.epoch;
                 let generation = seal.lineage.number();
                 let what = format!("the certificate for epoch {epoch} of generation {generation} {problem}");
-                violations.push((checker::ONE_HISTORY, what));
+                violations.push((Checker::OneHistory, what));
             }
         }
         violations

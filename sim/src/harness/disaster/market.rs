@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::coverage::TRADED;
 use checkers::history::Outcome;
 use checkers::history::services::Services;
@@ -52,7 +52,7 @@ impl Market {
 
     /// Returns the violations, each with its checker. A majority's rollback forks the history, so each
     /// clearing is then checked alone.
-    pub(super) fn check(&mut self, is_rolled_back: bool, report: &mut Report) -> Vec<(&'static str, String)> {
+    pub(super) fn check(&mut self, is_rolled_back: bool, report: &mut Report) -> Vec<(Checker, String)> {
         let traded = self.clearings.iter().filter(|clearing| clearing.volume > 0);
         report.count(TRADED, traded.count() as u64);
 
@@ -60,7 +60,7 @@ impl Market {
         let share_history = |a: u64, b: u64| !is_rolled_back && a / GENERATION == b / GENERATION;
         let mut violations = std::mem::take(&mut self.violations);
         if self.settlements > 0 {
-            report.checked(checker::MARKET, self.settlements, "settlement(s) of fills");
+            report.checked(Checker::Market, self.settlements, "settlement(s) of fills");
         }
 
         for clearings in self.clearings.chunk_by(|a, b| share_history(a.block, b.block)) {
@@ -75,12 +75,12 @@ impl Market {
                 }
             }
 
-            report.checked(checker::MARKET, clearings.len() as u64, "clearing(s)");
+            report.checked(Checker::Market, clearings.len() as u64, "clearing(s)");
             violations.extend(check_clearings::<Product>(clearings, &requests));
         }
         violations
             .into_iter()
-            .map(|what| (checker::MARKET, what))
+            .map(|what| (Checker::Market, what))
             .collect()
     }
 }

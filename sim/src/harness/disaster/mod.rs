@@ -17,8 +17,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use serde_json::json;
 
 use self::operator::Operator;
@@ -137,12 +137,12 @@ fn conclude(site: &mut Site, at_ms: u64, failure: Option<String>, report: &mut R
     site.gateways.clear();
 
     let mut violations = site.certificates.check(report);
-    report.checked(checker::ALARM, site.nodes, "node(s) without an unexpected one");
-    report.checked(checker::LIVENESS, site.nodes, "node(s) certify again");
+    report.checked(Checker::Alarm, site.nodes, "node(s) without an unexpected one");
+    report.checked(Checker::Liveness, site.nodes, "node(s) certify again");
     let is_rolled_back = !site.certificates.rolled_back.is_empty();
     violations.extend(site.market.check(is_rolled_back, report));
     violations.append(&mut site.violations);
-    violations.extend(failure.map(|why| (checker::LIVENESS, why)));
+    violations.extend(failure.map(|why| (Checker::Liveness, why)));
 
     for (checker, what) in violations {
         report.violations.push(Violation { at_ms, checker, what });

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checkers::checker;
+use checkers::Checker;
 use ledger::log::generation::Lineage;
 use ledger::query::certificate;
 use ledger::{AssetId, Epoch, NodeId, Revision};
@@ -58,7 +58,7 @@ pub(super) struct Site {
     /// The coverage states that the run has reached.
     pub(super) reached: Vec<&'static str>,
     /// The violations, each with its checker.
-    pub(super) violations: Vec<(&'static str, String)>,
+    pub(super) violations: Vec<(Checker, String)>,
 }
 
 impl Site {
@@ -104,13 +104,13 @@ impl Site {
                 }
             } else if !is_rolled_back && self.violations.is_empty() {
                 let what = format!("n{sender} is honest, but n{node} {notice}");
-                self.violations.push((checker::FORGERY, what));
+                self.violations.push((Checker::Forgery, what));
             }
         }
 
         if !status.alarms.is_empty() && !is_rolled_back && self.violations.is_empty() {
             let what = format!("n{node} raised an alarm: {}", status.alarms.join("; "));
-            self.violations.push((checker::ALARM, what));
+            self.violations.push((Checker::Alarm, what));
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::consensus::agreement::{BlockComparison, BlockDigests};
 use checkers::evidence::Evidence;
 use checkers::wording::counted;
@@ -111,7 +111,7 @@ impl Blocks {
         let seals = self.digests.seals_compared();
         evidence.seals_compared += seals;
         evidence.add(
-            checker::AGREEMENT,
+            Checker::Agreement,
             seals,
             format!("seal(s) compared among {nodes}"),
         );

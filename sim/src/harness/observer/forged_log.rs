@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::evidence::Evidence;
 use server::gateway::Backend as _;
 
@@ -53,10 +53,10 @@ impl Observer {
 
         // The nodes' other violations rest on assumptions that a forged log breaks.
         let mut of_nodes = std::mem::take(&mut view.violations).into_iter();
-        let different_state = of_nodes.find(|violation| violation.checker == checker::AGREEMENT);
+        let different_state = of_nodes.find(|violation| violation.checker == Checker::Agreement);
         different_state.or(different_block.map(|what| Violation {
             at_ms,
-            checker: checker::AGREEMENT,
+            checker: Checker::Agreement,
             what,
         }))
     }
@@ -66,13 +66,13 @@ impl Observer {
         let mut evidence = Evidence::default();
         self.blocks.add_evidence(&mut evidence);
         for node in forgers {
-            evidence.leave_out(*node, "it was set to forge the log", &[checker::AGREEMENT]);
+            evidence.leave_out(*node, "it was set to forge the log", &[Checker::Agreement]);
         }
         for node in &self.corrupt_ledgers {
             evidence.leave_out(
                 *node,
                 "its ledger was made to compute wrongly",
-                &[checker::AGREEMENT],
+                &[Checker::Agreement],
             );
         }
         evidence

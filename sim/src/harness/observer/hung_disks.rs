@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::monitor::Monitor;
 use server::gateway::Backend as _;
 
@@ -60,9 +60,9 @@ impl HungDisks {
                 let is_reported =
                     gateway.is_some_and(|gateway| gateway.health().disk_wait.as_secs() >= REPORTED_S);
                 let what = format!("n{node} doesn't report that its disk has hung for {REPORT_MS} ms");
-                watch.complain(now, checker::LIVENESS, (!is_reported).then_some(what));
+                watch.complain(now, Checker::Liveness, (!is_reported).then_some(what));
                 watch.count("a hung disk reported", is_reported.into());
-                watch.checked(checker::LIVENESS, 1, "hung disk(s) reported");
+                watch.checked(Checker::Liveness, 1, "hung disk(s) reported");
             }
 
             // The serving majority has no node with a hung disk.
@@ -71,7 +71,7 @@ impl HungDisks {
             let deadline_ms = HANDOVER_MS + grace_ms;
             if self.leading.expires(node, leads, now, deadline_ms) {
                 let what = format!("n{node} still leads, although its disk has hung for {deadline_ms} ms");
-                watch.complain(now, checker::LIVENESS, Some(what));
+                watch.complain(now, Checker::Liveness, Some(what));
             }
         }
     }

@@ -27,8 +27,8 @@ mod topology;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::clients::waiters::Waiters;
 use checkers::consensus::isolation::IncompatibleNodes;
 use checkers::consensus::progress::{Ceiling, Pace};
@@ -321,7 +321,7 @@ impl Observer {
     fn check_ledger(&mut self, now: u64, node: u64, boot: u64, ledger: &Ledger) -> LedgerSample {
         let is_healthy = !self.excused.contains(&node) && !self.corrupt_ledgers.contains(&node);
         let violation = self.blocks.look(node, boot, ledger, is_healthy);
-        self.watch.complain(now, checker::AGREEMENT, violation);
+        self.watch.complain(now, Checker::Agreement, violation);
 
         if ledger.applied() != self.applied.get(&node).copied() {
             self.deliveries.look(now, node, ledger, is_healthy);
@@ -355,7 +355,7 @@ impl Observer {
             Vec::new()
         };
         let violation = self.waiters.look(now, host.id(), boot, &waiting);
-        self.watch.complain(now, checker::LIVENESS, violation);
+        self.watch.complain(now, Checker::Liveness, violation);
     }
 
     /// Tells the isolation checker which nodes are cut off from a majority, if connectivity has changed.
@@ -443,13 +443,13 @@ impl Observer {
             .filter(|node| !self.corrupt_ledgers.contains(node));
         let noticed = self.cluster_view.lock().noticed();
         evidence.add(
-            checker::ALARM,
+            Checker::Alarm,
             healthy.count() as u64,
             "healthy node(s) without one",
         );
-        evidence.add(checker::ALARM, noticed as u64, "diverging node(s) with one");
+        evidence.add(Checker::Alarm, noticed as u64, "diverging node(s) with one");
         evidence.add(
-            checker::FAIL_STOP,
+            Checker::FailStop,
             self.excused.len() as u64,
             "damaged disk(s) watched",
         );

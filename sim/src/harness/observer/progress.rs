@@ -5,7 +5,7 @@
 //! majority is chosen in the same way from the nodes that are also healthy and have started. Each counts only
 //! once it has been the same for the run's grace period.
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::wording;
 use server::backend::NodeStatus;
 use server::gateway::{Backend as _, Gateway};
@@ -174,11 +174,11 @@ impl Observer {
         self.watch
             .count("a newer build that gets nothing of the log", missed);
         self.watch.checked(
-            checker::ISOLATION,
+            Checker::Isolation,
             missed,
             "sample(s) of an incompatible node that got no entries",
         );
-        self.watch.complain(world.now_ms(), checker::ISOLATION, violation);
+        self.watch.complain(world.now_ms(), Checker::Isolation, violation);
     }
 
     /// Whether the planned faults and the admin's orders are over, and every node that can come back has
@@ -210,6 +210,6 @@ impl Observer {
             wording::voters(&status.configs),
             wording::nodes(&status.learners)
         );
-        self.watch.complain(now, checker::RECOVERY, Some(what));
+        self.watch.complain(now, Checker::Recovery, Some(what));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::consensus::agreement;
 use checkers::oracle::digest::Hash;
 use checkers::storage::{archive, retention};
@@ -110,7 +110,7 @@ impl Observer {
     /// admin's final snapshot orders.
     pub fn look_left_alone(&mut self, world: &World, log: &config::Log) {
         let violations = self.overdue_compactions(world, log);
-        self.watch.complain(world.now_ms(), checker::UPKEEP, violations);
+        self.watch.complain(world.now_ms(), Checker::Upkeep, violations);
     }
 
     /// Describes the healthy members that are late with a snapshot or with purging their log.
@@ -136,7 +136,7 @@ impl Observer {
                 &self.correctable,
                 cluster.log.keep_entries,
             );
-            self.watch.complain(now, checker::UPKEEP, violations);
+            self.watch.complain(now, Checker::Upkeep, violations);
 
             let ledger = gateway.ledger().read();
             let digests: BTreeMap<String, Hash> = ledger
@@ -145,7 +145,7 @@ impl Observer {
                 .collect();
             self.watch.complain(
                 now,
-                checker::ARCHIVE,
+                Checker::Archive,
                 archive::at_rest(host.id(), host.disk(), &digests),
             );
             self.count_archived_groups(&ledger);

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::consensus::star::{Sample, Star, Stars};
 
 use super::Observer;
@@ -58,7 +58,7 @@ impl Observer {
 
         let notice_ms = NOTICE_MS * limits_percent(self.grace_ms) / 100;
         let violation = self.star.checker.look(sample, notice_ms);
-        self.watch.complain(now, checker::MAJORITY_PROGRESS, violation);
+        self.watch.complain(now, Checker::MajorityProgress, violation);
     }
 
     /// The star that the voters form, if all of them are honest, call back and keep what they have synced.

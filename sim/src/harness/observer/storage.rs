@@ -1,6 +1,6 @@
 //! Checks the nodes' disks, and that a node stops if and only if its disk gives it a reason.
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::storage::{archive, failstop};
 use checkers::wal::DiskView;
 
@@ -54,16 +54,16 @@ impl Observer {
 
             if stop.livelocked {
                 let what = format!("n{node} {}", stop.why);
-                self.watch.complain(stop.at_ms, checker::LIVENESS, Some(what));
+                self.watch.complain(stop.at_ms, Checker::Liveness, Some(what));
             } else if !self.excused.contains(&node) {
                 // The disk doesn't track corruption into the copy that a restart makes of a file whose sync
                 // is in doubt.
                 let has_cause = stop.disk_fault
                     || archive::wanting(&stop.why).is_some_and(|name| is_still_corrupt(world, node, name));
                 let violation = failstop::stopped(node, has_cause, &stop.why);
-                self.watch.complain(stop.at_ms, checker::FAIL_STOP, violation);
+                self.watch.complain(stop.at_ms, Checker::FailStop, violation);
                 self.watch
-                    .checked(checker::FAIL_STOP, 1, "exit(s) with a valid reason");
+                    .checked(Checker::FailStop, 1, "exit(s) with a valid reason");
             }
         }
         self.stops_checked = world.stops().len();
@@ -84,7 +84,7 @@ impl Observer {
             let violation = self
                 .fail_stop
                 .look(now, host.id(), host.disk().sync_failed(), can_exit);
-            self.watch.complain(now, checker::FAIL_STOP, violation);
+            self.watch.complain(now, Checker::FailStop, violation);
 
             // A node that lost a file may continue with a shorter log. The Raft checkers detect it if the
             // node votes too early. A disk is watched before its fault too, because only its earlier content
@@ -93,7 +93,7 @@ impl Observer {
                 self.excused.contains(&host.id()) || self.soundness.to_be_damaged.contains(&host.id());
             if is_watched && !world.has_lost_file(host.id()) {
                 let violation = self.damaged.look(host.id(), host.disk(), all_have_met);
-                self.watch.complain(now, checker::FAIL_STOP, violation);
+                self.watch.complain(now, Checker::FailStop, violation);
             }
         }
     }
@@ -107,8 +107,8 @@ impl Observer {
             .filter(|host| !world.has_lost_file(host.id()))
         {
             let violation = self.retention.look(host.id(), host.disk());
-            self.watch.checked(checker::UPKEEP, 1, "disk inspection(s)");
-            self.watch.complain(now, checker::UPKEEP, violation);
+            self.watch.checked(Checker::Upkeep, 1, "disk inspection(s)");
+            self.watch.complain(now, Checker::Upkeep, violation);
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::consensus::progress::{Leading, majority_ms};
 use server::backend::NodeStatus;
 use server::gateway::{Backend as _, Gateway};
@@ -37,18 +37,18 @@ impl Observer {
         self.ceiling.look(now, &clocks, views);
         let violation = self.ceiling.too_fast(latest.node, latest.ms);
         self.watch.checked(
-            checker::TIME,
+            Checker::Time,
             u64::from(latest.ms > 0),
             "sample(s) compared with the clocks",
         );
-        self.watch.complain(now, checker::TIME, violation);
+        self.watch.complain(now, Checker::Time, violation);
 
         let leading = self.leading(cluster_view, statuses, clocks);
         if self.has_slow_voter(world) {
             self.pace.note_slow_disk(now);
         }
         let violation = self.pace.look(now, leading);
-        self.watch.complain(now, checker::TIME, violation);
+        self.watch.complain(now, Checker::Time, violation);
     }
 
     /// The leader, if it has no alarm and belongs to a running, fully connected majority.

@@ -7,8 +7,8 @@ pub(crate) mod journal;
 
 use std::collections::BTreeMap;
 
+use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::consensus::agreement;
 use checkers::history::History;
 use checkers::wording::counted;
@@ -90,7 +90,7 @@ impl TradeResult {
         if let Some(what) = agreement::differing_bills(by_node) {
             report.violations.push(Violation {
                 at_ms: report.end_ms(),
-                checker: checker::AGREEMENT,
+                checker: Checker::Agreement,
                 what,
             });
             return None;

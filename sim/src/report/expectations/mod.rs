@@ -6,7 +6,7 @@ mod evaluate;
 
 use std::ops::RangeInclusive;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::evidence::Unchecked;
 
 use self::counters::{check_at_least, check_at_most};
@@ -156,10 +156,10 @@ impl Expect {
             Expect::Promises => {
                 guarantees.all_except(&Vec::from_iter(case.expect.iter().filter_map(Expect::broken)))
             }
-            Expect::Breaks(checker) => check_breaks(guarantees, checker),
-            Expect::NothingLost => guarantees.verdict(checker::DURABILITY),
-            Expect::Program(_) => guarantees.verdict(checker::PROGRAM),
-            Expect::Agreement | Expect::NodesAgree => guarantees.verdict(checker::AGREEMENT),
+            Expect::Breaks(checker) => check_breaks(guarantees, *checker),
+            Expect::NothingLost => guarantees.verdict(Checker::Durability),
+            Expect::Program(_) => guarantees.verdict(Checker::Program),
+            Expect::Agreement | Expect::NodesAgree => guarantees.verdict(Checker::Agreement),
             Expect::Certified => check_all_certified(case, events),
             Expect::Leader(limit_ms)
             | Expect::Answers(_, limit_ms)
@@ -206,13 +206,11 @@ impl Expect {
     }
 }
 
-fn check_breaks(guarantees: &Guarantees, checker: &str) -> Verdict {
+fn check_breaks(guarantees: &Guarantees, checker: Checker) -> Verdict {
     match guarantees.verdict(checker) {
         Verdict::Violated(_, what) => Verdict::Met(what),
-        _ if !checker::SUGGESTED.contains(&checker) => Verdict::wrong(format!(
-            "that checker reported no violation; checker names include: {}",
-            checker::SUGGESTED.join(", ")
-        )),
+        // These record no evidence in most runs, so its absence doesn't mean that they were not checked.
+        _ if !checker.is_suggested() => Verdict::wrong("that checker reported no violation".to_owned()),
         Verdict::Met(evidence) => Verdict::wrong(format!("that checker reported no violation: {evidence}")),
         unchecked => unchecked,
     }

@@ -20,7 +20,7 @@ pub(super) fn problems(assessment: &Assessment) -> String {
         } else {
             format!("<pre>{}</pre>", escaped(&events.join("\n")))
         };
-        let checker = escaped(violation.checker);
+        let checker = escaped(violation.checker.name());
         let at = assessment.moments.at(violation.at_ms);
         format!(
             "<li><b>{checker}</b> at {at}: {}{events}</li>",
@@ -85,7 +85,7 @@ pub(super) fn verdicts(assessment: &Assessment) -> String {
     let expectations = assessment.expectations.iter();
     let expectations = expectations.map(|(what, verdict)| verdict_item(what, verdict));
     let guarantees = assessment.guarantee_verdicts().into_iter();
-    let guarantees = guarantees.map(|(name, verdict)| verdict_item(name, &verdict));
+    let guarantees = guarantees.map(|(checker, verdict)| verdict_item(checker.name(), &verdict));
     let left_out = assessment.guarantees.evidence.left_out();
     let left_out = left_out.map(|(node, why)| item(&format!("n{node}: {why}")));
     let guarantees = format!(

@@ -12,7 +12,7 @@ mod svg;
 use std::io;
 use std::path::Path;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::wording;
 
 use crate::outcome::Report;
@@ -145,7 +145,7 @@ fn push_line(page: &mut String, text: &str) {
 fn headline(assessment: &Assessment) -> String {
     let evidence = &assessment.guarantees.evidence;
     let seals = wording::counted(evidence.seals_compared, "seal(s)");
-    let left_out = evidence.left_out_of(checker::AGREEMENT);
+    let left_out = evidence.left_out_of(Checker::Agreement);
     let agreement = match (assessment.nodes_agree(), &left_out[..]) {
         (Some(true), []) => format!("The nodes agree on {seals}."),
         (Some(true), left_out) => format!(

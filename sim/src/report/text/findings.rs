@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::wording::{self, counted, short};
 use ledger::state::rules_version::NEWEST;
 
@@ -138,7 +138,8 @@ fn guarantee_totals(assessment: &Assessment) -> String {
 fn guarantees(assessment: &Assessment) -> Vec<String> {
     let mut lines = Vec::new();
     let mut unchecked = BTreeMap::<String, Vec<&str>>::new();
-    for (name, verdict) in assessment.guarantee_verdicts() {
+    for (checker, verdict) in assessment.guarantee_verdicts() {
+        let name = checker.name();
         match verdict {
             Verdict::NotChecked(why) => unchecked.entry(why).or_default().push(name),
             verdict => lines.push(line(name, &verdict)),
@@ -271,7 +272,7 @@ pub(crate) fn agreement_summary(assessment: &Assessment) -> Vec<String> {
         }
     }
     let evidence = &assessment.guarantees.evidence;
-    let which = match &evidence.left_out_of(checker::AGREEMENT)[..] {
+    let which = match &evidence.left_out_of(Checker::Agreement)[..] {
         [] => "the nodes".to_owned(),
         left_out => format!("apart from {}, the nodes", wording::nodes(left_out)),
     };

@@ -349,7 +349,7 @@ mod tests {
     use super::*;
     use crate::faults::timeline::Timeline;
     use crate::report::test_events;
-    use checkers::Violation;
+    use checkers::{Checker, Violation};
 
     fn event(at_ms: u64, who: Origin, what: EventKind) -> Event {
         Event { at_ms, who, what }
@@ -384,7 +384,7 @@ mod tests {
             wall_s: 0.1,
             violations: vec![Violation {
                 at_ms: 8_000,
-                checker: "durability",
+                checker: Checker::Durability,
                 what: "c1-7 is gone".into(),
             }],
             counts: BTreeMap::new(),

@@ -4,7 +4,7 @@ mod community;
 
 use std::fmt;
 
-use checkers::checker;
+use checkers::Checker;
 
 pub(crate) use self::community::Claim;
 pub use self::community::CommunityExpectation;
@@ -39,7 +39,7 @@ pub enum Expect {
     /// All guarantees hold. This is checked in every run anyway.
     Promises,
     /// The named checker reports a violation, and no other checker does.
-    Breaks(String),
+    Breaks(Checker),
     /// The durability checker finds every acknowledged write, and there is at least one.
     NothingLost,
     /// The agreement checker finds no difference, and has compared at least two nodes.
@@ -156,8 +156,8 @@ impl Expect {
         Ok(match words[..] {
             ["every", "promise", "holds"] => Expect::Promises,
             // This name is still accepted because linearizability used to have a separate checker.
-            ["breaks", "linearizability"] => Expect::Breaks(checker::LINEARIZABLE_READS.into()),
-            ["breaks", _, ..] => Expect::Breaks(words[1..].join(" ")),
+            ["breaks", "linearizability"] => Expect::Breaks(Checker::LinearizableReads),
+            ["breaks", _, ..] => Expect::Breaks(read_checker(sentence, &words[1..].join(" "))?),
             ["no", "acknowledged", "write", "is", "lost"] => Expect::NothingLost,
             ["every", "node", "shows", "the", "same"] => Expect::Agreement,
             ["the", "nodes", "agree"] => Expect::NodesAgree,
@@ -238,12 +238,22 @@ impl Expect {
     }
 
     /// Returns the checker that is expected to report a violation, if any.
-    pub fn broken(&self) -> Option<&str> {
+    pub fn broken(&self) -> Option<Checker> {
         match self {
-            Expect::Breaks(checker) => Some(checker),
+            Expect::Breaks(checker) => Some(*checker),
             _ => None,
         }
     }
+}
+
+fn read_checker(sentence: &str, name: &str) -> Result<Checker, String> {
+    Checker::named(name).ok_or_else(|| {
+        let names = Vec::from_iter(Checker::suggested().map(Checker::name));
+        format!(
+            "`{sentence}`: expected a checker, not `{name}`; checker names include: {}",
+            names.join(", ")
+        )
+    })
 }
 
 #[cfg(test)]
@@ -282,6 +292,7 @@ mod tests {
         for invalid in [
             "",
             "luck",
+            "breaks luck",
             "alarm on node 6",
             "leader within 3 of heal",
             "certificates within 10",

@@ -1,11 +1,11 @@
 //! The planted bugs: description, family, and the checker that must detect each.
 //!
-//! `EXPECTATION` stands for an unmet expectation in the `expect` list of the bug's case. `--families` runs
+//! `Expectation` stands for an unmet expectation in the `expect` list of the bug's case. `--families` runs
 //! only the first bug of each family.
 
 use std::io;
 
-use checkers::checker::*;
+use checkers::Checker::{self, *};
 
 /// The families of bugs. The first bug of each family represents it.
 pub const FAMILIES: [&str; 9] = [
@@ -31,7 +31,7 @@ pub struct Mutant {
     /// A description of the bug.
     pub mistake: &'static str,
     /// The checkers that should detect the bug. At least one of them must fire.
-    pub expected: &'static [&'static str],
+    pub expected: &'static [Checker],
     /// Whether the bug only has an effect when the membership changes.
     pub joiner: bool,
 }
@@ -39,7 +39,7 @@ pub struct Mutant {
 const fn mutant(
     family: usize,
     name: &'static str,
-    expected: &'static [&'static str],
+    expected: &'static [Checker],
     mistake: &'static str,
 ) -> Mutant {
     Mutant {
@@ -62,101 +62,101 @@ const fn joining(mutant: Mutant) -> Mutant {
 /// All planted bugs.
 #[rustfmt::skip]
 pub const MUTANTS: &[Mutant] = &[
-    mutant(0, "acknowledged-before-sync", &[DURABILITY], "entries are reported durable when they are written, before they are synced"),
-    mutant(0, "vote-not-persisted", &[ELECTION_SAFETY], "a vote is kept in memory only"),
-    mutant(0, "truncation-not-persisted", &[LOG_MATCHING], "entries that a new leader replaces are truncated in memory only"),
-    mutant(0, "lock-taken-twice", &[THE_RUN], "the log store deadlocks on a lock that it already holds"),
-    mutant(0, "sync-error-ignored", &[FAIL_STOP], "a failed sync is logged, and the node continues"),
-    mutant(0, "truncation-below-commit", &[LEADER_COMPLETENESS], "startup truncates the log at the commit mark found on disk"),
-    mutant(0, "checkpoint-without-vote", &[MONOTONIC], "a new segment omits the node's vote"),
-    mutant(0, "removed-still-listens", &[RECOVERY], "a removed node keeps receiving the log"),
-    mutant(0, "cornered-leader-talks-on", &[MAJORITY_PROGRESS], "a leader that no majority answers keeps sending heartbeats"),
-    mutant(0, "lost-segment-unnoticed", &[EXPECTATION], "a node votes although its newest segment was deleted"),
-    mutant(0, "short-segment-unnoticed", &[EXPECTATION], "a node votes although its newest segment was shortened"),
-    mutant(0, "zeroed-end-unnoticed", &[LEADER_COMPLETENESS, EXPECTATION], "a node takes the zeroed end of its log for a torn write, and votes"),
-    mutant(0, "hung-disk-unnoticed", &[LIVENESS], "a node doesn't notice that its disk hangs"),
-    mutant(0, "hung-leader-stays", &[LIVENESS], "a leader whose disk hangs doesn't hand over"),
-    mutant(0, "call-backs-dropped", &[CERTIFICATE_PROGRESS], "a node ignores a peer's request to call it back"),
-    mutant(0, "sent-before-sync", &[MAJORITY_PROGRESS], "a leader sends entries that it hasn't synced to followers that can't be elected"),
-    mutant(0, "undiallable-leader-stays", &[EXPECTATION], "a leader that nobody can connect to doesn't hand over"),
-    mutant(0, "handover-to-a-loser", &[EXPECTATION], "a leader hands over to a node that can't dial a majority"),
-    mutant(0, "handover-to-a-dead-node", &[EXPECTATION], "a leader hands over without checking its successor"),
-    mutant(0, "unlinked-leader-stays", &[EXPECTATION], "a leader that lacks a link doesn't hand over to a node that has all"),
-    mutant(0, "handover-needs-the-leaders-links", &[MAJORITY_PROGRESS], "an undiallable leader hands over only if it reaches a majority without itself"),
-    mutant(0, "successor-needs-all-links", &[CERTIFICATE_PROGRESS], "a leader hands over only to a node that has all of its links and more"),
-    mutant(0, "slow-votes-dropped", &[MAJORITY_PROGRESS], "a candidate stops waiting for a vote before a slow disk has stored it"),
-    mutant(0, "elections-overtaken", &[EXPECTATION, MAJORITY_PROGRESS], "nodes begin a new election while slow disks still store the votes of the last"),
-    mutant(0, "stalled-leader-stays", &[MAJORITY_PROGRESS], "a leader whose entries are lost keeps sending heartbeats"),
-    mutant(0, "stalled-leader-returns", &[EXPECTATION, MAJORITY_PROGRESS], "a leader that gave way takes over again from a neighbour with the same fault"),
-    mutant(0, "lagging-leader-stays", &[EXPECTATION, MAJORITY_PROGRESS], "a leader that applies entries much later than its followers keeps leading"),
-    mutant(0, "broken-link-unnamed", &[EXPECTATION], "a follower takes a broken link to the leader for a lost majority"),
-    mutant(0, "wan-timed-as-lan", &[EXPECTATION], "distant sites use the timeouts of a local network"),
-    mutant(1, "snapshot-without-nonces", &[REPLAY], "a snapshot omits the nonce table"),
-    mutant(1, "snapshot-without-revoked", &[REPLAY], "a snapshot omits revoked keys"),
-    mutant(1, "purge-before-snapshot-durable", &[DURABILITY], "the log is purged behind a snapshot that is not synced"),
-    mutant(1, "repeated-sync-trusted", &[DURABILITY], "a restarted node repeats the failed sync of its snapshot's name, and trusts it"),
-    mutant(1, "columns-swapped", &[ARCHIVE], "the archived seal table has a seal's outflow in the inflow column"),
-    mutant(1, "archived-once", &[AGREEMENT], "an epoch loaded for a late value is evicted without being rewritten"),
-    mutant(1, "clock-in-apply", &[STATE_MACHINE_SAFETY], "apply reads the node's own clock"),
-    mutant(1, "thawed-files-swept", &[PANIC], "the files of a loaded epoch are deleted, although it reuses them if it stays unchanged"),
-    mutant(1, "restored-never-archived", &[REPLAY], "sealed epochs restored from a snapshot are never archived"),
-    mutant(1, "snapshots-believed", &[FORGERY], "a peer's snapshot is installed without checking its certificate or its files"),
-    mutant(1, "signers-unchecked", &[REPLAY, EXPECTATION], "a snapshot is compared with its certificate's digest, but the signatures are not checked"),
-    mutant(1, "other-history-installed", &[ONE_CHAIN], "a node installs a snapshot that lacks its last signed block, and goes on signing"),
-    mutant(1, "archive-files-believed", &[REPLAY, EXPECTATION], "a peer's archive files are not compared with the certified digests"),
-    mutant(1, "only-the-leader-asked", &[EXPECTATION], "a node that refuses the leader's snapshot asks no other member"),
-    mutant(2, "signed-not-persisted", &[ONE_HEADER], "the last signed header is not persisted"),
-    mutant(2, "signer-counted-twice", &[CERTIFICATE_SOUNDNESS], "the first signature of a block counts twice"),
-    mutant(2, "sealed-twice", &[ORACLE], "a sealed epoch can be sealed again"),
-    joining(mutant(2, "learner-counted", &[CERTIFICATE_SOUNDNESS], "a learner's signature counts")),
-    mutant(2, "revoked-key-accepted", &[CERTIFICATE_SOUNDNESS], "a revoked key can still sign"),
-    mutant(2, "digest-without-cluster", &[AUTHORITY], "the signed bytes omit the cluster id"),
-    mutant(2, "hash-order-in-digest", &[ALARM], "the seals of a block are hashed in the order of a hash map"),
-    mutant(3, "retry-applied-twice", &[EXACTLY_ONCE], "a retry is applied again"),
-    mutant(3, "nonce-forgotten-early", &[EXACTLY_ONCE], "an envelope's nonce is forgotten after a few seconds"),
-    mutant(3, "merged-answers-shifted", &[HONEST_ANSWERS], "every merged request is answered with the first one's statement"),
-    mutant(3, "merged-request-dropped", &[DURABILITY], "the last of several merged requests is dropped, but acknowledged"),
-    mutant(3, "order-carried-out-twice", &[HONEST_ANSWERS], "a repeated admin command is executed again"),
-    mutant(3, "order-by-anyone", &[HONEST_ANSWERS], "an admin command is executed regardless of its signer"),
-    mutant(3, "places-kept", &[UPKEEP], "an answered request still counts as in flight"),
-    mutant(3, "envelope-for-ever", &[ORACLE], "an envelope's expiry may be arbitrarily far ahead"),
-    mutant(3, "refusals-forgotten", &[EXACTLY_ONCE], "a retry of a refused request is executed again"),
-    mutant(4, "journal-newest-first", &[IMMUTABILITY], "a journal is read in reverse, so late statements displace sealed ones"),
-    mutant(4, "follower-read-without-barrier", &[LINEARIZABLE_READS], "a follower answers a read without a read barrier"),
-    mutant(4, "stale-leader-read", &[ISOLATION], "a leader answers reads without confirming its leadership"),
-    mutant(4, "oldest-seal-shown", &[ANSWERS], "a balance shows the first version of a seal instead of the newest"),
-    mutant(4, "token-of-another-figure", &[TOKENS], "a seal's token claims a different energy than the seal"),
-    mutant(4, "blocks-counted-again", &[METRICS], "every metrics scrape counts the newest block again"),
-    mutant(4, "page-cut-before-offset", &[ANSWERS], "a journal page applies the limit before the offset"),
-    mutant(4, "version-zero-is-newest", &[CERTIFICATES], "a request for the proof of version 0 returns that of the newest version"),
-    mutant(5, "watt-hour-lost", &[ORACLE], "a residual is booked in halves, and the odd watt-hour is lost"),
-    mutant(5, "own-metered-in-residual", &[ORACLE], "an asset's own metered statements are passed on too"),
-    mutant(5, "counter-outside-watermark", &[ORACLE], "the watermark leaves out the last counter statement"),
-    mutant(5, "upstream-before-downstream", &[ORACLE], "an asset can be sealed while a downstream asset is open"),
-    mutant(5, "moved-asset-stays", &[REPLAY], "an asset that gets a new upstream also stays below the old one"),
-    mutant(5, "fields-replaced", &[ORACLE], "an update drops the asset's fields that it does not name"),
-    mutant(6, "events-out-of-order", &[ALARM], "an actor reports an entry's seals in reverse order"),
-    mutant(6, "leaders-clock-trusted", &[TIME], "a leader follows its own clock when that is far ahead of the others"),
-    mutant(6, "seals-believed", &[ATTESTATION], "a node signs its ledger's seals instead of those its actors recomputed"),
-    mutant(6, "alarmed-node-shows-seals", &[LIVENESS], "a node serves seals after raising the alarm"),
-    mutant(6, "due-asset-omitted", &[ALARM], "sealing an epoch skips every third asset, which is neither sealed nor held"),
-    mutant(6, "alarmed-by-one", &[ALARM], "a node raises the alarm as soon as one peer signs a different block"),
-    mutant(7, "both-versions-deliver", &[ORACLE], "a backdated version of a contract delivers without reversing the one that it replaces"),
-    mutant(7, "ppas-in-another-order", &[AGREEMENT], "one node serves a seller's PPAs in reverse merit order"),
-    mutant(7, "value-truncated", &[ORACLE], "a delivery's value is truncated to whole millionths instead of rounded"),
-    mutant(7, "remainders-ignored", &[ORACLE], "a pool's leftover watt-hours are handed out in turn, not to the largest remainders"),
-    mutant(4, "bill-of-first-seals", &[BILLS], "a bill has the first version of each seal instead of the newest"),
-    mutant(4, "resumed-one-entry-late", &[EVENTS], "a resumed event stream skips the entry after the client's id"),
-    mutant(5, "reading-rounded", &[READINGS], "a meter reading is rounded down to tens of watt-hours"),
-    mutant(0, "appended-readings-lost", &[FORWARD], "a forwarder restarts without the readings since its last snapshot"),
-    mutant(1, "kept-log-not-restored", &[AUDIT], "a node that starts from a snapshot drops the kept log before it"),
-    mutant(7, "billed-again", &[BILLING], "a billing run corrects a month as if nothing had been billed for it"),
-    mutant(7, "fees-vanish", &[BILLING], "the community's account omits the members' fees"),
-    mutant(5, "gate-with-grace", &[MARKET], "orders are accepted for a second after the gate"),
-    mutant(8, "read-without-scope", &[RIGHTS], "any known key reads the balances of any asset"),
-    mutant(8, "peers-in-plain-text", &[ENCRYPTION], "the peers of a jointly founded cluster don't use TLS"),
-    mutant(8, "metering-unchecked", &[AUTHORITY], "any known key books values for any meter"),
-    mutant(8, "minority-of-admins", &[AUTHORITY], "half of the admins, rounded down, are enough"),
+    mutant(0, "acknowledged-before-sync", &[Durability], "entries are reported durable when they are written, before they are synced"),
+    mutant(0, "vote-not-persisted", &[ElectionSafety], "a vote is kept in memory only"),
+    mutant(0, "truncation-not-persisted", &[LogMatching], "entries that a new leader replaces are truncated in memory only"),
+    mutant(0, "lock-taken-twice", &[TheRun], "the log store deadlocks on a lock that it already holds"),
+    mutant(0, "sync-error-ignored", &[FailStop], "a failed sync is logged, and the node continues"),
+    mutant(0, "truncation-below-commit", &[LeaderCompleteness], "startup truncates the log at the commit mark found on disk"),
+    mutant(0, "checkpoint-without-vote", &[Monotonic], "a new segment omits the node's vote"),
+    mutant(0, "removed-still-listens", &[Recovery], "a removed node keeps receiving the log"),
+    mutant(0, "cornered-leader-talks-on", &[MajorityProgress], "a leader that no majority answers keeps sending heartbeats"),
+    mutant(0, "lost-segment-unnoticed", &[Expectation], "a node votes although its newest segment was deleted"),
+    mutant(0, "short-segment-unnoticed", &[Expectation], "a node votes although its newest segment was shortened"),
+    mutant(0, "zeroed-end-unnoticed", &[LeaderCompleteness, Expectation], "a node takes the zeroed end of its log for a torn write, and votes"),
+    mutant(0, "hung-disk-unnoticed", &[Liveness], "a node doesn't notice that its disk hangs"),
+    mutant(0, "hung-leader-stays", &[Liveness], "a leader whose disk hangs doesn't hand over"),
+    mutant(0, "call-backs-dropped", &[CertificateProgress], "a node ignores a peer's request to call it back"),
+    mutant(0, "sent-before-sync", &[MajorityProgress], "a leader sends entries that it hasn't synced to followers that can't be elected"),
+    mutant(0, "undiallable-leader-stays", &[Expectation], "a leader that nobody can connect to doesn't hand over"),
+    mutant(0, "handover-to-a-loser", &[Expectation], "a leader hands over to a node that can't dial a majority"),
+    mutant(0, "handover-to-a-dead-node", &[Expectation], "a leader hands over without checking its successor"),
+    mutant(0, "unlinked-leader-stays", &[Expectation], "a leader that lacks a link doesn't hand over to a node that has all"),
+    mutant(0, "handover-needs-the-leaders-links", &[MajorityProgress], "an undiallable leader hands over only if it reaches a majority without itself"),
+    mutant(0, "successor-needs-all-links", &[CertificateProgress], "a leader hands over only to a node that has all of its links and more"),
+    mutant(0, "slow-votes-dropped", &[MajorityProgress], "a candidate stops waiting for a vote before a slow disk has stored it"),
+    mutant(0, "elections-overtaken", &[Expectation, MajorityProgress], "nodes begin a new election while slow disks still store the votes of the last"),
+    mutant(0, "stalled-leader-stays", &[MajorityProgress], "a leader whose entries are lost keeps sending heartbeats"),
+    mutant(0, "stalled-leader-returns", &[Expectation, MajorityProgress], "a leader that gave way takes over again from a neighbour with the same fault"),
+    mutant(0, "lagging-leader-stays", &[Expectation, MajorityProgress], "a leader that applies entries much later than its followers keeps leading"),
+    mutant(0, "broken-link-unnamed", &[Expectation], "a follower takes a broken link to the leader for a lost majority"),
+    mutant(0, "wan-timed-as-lan", &[Expectation], "distant sites use the timeouts of a local network"),
+    mutant(1, "snapshot-without-nonces", &[Replay], "a snapshot omits the nonce table"),
+    mutant(1, "snapshot-without-revoked", &[Replay], "a snapshot omits revoked keys"),
+    mutant(1, "purge-before-snapshot-durable", &[Durability], "the log is purged behind a snapshot that is not synced"),
+    mutant(1, "repeated-sync-trusted", &[Durability], "a restarted node repeats the failed sync of its snapshot's name, and trusts it"),
+    mutant(1, "columns-swapped", &[Archive], "the archived seal table has a seal's outflow in the inflow column"),
+    mutant(1, "archived-once", &[Agreement], "an epoch loaded for a late value is evicted without being rewritten"),
+    mutant(1, "clock-in-apply", &[StateMachineSafety], "apply reads the node's own clock"),
+    mutant(1, "thawed-files-swept", &[Panic], "the files of a loaded epoch are deleted, although it reuses them if it stays unchanged"),
+    mutant(1, "restored-never-archived", &[Replay], "sealed epochs restored from a snapshot are never archived"),
+    mutant(1, "snapshots-believed", &[Forgery], "a peer's snapshot is installed without checking its certificate or its files"),
+    mutant(1, "signers-unchecked", &[Replay, Expectation], "a snapshot is compared with its certificate's digest, but the signatures are not checked"),
+    mutant(1, "other-history-installed", &[OneChain], "a node installs a snapshot that lacks its last signed block, and goes on signing"),
+    mutant(1, "archive-files-believed", &[Replay, Expectation], "a peer's archive files are not compared with the certified digests"),
+    mutant(1, "only-the-leader-asked", &[Expectation], "a node that refuses the leader's snapshot asks no other member"),
+    mutant(2, "signed-not-persisted", &[OneHeader], "the last signed header is not persisted"),
+    mutant(2, "signer-counted-twice", &[CertificateSoundness], "the first signature of a block counts twice"),
+    mutant(2, "sealed-twice", &[Oracle], "a sealed epoch can be sealed again"),
+    joining(mutant(2, "learner-counted", &[CertificateSoundness], "a learner's signature counts")),
+    mutant(2, "revoked-key-accepted", &[CertificateSoundness], "a revoked key can still sign"),
+    mutant(2, "digest-without-cluster", &[Authority], "the signed bytes omit the cluster id"),
+    mutant(2, "hash-order-in-digest", &[Alarm], "the seals of a block are hashed in the order of a hash map"),
+    mutant(3, "retry-applied-twice", &[ExactlyOnce], "a retry is applied again"),
+    mutant(3, "nonce-forgotten-early", &[ExactlyOnce], "an envelope's nonce is forgotten after a few seconds"),
+    mutant(3, "merged-answers-shifted", &[HonestAnswers], "every merged request is answered with the first one's statement"),
+    mutant(3, "merged-request-dropped", &[Durability], "the last of several merged requests is dropped, but acknowledged"),
+    mutant(3, "order-carried-out-twice", &[HonestAnswers], "a repeated admin command is executed again"),
+    mutant(3, "order-by-anyone", &[HonestAnswers], "an admin command is executed regardless of its signer"),
+    mutant(3, "places-kept", &[Upkeep], "an answered request still counts as in flight"),
+    mutant(3, "envelope-for-ever", &[Oracle], "an envelope's expiry may be arbitrarily far ahead"),
+    mutant(3, "refusals-forgotten", &[ExactlyOnce], "a retry of a refused request is executed again"),
+    mutant(4, "journal-newest-first", &[Immutability], "a journal is read in reverse, so late statements displace sealed ones"),
+    mutant(4, "follower-read-without-barrier", &[LinearizableReads], "a follower answers a read without a read barrier"),
+    mutant(4, "stale-leader-read", &[Isolation], "a leader answers reads without confirming its leadership"),
+    mutant(4, "oldest-seal-shown", &[Answers], "a balance shows the first version of a seal instead of the newest"),
+    mutant(4, "token-of-another-figure", &[Tokens], "a seal's token claims a different energy than the seal"),
+    mutant(4, "blocks-counted-again", &[Metrics], "every metrics scrape counts the newest block again"),
+    mutant(4, "page-cut-before-offset", &[Answers], "a journal page applies the limit before the offset"),
+    mutant(4, "version-zero-is-newest", &[Certificates], "a request for the proof of version 0 returns that of the newest version"),
+    mutant(5, "watt-hour-lost", &[Oracle], "a residual is booked in halves, and the odd watt-hour is lost"),
+    mutant(5, "own-metered-in-residual", &[Oracle], "an asset's own metered statements are passed on too"),
+    mutant(5, "counter-outside-watermark", &[Oracle], "the watermark leaves out the last counter statement"),
+    mutant(5, "upstream-before-downstream", &[Oracle], "an asset can be sealed while a downstream asset is open"),
+    mutant(5, "moved-asset-stays", &[Replay], "an asset that gets a new upstream also stays below the old one"),
+    mutant(5, "fields-replaced", &[Oracle], "an update drops the asset's fields that it does not name"),
+    mutant(6, "events-out-of-order", &[Alarm], "an actor reports an entry's seals in reverse order"),
+    mutant(6, "leaders-clock-trusted", &[Time], "a leader follows its own clock when that is far ahead of the others"),
+    mutant(6, "seals-believed", &[Attestation], "a node signs its ledger's seals instead of those its actors recomputed"),
+    mutant(6, "alarmed-node-shows-seals", &[Liveness], "a node serves seals after raising the alarm"),
+    mutant(6, "due-asset-omitted", &[Alarm], "sealing an epoch skips every third asset, which is neither sealed nor held"),
+    mutant(6, "alarmed-by-one", &[Alarm], "a node raises the alarm as soon as one peer signs a different block"),
+    mutant(7, "both-versions-deliver", &[Oracle], "a backdated version of a contract delivers without reversing the one that it replaces"),
+    mutant(7, "ppas-in-another-order", &[Agreement], "one node serves a seller's PPAs in reverse merit order"),
+    mutant(7, "value-truncated", &[Oracle], "a delivery's value is truncated to whole millionths instead of rounded"),
+    mutant(7, "remainders-ignored", &[Oracle], "a pool's leftover watt-hours are handed out in turn, not to the largest remainders"),
+    mutant(4, "bill-of-first-seals", &[Bills], "a bill has the first version of each seal instead of the newest"),
+    mutant(4, "resumed-one-entry-late", &[Events], "a resumed event stream skips the entry after the client's id"),
+    mutant(5, "reading-rounded", &[Readings], "a meter reading is rounded down to tens of watt-hours"),
+    mutant(0, "appended-readings-lost", &[Forward], "a forwarder restarts without the readings since its last snapshot"),
+    mutant(1, "kept-log-not-restored", &[Audit], "a node that starts from a snapshot drops the kept log before it"),
+    mutant(7, "billed-again", &[Billing], "a billing run corrects a month as if nothing had been billed for it"),
+    mutant(7, "fees-vanish", &[Billing], "the community's account omits the members' fees"),
+    mutant(5, "gate-with-grace", &[Market], "orders are accepted for a second after the gate"),
+    mutant(8, "read-without-scope", &[Rights], "any known key reads the balances of any asset"),
+    mutant(8, "peers-in-plain-text", &[Encryption], "the peers of a jointly founded cluster don't use TLS"),
+    mutant(8, "metering-unchecked", &[Authority], "any known key books values for any meter"),
+    mutant(8, "minority-of-admins", &[Authority], "half of the admins, rounded down, are enough"),
 ];
 
 /// Returns the bugs that `--only` and `--families` select.
@@ -203,13 +203,13 @@ mod tests {
     fn each_checker_is_the_only_one_named_for_some_bug() {
         // `books` and `one history` run only in communities and disasters. The others check the oracle's own
         // results.
-        let exempt = [BOOKS, ONE_HISTORY, CONSERVATION, CONTRACT_CAPS, LAWS, UPSTREAM];
-        for checker in SUGGESTED {
-            let has_bug = MUTANTS.iter().any(|mutant| mutant.expected == [*checker]);
-            assert_eq!(has_bug, !exempt.contains(checker), "{checker}");
+        let exempt = [Books, OneHistory, Conservation, ContractCaps, Laws, Upstream];
+        for checker in Checker::suggested() {
+            let has_bug = MUTANTS.iter().any(|mutant| mutant.expected == [checker]);
+            assert_eq!(has_bug, !exempt.contains(&checker), "{checker}");
         }
         for checker in crate::search::mutants::checkers() {
-            assert!(SUGGESTED.contains(&checker), "unknown checker {checker}");
+            assert!(checker.is_suggested(), "{checker} is not suggested");
         }
     }
 

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::{fmt, io};
 
-use checkers::checker;
+use checkers::Checker;
 use clap::Args;
 
 pub use list::{FAMILIES, MUTANTS, Mutant};
@@ -123,13 +123,13 @@ pub fn plant(name: &str) -> Result<&'static Mutant, String> {
     }
 }
 
-/// Returns the names of the checkers that are expected to detect at least one planted bug.
-pub fn checkers() -> BTreeSet<&'static str> {
+/// Returns the checkers that are expected to detect at least one planted bug.
+pub fn checkers() -> BTreeSet<Checker> {
     MUTANTS
         .iter()
         .flat_map(|mutant| mutant.expected)
         .copied()
-        .filter(|name| *name != checker::EXPECTATION)
+        .filter(|checker| *checker != Checker::Expectation)
         .collect()
 }
 
@@ -141,7 +141,7 @@ pub fn reached() -> BTreeMap<&'static str, u64> {
 
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let checker = self.checker.as_deref().unwrap_or("nobody");
+        let checker = self.checker.map_or("nobody", Checker::name);
         let run = match cases::of(self.name) {
             Some(case) => format!("seed {} of case {case}", self.seed),
             None => format!("seed {}", self.seed),
@@ -153,11 +153,12 @@ impl fmt::Display for Verdict {
                 self.name, self.virtual_s
             )?;
         } else {
-            let expected = self.expected.join("\" or \"");
+            let expected =
+                Vec::from_iter(self.expected.iter().map(|checker| checker.name())).join("\" or \"");
             write!(f, "{:<30} MISSED up to {run}: expected \"{expected}\"", self.name)?;
         }
         if !self.others.is_empty() {
-            let others: Vec<&str> = self.others.iter().map(String::as_str).collect();
+            let others: Vec<&str> = self.others.iter().map(|checker| checker.name()).collect();
             write!(f, " (others: {})", others.join(", "))?;
         }
         if !self.caught {

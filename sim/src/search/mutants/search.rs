@@ -11,7 +11,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
-use checkers::checker;
+use checkers::Checker;
 use serde::Serialize;
 
 use super::cases;
@@ -35,13 +35,13 @@ pub struct Verdict {
     /// Virtual seconds until the bug was detected, or until the last run ended.
     pub virtual_s: f64,
     /// The expected checker that fired or, if only other checkers fired, the first of those.
-    pub checker: Option<String>,
+    pub checker: Option<Checker>,
     /// The expected checker that fired or, if none did, the first of `expected`.
-    pub expected_checker: &'static str,
+    pub expected_checker: Checker,
     /// All checkers that are expected to detect the bug.
-    pub expected: &'static [&'static str],
+    pub expected: &'static [Checker],
     /// The other checkers that fired, on this seed or on earlier ones.
-    pub others: BTreeSet<String>,
+    pub others: BTreeSet<Checker>,
     /// Whether a node joined in these runs.
     pub joiner: bool,
     /// The number of seeds that reached the bug's code.
@@ -113,7 +113,7 @@ pub(super) fn in_case(
     let scenario = crate::scenario::RunSpec::load(Path::new(&file))
         .map_err(|error| io::Error::other(error.to_string()))?;
     let first = scenario.seed;
-    let broken: Vec<&str> = scenario
+    let broken: Vec<Checker> = scenario
         .expect
         .iter()
         .filter_map(|expect| expect.broken())
@@ -124,7 +124,7 @@ pub(super) fn in_case(
         // A violation that the scenario expects occurs with and without a bug.
         outcome
             .violations
-            .retain(|violation| !broken.contains(&violation.checker.as_str()));
+            .retain(|violation| !broken.contains(&violation.checker));
         Ok(outcome)
     };
     all(
@@ -168,7 +168,7 @@ fn start(binary: &Path, mut args: Vec<OsString>, plant: Option<&str>) -> io::Res
         .violations
         .extend(unmet.into_iter().map(|what| child::Violation {
             at_ms: 0,
-            checker: checker::EXPECTATION.into(),
+            checker: Checker::Expectation,
             what,
         }));
     match outcome.refusal() {
@@ -187,7 +187,7 @@ impl Verdict {
             aimed: cases::of(mutant.name).is_some(),
             virtual_s: 0.0,
             checker: None,
-            expected_checker: mutant.expected.first().copied().unwrap_or_default(),
+            expected_checker: mutant.expected[0],
             expected: mutant.expected,
             others: BTreeSet::new(),
             joiner: mutant.joiner,
@@ -200,18 +200,16 @@ impl Verdict {
         self.reached += 1;
         self.virtual_s = outcome.virtual_s;
         for violation in &outcome.violations {
-            self.others.insert(violation.checker.clone());
-            self.checker.get_or_insert_with(|| violation.checker.clone());
+            self.others.insert(violation.checker);
+            self.checker.get_or_insert(violation.checker);
         }
-        let hit = outcome.violations.iter().find_map(|violation| {
-            let checker = self.expected.iter().find(|name| **name == violation.checker)?;
-            Some((*checker, violation.at_ms))
-        });
-        if let Some((checker, at_ms)) = hit {
+        let mut violations = outcome.violations.iter();
+        let hit = violations.find(|violation| self.expected.contains(&violation.checker));
+        if let Some(&child::Violation { checker, at_ms, .. }) = hit {
             self.caught = true;
             self.expected_checker = checker;
-            self.checker = Some(checker.to_owned());
-            self.others.remove(checker);
+            self.checker = Some(checker);
+            self.others.remove(&checker);
             // Violations that are found after the run, such as unmet expectations, have no timestamp.
             if at_ms > 0 {
                 self.virtual_s = Duration::from_millis(at_ms).as_secs_f64();
@@ -234,7 +232,7 @@ impl Control {
         self.seeds.insert(seed);
         for violation in &outcome.violations {
             let fired = self.fired.entry(seed).or_default();
-            fired.insert(violation.checker.clone());
+            fired.insert(violation.checker.to_string());
         }
     }
 }
@@ -260,12 +258,12 @@ mod tests {
             outcome.bugs.insert("sealed-twice".into(), 5);
         }
         if run.0 >= 3 && plant == Some("sealed-twice") {
-            let violation = |checker: &str| Violation {
+            let violation = |checker: Checker| Violation {
                 at_ms: 1_500,
-                checker: checker.into(),
+                checker,
                 what: String::new(),
             };
-            outcome.violations = vec![violation("recovery"), violation("oracle")];
+            outcome.violations = vec![violation(Checker::Recovery), violation(Checker::Oracle)];
         }
         outcome
     }
@@ -287,11 +285,8 @@ mod tests {
             panic!("a verdict for each: {outcome:?}")
         };
         assert_eq!((caught.caught, caught.seed, caught.reached), (true, 3, 2));
-        assert_eq!(
-            (caught.checker.as_deref(), caught.virtual_s),
-            (Some("oracle"), 1.5)
-        );
-        assert_eq!(caught.others, ["recovery".to_owned()].into());
+        assert_eq!((caught.checker, caught.virtual_s), (Some(Checker::Oracle), 1.5));
+        assert_eq!(caught.others, [Checker::Recovery].into());
         assert_eq!((missed.caught, missed.seed, missed.reached), (false, 4, 0));
         assert!(outcome.control.fired.is_empty());
         assert_eq!(outcome.control.seeds, (0..5).collect());

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use checkers::checker;
+use checkers::Checker;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::json;
@@ -33,7 +33,7 @@ struct Findings {
 struct Failure {
     /// The options with which `scenario` repeats the run.
     options: Vec<String>,
-    checker: String,
+    checker: Checker,
     what: String,
     /// Whether the run rejected its input, and so checked nothing.
     is_refusal: bool,
@@ -81,9 +81,9 @@ impl Printer {
         let Violation { checker, what, .. } = violation;
         self.findings.lock().failures.push(Failure {
             options: options.to_vec(),
-            checker: checker.clone(),
+            checker: *checker,
             what: what.clone(),
-            is_refusal: checker == checker::THE_COMMAND,
+            is_refusal: *checker == Checker::TheCommand,
         });
         self.print(format!(
             "FAILED: {checker}: {what}\n  replay with `{replay_command}`"

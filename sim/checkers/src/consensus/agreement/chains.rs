@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::checker;
+use crate::Checker;
 use crate::consensus::raft::Finding;
 use crate::oracle::digest::Hash;
 
@@ -42,7 +42,7 @@ impl Chains {
         }
         let (older, newer) = advance(&self.blocks, self.last_signed.entry(node).or_insert(block), block)?;
         Some((
-            checker::ONE_CHAIN,
+            Checker::OneChain,
             format!("n{node} signed block {older} of one chain and block {newer} of another"),
         ))
     }
@@ -54,7 +54,7 @@ impl Chains {
         let message = format!(
             "with the forgers' signatures, block {older} of one chain and block {newer} of another have a quorum"
         );
-        Some((checker::ONE_HISTORY, message))
+        Some((Checker::OneHistory, message))
     }
 
     /// Whether this signature was checked.

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::digests::FirstDigests;
-use crate::checker;
+use crate::Checker;
 use crate::consensus::raft::Finding;
 use crate::oracle::digest::{Hash, hex};
 use crate::wording::short;
@@ -86,7 +86,7 @@ impl States {
                 "the applied index of n{node} went back from {} to {index}",
                 before.index
             );
-            violations.push((checker::MONOTONIC, message));
+            violations.push((Checker::Monotonic, message));
         }
 
         let Some(state) = state else {
@@ -99,7 +99,7 @@ impl States {
                 first.node,
                 short(&hex(&first.digest))
             );
-            violations.push((checker::STATE_MACHINE_SAFETY, message));
+            violations.push((Checker::StateMachineSafety, message));
         }
         violations
     }
@@ -120,7 +120,7 @@ impl States {
                     short(&reported),
                     short(expected)
                 );
-                violations.push((checker::REPLAY, message));
+                violations.push((Checker::Replay, message));
             }
         }
         violations

@@ -13,7 +13,7 @@ use super::entry::{Action, Nonce};
 use super::model::Statement;
 use super::orders::Clearing;
 use super::parties::Parties;
-use crate::checker;
+use crate::Checker;
 use crate::oracle::subject::{Applied, EnvelopeResult, Subject};
 use crate::wording::{list, or_none};
 
@@ -46,12 +46,12 @@ pub enum Kind {
 
 impl Kind {
     /// The name of the checker that reports the violation.
-    pub fn checker(self) -> &'static str {
+    pub fn checker(self) -> Checker {
         match self {
-            Kind::Result => checker::ORACLE,
-            Kind::Authority => checker::AUTHORITY,
-            Kind::Once => checker::EXACTLY_ONCE,
-            Kind::Certificate => checker::CERTIFICATE_SOUNDNESS,
+            Kind::Result => Checker::Oracle,
+            Kind::Authority => Checker::Authority,
+            Kind::Once => Checker::ExactlyOnce,
+            Kind::Certificate => Checker::CertificateSoundness,
         }
     }
 }

@@ -8,7 +8,7 @@ mod compaction;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checkers::checker;
+use checkers::Checker;
 use checkers::wal::DiskView;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url;
@@ -338,7 +338,7 @@ impl Operator {
                     seal.epoch
                 );
                 let mut site = self.site.borrow_mut();
-                site.violations.push((checker::DURABILITY, what));
+                site.violations.push((Checker::Durability, what));
                 return;
             }
         }

@@ -9,7 +9,7 @@ mod leaders;
 mod sealed;
 mod series;
 
-use checkers::checker;
+use checkers::Checker;
 use formatting::short_decimal;
 
 use self::canvas::{Anchor, Canvas, GREY, LEFT, WIDTH, round_step, text_width};
@@ -30,7 +30,7 @@ pub(super) fn draw(
     axis: Option<&[(u64, String)]>,
 ) -> String {
     let timeline = &run.report.timeline;
-    let left_out = assessment.guarantees.evidence.left_out_of(checker::AGREEMENT);
+    let left_out = assessment.guarantees.evidence.left_out_of(Checker::Agreement);
     let agreement = assessment.agreement.as_ref();
     let gap = agreement.and_then(|agreement| Gap::widest(&agreement.faults, &left_out));
     let spans = timeline.spans();
