@@ -564,7 +564,7 @@ impl Oracle {
 
     /// Books an asset's adjustments, and returns a seal in which only the residual, position, standing and
     /// contracts are set.
-    pub(super) fn close_v2(
+    pub(super) fn close_current(
         &mut self,
         asset: &str,
         epoch: u64,
@@ -623,7 +623,7 @@ impl Oracle {
     }
 
     /// Seals everything that is due in an epoch, or only the asset `under` and those below it.
-    pub(super) fn seal_epoch_v2(
+    pub(super) fn seal_epoch_current(
         &mut self,
         epoch: u64,
         under: Option<&str>,

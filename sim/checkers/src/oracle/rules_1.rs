@@ -1,4 +1,6 @@
 //! Sealing under rules 1 (docs/internals/rules.md, "Rules 1"): contracts are served as each asset is sealed.
+//!
+//! This code is frozen: an epoch keeps the rules of its first seal, so stored epochs still need it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +62,7 @@ impl Oracle {
     }
 
     /// Steps 1 to 5 of sealing an asset.
-    pub(super) fn close_v1(&mut self, asset: &str, epoch: u64) -> Result<Seal, Refused> {
+    pub(super) fn close_rules_1(&mut self, asset: &str, epoch: u64) -> Result<Seal, Refused> {
         let (upstream_from, upstream_to) = self.upstreams(asset, epoch);
         let Balance { residual, position } = self.unsealed_balance(asset, epoch);
         if residual.energy < 0 {
@@ -77,7 +79,7 @@ impl Oracle {
         let mut remaining_wh = position.energy;
         let mut contracts = Vec::new();
         for contract in &merit_order {
-            let delivery = self.delivery_v1(contract, epoch, position, remaining_wh);
+            let delivery = self.delivery_rules_1(contract, epoch, position, remaining_wh);
             if let Ok(amount) = delivery {
                 let upstream = if contract.sells() {
                     &upstream_to
@@ -109,7 +111,7 @@ impl Oracle {
 
     /// What a contract delivers in step 5, or the reason why it delivers nothing. The owner's position was
     /// `initial` before any contract, and is `remaining_wh` after the earlier ones.
-    fn delivery_v1(
+    fn delivery_rules_1(
         &self,
         contract: &Contract,
         epoch: u64,
@@ -179,14 +181,14 @@ impl Oracle {
     }
 
     /// Seals a whole epoch. A contract can reach a skipped asset, so passes repeat until one seals nothing.
-    pub(super) fn seal_epoch_v1(&mut self, epoch: u64, under: Option<&str>) -> Sealed {
+    pub(super) fn seal_epoch_rules_1(&mut self, epoch: u64, under: Option<&str>) -> Sealed {
         let mut seals = Vec::new();
         loop {
             let seals_before = seals.len();
             let mut held = BTreeMap::new();
             let mut remaining = self.members(epoch, under);
             while !remaining.is_empty() {
-                let next = self.next_to_seal_v1(&remaining, epoch);
+                let next = self.next_to_seal_rules_1(&remaining, epoch);
                 remaining.remove(&next);
                 if !self.is_open(&next, epoch) {
                     continue;
@@ -207,7 +209,7 @@ impl Oracle {
 
     /// Steps 2 and 3: the first ready asset. Free ones are preferred, because a contract books nothing once
     /// its partner is sealed.
-    fn next_to_seal_v1(&self, remaining: &BTreeSet<String>, epoch: u64) -> String {
+    fn next_to_seal_rules_1(&self, remaining: &BTreeSet<String>, epoch: u64) -> String {
         let is_ready = |asset: &&String| {
             let below = self.downstream(asset, epoch);
             !below.iter().any(|lower| remaining.contains(lower))

@@ -71,8 +71,8 @@ impl Oracle {
 
         let before = self.statements.len();
         let closed = match allocated {
-            None => self.close_v1(asset, epoch),
-            Some(allocated) => self.close_v2(asset, epoch, allocated),
+            None => self.close_rules_1(asset, epoch),
+            Some(allocated) => self.close_current(asset, epoch, allocated),
         };
 
         let booked = self.statements.len() - before;
@@ -139,8 +139,8 @@ impl Oracle {
     pub fn seal_epoch(&mut self, epoch: u64, under: Option<&str>) -> Result<Sealed, Refused> {
         refuse_if(under.is_some_and(|under| !self.known(under)), "unknown_asset")?;
         Ok(match self.allocated(epoch) {
-            None => self.seal_epoch_v1(epoch, under),
-            allocated => self.seal_epoch_v2(epoch, under, &allocated),
+            None => self.seal_epoch_rules_1(epoch, under),
+            allocated => self.seal_epoch_current(epoch, under, &allocated),
         })
     }
 
