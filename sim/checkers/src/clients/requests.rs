@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use crate::oracle::digest::hex;
 use crate::oracle::entry::{Action, Key, Settlement};
 
 /// Describes how a logged action differs from its request. Contracts are compared through their responses
@@ -75,7 +74,7 @@ pub fn differs(request: &Value, action: &Action) -> Option<String> {
         } => field_mismatch(
             request,
             [
-                ("roster", json!(hex(roster))),
+                ("roster", json!(hex::encode(roster))),
                 ("epoch", json!(epoch)),
                 ("label", json!(label)),
                 ("rows", json!(rows)),
@@ -158,7 +157,7 @@ fn auditors_mismatch(request: &Value, auditors: &[Key]) -> Option<String> {
     let mut requested: Vec<String> = listed.filter_map(Value::as_str).map(str::to_owned).collect();
     requested.sort_unstable();
 
-    let logged: Vec<String> = auditors.iter().map(|key| hex(key)).collect();
+    let logged: Vec<String> = auditors.iter().map(hex::encode).collect();
     mismatch("auditors", &requested, &logged)
 }
 

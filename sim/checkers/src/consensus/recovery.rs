@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use super::agreement;
 use super::raft::Finding;
 use crate::Checker;
-use crate::oracle::digest::hex;
 use crate::wording::{self, or_none, short};
 
 /// The deadline for all nodes to follow the same leader.
@@ -158,7 +157,7 @@ impl Goal {
             },
             Goal::EqualStates => format!(
                 "the state is {} at entry {}",
-                short(&hex(&view.state)),
+                short(&hex::encode(view.state)),
                 or_none(view.applied)
             ),
             Goal::Certified => {

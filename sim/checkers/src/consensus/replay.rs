@@ -14,7 +14,6 @@ use serde_json::Value;
 use crate::history::{History, SealSeen, Shown};
 use crate::oracle::book::Book;
 use crate::oracle::comparison::{Comparison, Payload};
-use crate::oracle::digest::hex;
 use crate::oracle::subject::{Applied, Subject};
 use crate::wording::{self, or_none, short};
 
@@ -273,8 +272,8 @@ fn ledger_difference<S: Subject>(ledger: &S, replayed: &[u8], comparison: &Compa
         if let Err(message) = ledger.remembers_like(&comparison.ledger, signer, nonce) {
             return Some(format!(
                 "the stored outcome of {}/{} is {message}",
-                hex(signer),
-                hex(nonce)
+                hex::encode(signer),
+                hex::encode(nonce)
             ));
         }
     }
@@ -332,11 +331,11 @@ fn wrong_block(node: u64, block: &Value, book: &Book) -> Vec<String> {
     let expected = book.blocks.get(&index);
 
     let mut violations = Vec::new();
-    if expected.is_none_or(|expected| block["digest"] != hex(&expected.digest)) {
+    if expected.is_none_or(|expected| block["digest"] != hex::encode(expected.digest)) {
         violations.push(format!(
             "n{node} returns block {index} with the digest {}, but the oracle computes {}",
             short(block["digest"].as_str().unwrap_or("none")),
-            short(&or_none(expected.map(|expected| hex(&expected.digest))))
+            short(&or_none(expected.map(|expected| hex::encode(expected.digest))))
         ));
     }
     if expected.is_some_and(|expected| block["certified"] == true && !expected.certified) {
@@ -353,7 +352,7 @@ fn wrong_seal(seal: &SealSeen, book: &Book) -> Option<String> {
     let expected = usize::try_from(seal.version)
         .ok()
         .and_then(|version| versions.get(version));
-    if expected.is_some_and(|expected| hex(expected) == seal.digest) {
+    if expected.is_some_and(hex::encode == seal.digest) {
         return None;
     }
 
@@ -362,7 +361,7 @@ fn wrong_seal(seal: &SealSeen, book: &Book) -> Option<String> {
         seal.node,
         short(&seal.digest),
         wording::seal(&seal.asset, seal.epoch, seal.version),
-        short(&or_none(expected.map(|expected| hex(expected))))
+        short(&or_none(expected.map(hex::encode)))
     ))
 }
 

@@ -4,7 +4,6 @@
 use std::fmt;
 
 use super::allocation::Mix;
-use super::digest::hex;
 use super::entry::{Action, Key, Settlement};
 use super::model::{Oracle, ROOT, Reading, Refused, Rule, Rules, Seal, refuse_if};
 use super::reading::marks;
@@ -252,7 +251,7 @@ pub(super) fn answer(oracle: &mut Oracle, action: &Action, signer: &Key) -> Resu
             oracle.check_sealable(asset)?;
             let approvals = usize::try_from(*approvals).unwrap_or(usize::MAX);
             refuse_if(approvals > auditors.len(), "audit_rule_unsatisfiable")?;
-            let auditors = auditors.iter().map(|key| hex(key)).collect();
+            let auditors = auditors.iter().map(hex::encode).collect();
             oracle.audit.insert(asset.clone(), (approvals, auditors));
             Ok(Answer::Done)
         }
@@ -389,7 +388,7 @@ fn seal_range(oracle: &mut Oracle, first: u64, last: u64) -> Result<Answer, Refu
 fn approve(oracle: &mut Oracle, asset: &str, epoch: u64, signer: &Key) -> Result<Answer, Refused> {
     refuse_if(!oracle.known(asset), "unknown_asset")?;
     let (_, auditors) = oracle.audit.get(asset).cloned().unwrap_or_default();
-    let signer = hex(signer);
+    let signer = hex::encode(signer);
     refuse_if(!auditors.contains(&signer), "not_auditor")?;
 
     oracle.approvals.insert((asset.to_owned(), epoch, signer));

@@ -2,8 +2,9 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ed25519_dalek::{Signature, VerifyingKey};
 use ring::digest::{Context, SHA256};
 
@@ -82,50 +83,12 @@ pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
 
 /// base64url without padding.
 pub fn base64url(bytes: &[u8]) -> String {
-    const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    let mut out = String::new();
-    let mut bits = 0_u32;
-    let mut bit_count = 0;
-    for byte in bytes {
-        bits = (bits << 8) | u32::from(*byte);
-        bit_count += 8;
-        while bit_count >= 6 {
-            bit_count -= 6;
-            out.push(ALPHABET[((bits >> bit_count) & 63) as usize].into());
-        }
-    }
-
-    if bit_count > 0 {
-        out.push(ALPHABET[((bits << (6 - bit_count)) & 63) as usize].into());
-    }
-    out
+    URL_SAFE_NO_PAD.encode(bytes)
 }
 
 /// Decodes base64url without padding. Returns `None` if the text is invalid or not canonical.
-pub fn from_base64url(text: &str) -> Option<Vec<u8>> {
-    let value = |c: u8| match c {
-        b'A'..=b'Z' => Some(u32::from(c - b'A')),
-        b'a'..=b'z' => Some(u32::from(c - b'a') + 26),
-        b'0'..=b'9' => Some(u32::from(c - b'0') + 52),
-        b'-' => Some(62),
-        b'_' => Some(63),
-        _ => None,
-    };
-
-    let mut bytes = Vec::new();
-    let mut bits = 0_u32;
-    let mut bit_count = 0;
-    for c in text.bytes() {
-        bits = (bits << 6) | value(c)?;
-        bit_count += 6;
-        if bit_count >= 8 {
-            bit_count -= 8;
-            bytes.push(((bits >> bit_count) & 0xff) as u8);
-        }
-    }
-
-    // Encoding it again rejects a text whose unused bits are not zero.
-    (base64url(&bytes) == text).then_some(bytes)
+pub(crate) fn from_base64url(text: &str) -> Option<Vec<u8>> {
+    URL_SAFE_NO_PAD.decode(text).ok()
 }
 
 /// The thumbprint of a key (RFC 7638, RFC 8037).
@@ -151,15 +114,6 @@ pub fn signs_header(key: &Key, header: &str, signature: &[u8; 64]) -> bool {
         base64url(header.as_bytes())
     );
     verifies(key, input.as_bytes(), signature)
-}
-
-/// Lower-case hexadecimal.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut out, byte| {
-        // Writing to a string can't fail.
-        let _ = write!(out, "{byte:02x}");
-        out
-    })
 }
 
 /// Collects canonical bytes.
@@ -320,7 +274,7 @@ mod tests {
     #[test]
     fn known_values() {
         assert_eq!(
-            hex(&root(&[])),
+            hex::encode(root(&[])),
             "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
         );
         // Our leaves are digests, so the root of one all-zero leaf is the hash of the 0x00 prefix and 32 zero
@@ -334,6 +288,15 @@ mod tests {
             .and_then(|bytes| bytes.try_into().ok())
             .unwrap();
         assert_eq!(thumbprint(&key), "kPrK_qmxVWaYVA9wwBF6Iuo3vVzz7TxHCTwXBygrS4k");
+    }
+
+    #[test]
+    fn only_canonical_base64url_is_decoded() {
+        assert_eq!(from_base64url("-_8"), Some(vec![0xfb, 0xff]));
+        // Unused bits that are set, padding, the standard alphabet, and an impossible length.
+        for invalid in ["-_9", "-_8=", "+/8", "A"] {
+            assert_eq!(from_base64url(invalid), None, "{invalid}");
+        }
     }
 
     #[test]

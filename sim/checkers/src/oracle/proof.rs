@@ -30,7 +30,7 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
     let digest = seal_digest(&proof["seal"]).ok_or("invalid seal")?;
     let header = &proof["header"];
     let root = path_root(&digest, &proof["path"], header["count"].as_u64()).ok_or("invalid Merkle path")?;
-    if header["root"] != digest::hex(&root) {
+    if header["root"] != hex::encode(root) {
         return Err("the Merkle path does not lead to the root".to_owned());
     }
     if proof["seal"]["cluster"] != header["cluster"] {
@@ -47,7 +47,7 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
     }
 
     let voters = voters(&proof["voters"]).ok_or("invalid voters")?;
-    if signed["voters"] != digest::hex(&digest::voters(&voters)) {
+    if signed["voters"] != hex::encode(digest::voters(&voters)) {
         return Err("the voters do not match the last header".to_owned());
     }
     check_trusted(&voters, trusted)?;
@@ -72,7 +72,7 @@ pub fn verify(proof: &Value, trusted: &[(u64, Key)]) -> Result<Proven, String> {
 fn follow_chain<'a>(first: &'a Value, chain: &'a Value) -> Result<&'a Value, String> {
     let mut last = first;
     for next in chain.as_array().into_iter().flatten() {
-        let follows = next["previous"] == digest::hex(&header_digest(last)?)
+        let follows = next["previous"] == hex::encode(header_digest(last)?)
             && next["cluster"] == last["cluster"]
             && next["index"].as_u64() > last["index"].as_u64();
         if !follows {

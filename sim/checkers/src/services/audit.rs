@@ -7,7 +7,6 @@ use super::{Findings, Verdict};
 use crate::history::services::{Audit, Services};
 use crate::oracle::book::Book;
 use crate::oracle::comparison::Payload;
-use crate::oracle::digest::hex;
 
 /// Checks every audit against the committed log, and counts the audited entries.
 pub fn check(services: &Services, log: &BTreeMap<u64, Payload>, book: &Book) -> Findings {
@@ -53,7 +52,7 @@ fn check_report(audit: &Audit, book: &Book) -> Verdict {
         return Ok(());
     };
     match book.blocks.get(&index) {
-        Some(block) if block.certified && report["newest"][1] == hex(&block.digest) => Ok(()),
+        Some(block) if block.certified && report["newest"][1] == hex::encode(block.digest) => Ok(()),
         _ => Err(format!(
             "doesn't certify the block {index} that the audit reports"
         )),

@@ -8,7 +8,6 @@ use super::{Findings, LoggedSeal, Verdict, logged_seals};
 use crate::clients::answers::is_statement;
 use crate::history::services::{EventBatch, Services};
 use crate::oracle::book::Book;
-use crate::oracle::digest::hex;
 use crate::oracle::model::Statement;
 
 /// Something in the log that a stream reports.
@@ -61,7 +60,7 @@ impl Logged for LoggedSeal<'_> {
             ("assetId", json!(seal.asset)),
             ("epoch", json!(seal.epoch)),
             ("version", json!(seal.version)),
-            ("digest", json!(hex(self.digest))),
+            ("digest", json!(hex::encode(self.digest))),
             ("block", json!(self.block)),
             ("in", json!(seal.energy_in)),
             ("out", json!(seal.energy_out)),

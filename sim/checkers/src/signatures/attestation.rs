@@ -15,7 +15,7 @@ use crate::consensus::raft::Finding;
 use crate::evidence::Evidence;
 use crate::history::History;
 use crate::oracle::book::Book;
-use crate::oracle::digest::{Hash, hex};
+use crate::oracle::digest::Hash;
 use crate::oracle::entry::{self, Body};
 use crate::wording::{list, or_none, short};
 
@@ -158,7 +158,11 @@ impl Attestations {
         }
 
         if headers.len() > 1 {
-            let headers = list(headers.iter().map(|header| short(&hex(header)).to_owned()));
+            let headers = list(
+                headers
+                    .iter()
+                    .map(|header| short(&hex::encode(header)).to_owned()),
+            );
             self.findings.push((
                 Checker::OneHeader,
                 format!("n{node} signed several headers for block {index}: {headers}"),
@@ -263,8 +267,8 @@ impl Attestations {
             if let Some(wrong) = headers.iter().find(|header| Some(**header) != replayed) {
                 let message = format!(
                     "n{node} signed the header {} for block {index}, but replay gives {}",
-                    short(&hex(wrong)),
-                    short(&or_none(replayed.map(|digest| hex(&digest))))
+                    short(&hex::encode(wrong)),
+                    short(&or_none(replayed.map(hex::encode)))
                 );
                 findings.push((Checker::Attestation, message));
             }

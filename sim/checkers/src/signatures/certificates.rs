@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::history::History;
 use crate::oracle::book::{Block, Book};
-use crate::oracle::digest::{Hash, hex};
+use crate::oracle::digest::Hash;
 use crate::oracle::proof;
 use crate::oracle::subject::Subject;
 use crate::wording::{self, short};
@@ -84,7 +84,11 @@ fn check_proof<S: Subject>(proof: &Value, seal: &Hash, book: &Book) -> Result<()
 
     let proven = by_oracle?;
     if proven.digest != *seal {
-        return Err(format!("it proves {}, not {}", hex(&proven.digest), hex(seal)));
+        return Err(format!(
+            "it proves {}, not {}",
+            hex::encode(proven.digest),
+            hex::encode(seal)
+        ));
     }
     match proven.signers.difference(&signed_block.signers).next() {
         Some(node) => Err(format!(
@@ -108,7 +112,7 @@ fn replayed_block<'a>(header: &Value, book: &'a Book) -> Result<&'a Block, Strin
 /// Describes a verifier's result.
 fn describe(result: Result<Hash, String>) -> String {
     match result {
-        Ok(digest) => format!("accepts it for the digest {}", short(&hex(&digest))),
+        Ok(digest) => format!("accepts it for the digest {}", short(&hex::encode(digest))),
         Err(why) => format!("rejects it ({why})"),
     }
 }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 
 use crate::oracle::book::Book;
-use crate::oracle::digest::{Hash, hex, sha256};
+use crate::oracle::digest::{Hash, sha256};
 use crate::oracle::model::{Seal, Statement};
 use crate::wal::DiskView;
 use crate::wording::list;
@@ -35,7 +35,7 @@ pub fn at_rest(node: u64, disk_view: &dyn DiskView, needed: &BTreeMap<String, Ha
     let present = needed.iter().filter(|(name, _)| durable.contains(name));
     let violations = present.filter_map(|(name, recorded)| {
         let digest: Hash = sha256(&[&disk_view.read(&format!("archive/{name}"), 0, usize::MAX)]);
-        let actual = hex(&digest);
+        let actual = hex::encode(digest);
         let matches_name = name
             .strip_suffix(".parquet")
             .is_some_and(|name| name.ends_with(&format!("-{}", &actual[..DIGITS])));
@@ -43,7 +43,7 @@ pub fn at_rest(node: u64, disk_view: &dyn DiskView, needed: &BTreeMap<String, Ha
             (true, true) => None,
             (false, true) => Some(format!(
                 "the ledger of n{node} records digest {} for {name}, whose SHA-256 is {actual}",
-                hex(recorded)
+                hex::encode(recorded)
             )),
             (_, false) => Some(format!("{name} of n{node} is corrupt: its SHA-256 is {actual}")),
         }
@@ -149,6 +149,6 @@ fn seal_row(book: &Book, seals: &Seals<'_>, row: &Value) -> Option<Value> {
     Some(json!({
         "watermark": seal.watermark, "residual_wh": seal.residual, "position_wh": seal.position,
         "energy_in_wh": seal.energy_in, "energy_out_wh": seal.energy_out, "co2_in_g": seal.co2_in, "co2_out_g": seal.co2_out,
-        "upstream_from": seal.upstream_from, "upstream_to": seal.upstream_to, "digest": hex(digest),
+        "upstream_from": seal.upstream_from, "upstream_to": seal.upstream_to, "digest": hex::encode(digest),
     }))
 }

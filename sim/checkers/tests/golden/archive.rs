@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use checkers::oracle::digest::hex;
 use checkers::storage::archive;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -104,7 +103,7 @@ fn archived_tables_must_match_the_log() {
     let seals = json!([{
         "asset": seller, "epoch": 1337, "version": 0, "watermark": 4, "residual_wh": 500, "position_wh": 500, "energy_in_wh": 700,
         "energy_out_wh": 700, "co2_in_g": 98, "co2_out_g": 98, "upstream_from": "bigbalancer", "upstream_to": "bigbalancer",
-        "digest": hex(&book.versions(seller, 1337)[0]),
+        "digest": hex::encode(book.versions(seller, 1337)[0]),
     }]);
     let (all, later) = (
         statements.clone(),

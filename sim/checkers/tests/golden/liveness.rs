@@ -9,7 +9,6 @@ use checkers::consensus::progress::{self, Ceiling, Period, SETTLED_MS, Stability
 use checkers::consensus::recovery::{CERTIFIED_MS, EQUAL_MS, LEADER_MS, Recovery, View};
 use checkers::coverage;
 use checkers::history::{History, Moment, Operation, Outcome, Reported, Wait};
-use checkers::oracle::digest::hex;
 
 fn healthy() -> BTreeMap<u64, View> {
     let view = View {
@@ -323,7 +322,7 @@ fn all_nodes_must_have_the_same_state_at_an_index() {
         "a restart resets the applied index"
     );
     assert_eq!(states.look(2, 2, 4, Some([4; 32])), []);
-    let replayed = |four: u8| [(4, hex(&[four; 32])), (5, hex(&[5; 32]))].into();
+    let replayed = |four: u8| [(4, hex::encode([four; 32])), (5, hex::encode([5; 32]))].into();
     assert_eq!(states.check(&replayed(4)), []);
     assert_eq!(checkers(states.check(&replayed(9))), ["replay"]);
     assert_eq!(

@@ -15,7 +15,7 @@ use checkers::clients::exactly_once;
 use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::history::{History, Operation, Outcome, SealSeen, Shown, write_response};
 use checkers::oracle::comparison::{Comparison, Kind, Payload};
-use checkers::oracle::digest::{self, hex};
+use checkers::oracle::digest;
 use checkers::subject::{Applied, Subject};
 
 use crate::faulty_ledgers::{DropsCertificates, NeedsFile, PadsSnapshots};
@@ -175,7 +175,7 @@ impl Fixture {
             ..Operation::default()
         };
         let block = self.ledger.head().unwrap();
-        let seal = hex(&block.seals[0].0);
+        let seal = hex::encode(block.seals[0].0);
         let shown = Shown {
             status: json!({"applied": self.ledger.applied(), "state": self.ledger.state()}),
             blocks: vec![json!({"index": block.header.index, "digest": block.digest, "certified": true})],

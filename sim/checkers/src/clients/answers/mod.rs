@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use self::figures::{Flows, balance_sum, figure, peers, residual_co2, served_contract};
 use crate::history::{History, Query};
 use crate::oracle::book::Book;
-use crate::oracle::digest::{self, hex};
+use crate::oracle::digest;
 use crate::oracle::model::{Contract, ROOT, Rule, Seal, Statement};
 use crate::oracle::proof;
 
@@ -429,7 +429,7 @@ impl<'a> Books<'a> {
             _ => Err(format!(
                 "the proof is for {}, but the newest seal is {}",
                 actual["seal"],
-                hex(newest)
+                hex::encode(newest)
             )),
         }
     }
@@ -541,7 +541,7 @@ impl<'a> Books<'a> {
         let contracts = seal.contracts.iter().map(served_contract);
         let previous = version
             .checked_sub(1)
-            .map_or_else(|| hex(&[0; 32]), |v| hex(&digests[v]));
+            .map_or_else(|| hex::encode([0; 32]), |v| hex::encode(digests[v]));
 
         check_fields(
             actual,
@@ -549,7 +549,7 @@ impl<'a> Books<'a> {
                 ("assetId", json!(asset)),
                 ("epoch", json!(epoch)),
                 ("version", json!(version)),
-                ("digest", json!(hex(digest))),
+                ("digest", json!(hex::encode(digest))),
                 ("auditId", json!(audit_id(asset, epoch, version))),
                 ("previous", json!(previous)),
                 ("watermark", json!(seal.watermark)),

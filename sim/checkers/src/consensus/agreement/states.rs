@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use super::digests::FirstDigests;
 use crate::Checker;
 use crate::consensus::raft::Finding;
-use crate::oracle::digest::{Hash, hex};
+use crate::oracle::digest::Hash;
 use crate::wording::short;
 
 /// The number of polled digests to keep. Nodes are never further apart than this, unless one needs a
@@ -95,9 +95,9 @@ impl States {
         if let Some(first) = self.first.compare(node, index, &state) {
             let message = format!(
                 "at entry {index} the state of n{node} is {}, but that of n{} is {}",
-                short(&hex(&state)),
+                short(&hex::encode(state)),
                 first.node,
-                short(&hex(&first.digest))
+                short(&hex::encode(first.digest))
             );
             violations.push((Checker::StateMachineSafety, message));
         }
@@ -112,7 +112,7 @@ impl States {
                 continue;
             };
 
-            let reported = hex(&report.digest);
+            let reported = hex::encode(report.digest);
             if reported != *expected {
                 let message = format!(
                     "n{} reported state {} at entry {index}, but replay gives {}",

@@ -86,15 +86,14 @@ impl Book {
             .last_key_value()
             .map_or([0; 32], |(_, block)| block.digest);
         let voters = self.voters_with_keys();
-        let hex = |hash: &Hash| digest::hex(hash);
         let header = format!(
             r#"{{"cluster":"{}","count":{},"index":{index},"previous":"{}","root":"{}","state":"{}","voters":"{}"}}"#,
-            hex(&self.cluster.unwrap_or_default()),
+            hex::encode(self.cluster.unwrap_or_default()),
             leaves.len(),
-            hex(&previous),
-            hex(&digest::root(leaves)),
-            hex(&state),
-            hex(&digest::voters(&voters)),
+            hex::encode(previous),
+            hex::encode(digest::root(leaves)),
+            hex::encode(state),
+            hex::encode(digest::voters(&voters)),
         );
 
         let digest = digest::digest("header", header.as_bytes());

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::book::{self, Book};
-use super::digest::hex;
 use super::entry::{Action, Nonce};
 use super::model::Statement;
 use super::orders::Clearing;
@@ -142,7 +141,7 @@ impl<S: Subject> Comparison<S> {
             Payload::App(bytes) => self.apply_entry(index, bytes),
         }
 
-        self.states.insert(index, hex(&self.ledger.state()));
+        self.states.insert(index, hex::encode(self.ledger.state()));
         self.times.insert(index, self.book.now);
     }
 
@@ -235,8 +234,8 @@ impl<S: Subject> Comparison<S> {
         let expected_answer = expected.answer.to_string();
         let who = format!(
             "the action of signer {} with nonce {}",
-            hex(&expected.signer[..4]),
-            hex(&expected.nonce[..4])
+            hex::encode(&expected.signer[..4]),
+            hex::encode(&expected.nonce[..4])
         );
 
         if actual.duplicate != expected.duplicate {

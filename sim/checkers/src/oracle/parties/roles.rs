@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::state::Parties;
-use crate::oracle::digest::{Key, hex};
+use crate::oracle::digest::Key;
 use crate::oracle::entry::Action;
 use crate::oracle::grant::{AccessChange, Scope};
 use crate::oracle::model::{Contract, Oracle, ROOT, Refused, Terms, refuse_if};
@@ -238,7 +238,7 @@ impl View<'_> {
 
     fn audits(&self, key: &Key, asset: &str) -> bool {
         let rule = self.oracle.audit.get(asset);
-        rule.is_some_and(|(_, auditors)| auditors.contains(&hex(key)))
+        rule.is_some_and(|(_, auditors)| auditors.contains(&hex::encode(key)))
     }
 
     fn role(&self, key: &Key, role: &str, scope: Scope) -> Result<(), Refused> {
