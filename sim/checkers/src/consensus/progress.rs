@@ -51,7 +51,7 @@ pub fn majority_ms(configs: &[BTreeSet<u64>], clocks: &BTreeMap<u64, u64>) -> u6
     configs.iter().map(time_of).min().unwrap_or(0)
 }
 
-/// What a clock showed, or the ledger's time could have reached, at one moment of the run.
+/// What a clock showed at one moment of the run.
 #[derive(Clone, Copy, Debug)]
 struct Reading {
     at_ms: u64,
@@ -136,19 +136,15 @@ const LAG_MS: u64 = 5_000;
 const FRESH_MS: u64 = 500;
 
 /// The lower bound of the ledger's time: it must follow the clocks of a stable majority. It catches up at
-/// once if that majority includes all members, and otherwise at no less than twice the speed of real time.
+/// once, however far they are ahead.
 #[derive(Clone, Debug, Default)]
 pub struct Pace {
     /// The leader and its term.
     leader: Option<(u64, u64)>,
     /// When this leader was first observed.
     since_ms: u64,
-    /// When it was last observed.
-    observed_ms: u64,
-    /// The latest ledger time that was reachable by following those clocks.
-    reached_ms: u64,
-    /// The ledger time that was reachable at each recent observation.
-    reachable: VecDeque<Reading>,
+    /// The time of the majority's clocks at each recent observation.
+    clocks: VecDeque<Reading>,
     /// The ledger's state digest.
     state: [u8; 32],
     /// When that digest last changed, which shows a write.
@@ -167,8 +163,6 @@ pub struct Leading {
     /// The time that the clocks of its majority have reached, in milliseconds since the cluster was founded,
     /// like the ledger time.
     pub clock_ms: u64,
-    /// Whether the leader reaches all members, and therefore knows that they can decode a time jump.
-    pub may_jump: bool,
     /// The time of its ledger.
     pub ledger_ms: u64,
     /// The running digest of its ledger.
@@ -204,8 +198,6 @@ impl Pace {
             *self = Pace {
                 leader: Some((now.node, now.term)),
                 since_ms: at_ms,
-                observed_ms: at_ms,
-                reached_ms: now.ledger_ms,
                 slow_disk_ms: self.slow_disk_ms,
                 ..Pace::default()
             };
@@ -214,12 +206,15 @@ impl Pace {
             self.state = now.state;
             self.written_ms = at_ms;
         }
-        self.follow_clocks(at_ms, &now);
+        self.clocks.push_back(Reading {
+            at_ms,
+            value_ms: now.clock_ms,
+        });
 
         // A clock that was set back within the permitted lag lowers the bound.
         let lag_ms = self.max_lag_ms(at_ms);
-        drop_expired(&mut self.reachable, at_ms, lag_ms);
-        let lower_bound = self.reachable.iter().map(|reading| reading.value_ms).min()?;
+        drop_expired(&mut self.clocks, at_ms, lag_ms);
+        let lower_bound = self.clocks.iter().map(|reading| reading.value_ms).min()?;
 
         let has_led_long_enough = at_ms >= self.since_ms + NEW_LEADER_MS + lag_ms;
         let has_just_written = at_ms <= self.written_ms + FRESH_MS;
@@ -233,20 +228,6 @@ impl Pace {
             "n{} has led since {} ms and a majority's clocks read {lower_bound} ms {lag_ms} ms ago, but its ledger time after a write is {} ms",
             now.node, self.since_ms, now.ledger_ms
         ))
-    }
-
-    /// Records which ledger time the leader could have reached by now.
-    fn follow_clocks(&mut self, at_ms: u64, now: &Leading) {
-        let fastest = if now.may_jump {
-            u64::MAX
-        } else {
-            self.reached_ms + 2 * (at_ms - self.observed_ms)
-        };
-        self.observed_ms = at_ms;
-        self.reached_ms = now.clock_ms.min(fastest).max(self.reached_ms);
-
-        let value_ms = now.clock_ms.min(self.reached_ms);
-        self.reachable.push_back(Reading { at_ms, value_ms });
     }
 }
 
@@ -483,7 +464,6 @@ mod tests {
                     node: 1,
                     term: 1,
                     clock_ms: at_ms,
-                    may_jump: true,
                     ledger_ms: at_ms.min(20_000).max(at_ms.saturating_sub(lag_ms)),
                     state: [second; 32],
                 };
@@ -542,7 +522,6 @@ mod tests {
                     node: 2,
                     term: 3,
                     clock_ms: clock(at_ms),
-                    may_jump: clock(at_ms) > 1_000_000,
                     ledger_ms: ledger(at_ms),
                     state: [if writes { (at_ms / 400 % 2) as u8 + 1 } else { 1 }; 32],
                 };
@@ -560,18 +539,21 @@ mod tests {
             "{message}"
         );
         assert_eq!(run(|_| 9_000, |_| 10_000, true), None, "the clock is stalled too");
-        // A clock that is set back requires no progress. One that is set forward requires double speed.
+        // A clock that is set back requires no progress.
         assert_eq!(
             run(|at| if at < 20_000 { at } else { 5 }, |at| at.min(19_000), true),
             None
         );
-        assert_eq!(run(|at| at * 9, |at| 2 * at - 14_000, true), None);
-        // Double speed is required only from the moment of the jump.
+        // One that is set forward must be reached within the permitted lag. Double speed is too slow.
+        assert!(run(|at| at * 9, |at| 2 * at - 14_000, true).is_some());
         let jumps = |at: u64| if at < 20_000 { at } else { at * 9 };
-        assert_eq!(run(jumps, |at| at.max(2 * at - 20_000), true), None);
+        assert_eq!(
+            run(jumps, |at| if at < 20_000 + LAG_MS { at } else { at * 9 }, true),
+            None
+        );
+        assert!(run(jumps, |at| at.max(2 * at - 20_000), true).is_some());
         assert!(run(jumps, |at| at, true).is_some());
         assert!(run(|at| at * 9, |at| at + 1_000, true).is_some());
-        // Where it may jump, double speed is too slow.
         assert!(run(|at| at + 3_600_000, |at| 2 * at, true).is_some());
         assert_eq!(run(|at| at + 3_600_000, |at| at + 3_599_000, true), None);
     }

@@ -67,13 +67,11 @@ impl Observer {
 
         let serving = self.watch.serving.majority();
         clocks.retain(|node, _| serving.contains(node));
-        let mut members = status.voters.iter().chain(&status.learners);
         let ledger = gateway.ledger().read();
         Some(Leading {
             node,
             term: status.term,
             clock_ms: majority_ms(&status.configs, &clocks),
-            may_jump: members.all(|node| serving.contains(node)),
             ledger_ms: ledger.now().get().saturating_sub(self.origin_ms),
             state: ledger.state().0,
         })
