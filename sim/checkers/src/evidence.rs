@@ -18,7 +18,6 @@ use crate::wording::counted;
 
 /// Why a guarantee was not checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Unchecked {
     /// The checker ran, but nothing that it examines occurred.
     NothingToCheck,

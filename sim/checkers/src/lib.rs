@@ -29,7 +29,6 @@ pub mod wal;
 pub mod wording;
 
 pub use checker::Checker;
-pub use oracle::subject;
 
 use serde::Serialize;
 

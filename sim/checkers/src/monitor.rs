@@ -153,19 +153,9 @@ impl Monitor {
         }
     }
 
-    /// Checks a cluster that was not monitored while it ran, from the client history and the disks after all
-    /// processes have exited. Checks that depend on the order of events are skipped. Checks that replay the
-    /// log run only if no node has purged its start.
-    pub fn post_mortem<'a, S: Subject>(
-        at_ms: u64,
-        disks: impl IntoIterator<Item = (u64, &'a dyn DiskView)>,
-        history: &History,
-    ) -> Conclusion {
-        Monitor::of_stopped_cluster(at_ms, disks, history).conclude::<S>(at_ms, history)
-    }
-
-    /// The first half of [`Monitor::post_mortem`], for a caller that concludes the run itself.
-    #[doc(hidden)]
+    /// A monitor for a cluster that was not monitored while it ran, from the client history and the disks
+    /// after all processes have exited. Checks that depend on the order of events are skipped. Checks that
+    /// replay the log run only if no node has purged its start.
     pub fn of_stopped_cluster<'a>(
         at_ms: u64,
         disks: impl IntoIterator<Item = (u64, &'a dyn DiskView)>,
@@ -225,7 +215,6 @@ impl Monitor {
     }
 
     /// Whether the log on a node's disk is newer than that on another's.
-    #[doc(hidden)]
     pub fn has_newer_log(&self, node: u64, other: u64) -> bool {
         self.raft.has_newer_log(node, other)
     }
@@ -250,14 +239,12 @@ impl Monitor {
     }
 
     /// Declares that a node's ledger has an injected computation error from now on; see [`Monitor::new`].
-    #[doc(hidden)]
     pub fn distrust_ledger(&mut self, node: u64) {
         self.faulty_ledgers.insert(node);
     }
 
     /// Declares whether too few voters are sound for a certificate. While that is so, none is demanded, but
     /// each that exists is checked.
-    #[doc(hidden)]
     pub fn set_lacks_signers(&mut self, lacks_signers: bool) {
         self.lacks_signers = lacks_signers;
         self.recovery.set_lacks_signers(lacks_signers);

@@ -13,7 +13,7 @@ use crate::cluster::{ADMIN, Cluster, GATEWAY, attestation, genesis, key, node_ke
 use crate::rng::Rng;
 
 /// The seeds of the auditors' keys. Scripts call the auditors `a1` to `a3`.
-pub const AUDITORS: [u8; 3] = [51, 52, 53];
+pub(crate) const AUDITORS: [u8; 3] = [51, 52, 53];
 
 /// A generated log, and the ledger that results from applying it.
 #[derive(Debug)]

@@ -50,14 +50,12 @@ pub fn turn() -> u64 {
 }
 
 /// Records which node's code runs from now on, if any.
-#[doc(hidden)]
 pub fn enter(node: Option<u64>) {
     NODE.store(node.unwrap_or(0), Ordering::Relaxed);
 }
 
 /// Returns the node whose code is running. It serves bugs of a single node in code that doesn't know its
 /// node, such as the ledger.
-#[doc(hidden)]
 pub fn node() -> Option<u64> {
     Some(NODE.load(Ordering::Relaxed)).filter(|node| *node > 0)
 }

@@ -11,7 +11,7 @@ use checkers::oracle::digest::Hash;
 use checkers::oracle::entry::{Key, Nonce};
 use checkers::oracle::model::{self, Reading};
 use checkers::oracle::orders::{Clearing, Filled, MarketTerms, Order, Placed, Position};
-use checkers::subject::{Applied, EnvelopeResult, Subject};
+use checkers::oracle::subject::{Applied, EnvelopeResult, Subject};
 use checkers::wording::{difference, or_none};
 use ledger::market::{Cleared, Side};
 use ledger::query::certificate::{self, Proof};
@@ -30,18 +30,13 @@ impl Subject for Product {
         Product(Ledger::new())
     }
 
-    fn restore(snapshot: &[u8]) -> Result<Self, String> {
+    /// Loads every archived epoch, so that the checkers see all of the state.
+    fn restore(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
         // A node's snapshot may have a certificate and a kept log in front of the ledger's bytes.
         let of_ledger =
             server::audit::kept_log::Contents::split(snapshot).map_or(snapshot, |(_, ledger)| ledger);
-        Ledger::restore(of_ledger)
-            .map(Product)
-            .map_err(|error| error.to_string())
-    }
+        let mut ledger = Ledger::restore(of_ledger).map_err(|error| error.to_string())?;
 
-    /// Loads every archived epoch, so that the checkers see all of the state.
-    fn restore_with(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
-        let Product(mut ledger) = Product::restore(snapshot)?;
         let archived: Vec<_> = ledger
             .archived_epochs()
             .map(|(epoch, files)| (epoch, files.to_vec()))

@@ -44,7 +44,7 @@ impl Outcomes {
 type Submitted<'a> = BTreeMap<SettlementId<'a>, Outcomes>;
 
 /// Checks the submitted settlements against every node's final journals.
-pub fn check(history: &History) -> Vec<(u64, String)> {
+pub(crate) fn check(history: &History) -> Vec<(u64, String)> {
     let submitted = submitted(history);
 
     let mut violations = Vec::new();

@@ -26,7 +26,7 @@ pub fn nonce(key: &str) -> Nonce {
 }
 
 /// Checks that every retry got the same response as the first attempt.
-pub fn repeated(history: &History) -> Vec<(u64, String)> {
+pub(crate) fn repeated(history: &History) -> Vec<(u64, String)> {
     let as_json = |(status, body): &(u16, Value)| json!({"status": status, "body": body});
 
     let mut violations = Vec::new();

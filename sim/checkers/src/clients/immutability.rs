@@ -18,7 +18,7 @@ struct SealedPrefix<'a> {
 }
 
 /// Compares all sealed prefixes that reads and the final checks returned.
-pub fn check(history: &History) -> Vec<(u64, String)> {
+pub(crate) fn check(history: &History) -> Vec<(u64, String)> {
     let mut violations = Vec::new();
     let mut longest: BTreeMap<(&str, u64), &[Value]> = BTreeMap::new();
 

@@ -1,13 +1,13 @@
 //! Checkers of client-visible behaviour: responses, durability, exactly-once execution and read consistency.
 
 pub mod answers;
-pub mod durability;
+pub(crate) mod durability;
 pub mod exactly_once;
-pub mod immutability;
+pub(crate) mod immutability;
 pub mod metrics;
 pub(crate) mod program_reads;
 pub mod programs;
 pub mod reads;
-pub mod requests;
+pub(crate) mod requests;
 pub mod rights;
 pub mod waiters;

@@ -10,7 +10,7 @@ use crate::oracle::entry::{Action, Key, Settlement};
 /// instead ([`crate::history::write_response`]). Actions on nodes are skipped, because the admin signs them
 /// directly.
 /// [`crate::market`] compares orders.
-pub fn differs(request: &Value, action: &Action) -> Option<String> {
+pub(crate) fn differs(request: &Value, action: &Action) -> Option<String> {
     match action {
         Action::UpsertAsset {
             asset,

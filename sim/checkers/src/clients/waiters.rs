@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 /// The deadline for answering a request once its outcome is known, in milliseconds.
-pub const ANSWERED_WITHIN_MS: u64 = 1_000;
+pub(crate) const ANSWERED_WITHIN_MS: u64 = 1_000;
 
 /// Tracks waiting requests by node, process incarnation and request number.
 #[derive(Clone, Debug, Default)]

@@ -65,7 +65,7 @@ impl Isolation {
     }
 
     /// Counts the linearizable reads that a node received and refused within one period of isolation.
-    pub fn refused(&self, history: &History) -> u64 {
+    pub(crate) fn refused(&self, history: &History) -> u64 {
         let refused = history.refused_reads.iter();
         let stale = refused.filter(|read| {
             self.enclosing_period(read.node, read.asked, read.answered)

@@ -145,7 +145,6 @@ pub struct Lasting {
     pub limits_percent: Option<u64>,
     /// The nodes that no client can reach. They count towards a majority, but no write ever gets an answer
     /// from them.
-    #[doc(hidden)]
     pub closed_to_clients: BTreeSet<u64>,
     current: Current,
     newest_block: Option<u64>,
@@ -204,7 +203,6 @@ impl Lasting {
 
     /// Records that a node has refused a trade's change for now. Other writes must not hide that this one
     /// never gets through.
-    #[doc(hidden)]
     pub fn note_refused_change(&mut self, key: &str, action: &str, write: Write) {
         let (change_ms, silence_ms) = self.write_limits_ms();
         let now = &mut self.current;

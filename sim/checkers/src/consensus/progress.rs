@@ -172,7 +172,6 @@ pub struct Leading {
 impl Pace {
     /// Records that a voter's disk is slow. A write may then take [`DEGRADED_WRITES_MS`] from its timestamp
     /// until it is applied.
-    #[doc(hidden)]
     pub fn note_slow_disk(&mut self, at_ms: u64) {
         self.slow_disk_ms = Some(at_ms);
     }
@@ -280,7 +279,6 @@ impl Stability {
     }
 
     /// Records whether a voter's disk is slow. Call it at least on every change, in chronological order.
-    #[doc(hidden)]
     pub fn look_at_disks(&mut self, at_ms: u64, is_slow: bool) {
         let current = self.slow_disks.last_mut().filter(|slow| slow.end == u64::MAX);
         match current {

@@ -32,7 +32,7 @@ pub type Membership = Option<(Option<u64>, Vec<BTreeSet<u64>>)>;
 
 /// Checks that each snapshot, keyed by node and index, has the membership that the log has at that index. A
 /// node that starts from a snapshot, or receives one, computes quorums from it.
-pub fn memberships(
+pub(crate) fn memberships(
     log: &BTreeMap<u64, Payload>,
     snapshots: &BTreeMap<(u64, u64), Membership>,
 ) -> Vec<String> {
@@ -75,7 +75,7 @@ fn describe_membership(membership: &Membership) -> String {
 
 /// Reports a joint configuration that is still in force at the final checks. The cluster then keeps needing a
 /// majority of the old voters too, whatever the nodes report.
-pub fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<String> {
+pub(crate) fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<String> {
     let (index, configs) = membership_at(log, u64::MAX)?;
     let is_incomplete = configs.len() > 1 && !history.shown.is_empty();
     is_incomplete.then(|| {
@@ -107,7 +107,7 @@ impl<S: Subject> Restored<S> {
             requested.borrow_mut().push((name.to_owned(), content.clone()));
             content
         };
-        let ledger = S::restore_with(bytes, &recording)?;
+        let ledger = S::restore(bytes, &recording)?;
         Ok(Restored {
             bytes: bytes.clone(),
             files: requested.into_inner(),
@@ -352,7 +352,7 @@ fn wrong_seal(seal: &SealSeen, book: &Book) -> Option<String> {
     let expected = usize::try_from(seal.version)
         .ok()
         .and_then(|version| versions.get(version));
-    if expected.is_some_and(hex::encode == seal.digest) {
+    if expected.is_some_and(|expected| hex::encode(expected) == seal.digest) {
         return None;
     }
 

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::oracle::book::quorum;
 
 /// How long writes may take to resume.
-pub const WRITES_MS: u64 = 15_000;
+pub(crate) const WRITES_MS: u64 = 15_000;
 /// The same while a voter is [`Condition::Slow`] or [`Condition::SmallMtu`].
-pub const DEGRADED_WRITES_MS: u64 = 30_000;
+pub(crate) const DEGRADED_WRITES_MS: u64 = 30_000;
 /// How long it may take to replace one leader that loses large packets.
 const STALLED_LEADER_MS: u64 = 15_000;
 /// The longest sync with which writes are promised.
@@ -43,7 +43,6 @@ pub enum Condition {
     /// Its heartbeats and votes pass, but its large packets are lost.
     SmallMtu,
     /// Like [`Condition::SmallMtu`], but its large packets still reach the nodes on its own side of a tunnel.
-    #[doc(hidden)]
     BehindTunnel,
 }
 
@@ -79,12 +78,12 @@ pub struct Situation {
 
 impl Situation {
     /// Whether a voter is healthy.
-    pub fn is_healthy(&self, node: u64) -> bool {
+    pub(crate) fn is_healthy(&self, node: u64) -> bool {
         self.voters.get(&node) == Some(&Condition::Healthy)
     }
 
     /// Whether a leader that tests the links learns the truth about them, and about who will sign.
-    pub fn is_transparent(&self) -> bool {
+    pub(crate) fn is_transparent(&self) -> bool {
         self.is_predictable() && !self.is_degraded()
     }
 
@@ -120,7 +119,7 @@ impl Situation {
     }
 
     /// Whether writes are promised.
-    pub fn promises_writes(&self) -> bool {
+    pub(crate) fn promises_writes(&self) -> bool {
         self.network != Grade::Unsupported && self.has_linked_majority(|_| true)
     }
 
@@ -131,7 +130,7 @@ impl Situation {
     }
 
     /// Whether a majority of the voters are healthy or merely slow, `included` and all linked to each other.
-    pub fn has_linked_majority(&self, included: impl Fn(u64) -> bool) -> bool {
+    pub(crate) fn has_linked_majority(&self, included: impl Fn(u64) -> bool) -> bool {
         let writes = |node: &u64| matches!(self.voters[node], Condition::Healthy | Condition::Slow);
         let nodes = self.voters.keys().copied();
         let nodes = Vec::from_iter(nodes.filter(|node| writes(node) && included(*node)));
@@ -139,7 +138,7 @@ impl Situation {
     }
 
     /// Whether certificates are promised, provided that a healthy leader acknowledges writes.
-    pub fn promises_certificates(&self) -> bool {
+    pub(crate) fn promises_certificates(&self) -> bool {
         let voters = || self.voters.keys().copied();
         if !voters().any(|node| self.is_healthy(node) && self.would_certify(node)) {
             return false;

@@ -8,7 +8,6 @@ pub use crate::oracle::orders::{Order, Placed};
 
 /// One attempt to place a list of orders.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct OrderRequest {
     /// The list.
     pub placed: Placed,

@@ -13,7 +13,6 @@ use crate::oracle::comparison::Payload;
 /// The responses of the services, each list in order of arrival. Meter readings are ordinary
 /// [operations](super::Operation).
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct Services {
     pub bills: Vec<IssuedBill>,
@@ -37,7 +36,7 @@ pub struct Services {
 
 /// A successful read of the ledger by a user's program.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct ProgramRead {
     pub program: String,
     /// `service.action`.
@@ -55,7 +54,7 @@ pub struct ProgramRead {
 
 /// A request for a journal, and the statements in its response.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
+#[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct JournalPage {
     pub asset: String,
     pub epoch: u64,
@@ -74,7 +73,6 @@ impl JournalPage {
 
 /// What a meter measured, recorded when its forwarder had delivered everything.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct Forwarded {
     pub at_ms: u64,
@@ -85,7 +83,6 @@ pub struct Forwarded {
 
 /// A response to `balancing.bill`.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct IssuedBill {
     pub at_ms: u64,
@@ -102,29 +99,8 @@ pub struct IssuedBill {
     pub verified: Result<Value, String>,
 }
 
-impl IssuedBill {
-    /// A bill that `node` returned at `at_ms`, for an asset and a period.
-    pub fn new(
-        (at_ms, node): (u64, u64),
-        (asset, epochs): (&str, RangeInclusive<u64>),
-        bill: Value,
-        verified: Result<Value, String>,
-    ) -> Self {
-        IssuedBill {
-            at_ms,
-            node,
-            asset: asset.to_owned(),
-            epochs,
-            known_index: 0,
-            bill,
-            verified,
-        }
-    }
-}
-
 /// The events that a client received between two event ids. The first id may be from an earlier connection.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct EventBatch {
     pub at_ms: u64,
@@ -145,7 +121,6 @@ pub struct EventBatch {
 
 /// An audit of the log that one node keeps.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct Audit {
     pub at_ms: u64,
@@ -156,21 +131,8 @@ pub struct Audit {
     pub report: Result<Value, String>,
 }
 
-impl Audit {
-    /// An audit of the log that `node` returned at `at_ms`.
-    pub fn new((at_ms, node): (u64, u64), log: Vec<(u64, Payload)>, report: Result<Value, String>) -> Self {
-        Audit {
-            at_ms,
-            node,
-            log,
-            report,
-        }
-    }
-}
-
 /// A response to `community.run` that has invoices.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
+#[derive(Clone, Debug)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
 pub struct BillingRun {
     pub at_ms: u64,

@@ -67,7 +67,7 @@ impl Answer {
     /// Formats the outcome as far as an HTTP response reveals it ([`crate::history::write_response`]). Unlike
     /// `Display`, this omits the details of refused autoseals and held assets, and shows some successes only
     /// as `done`.
-    pub fn heard(&self) -> String {
+    pub(crate) fn heard(&self) -> String {
         let code = |code: &String| code.split(' ').next().unwrap_or_default().to_owned();
         match self {
             Answer::Settled(autoseals) => {

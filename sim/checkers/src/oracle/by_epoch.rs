@@ -6,7 +6,7 @@ pub struct ByEpoch<T>(Vec<(u64, T)>);
 
 impl<T> ByEpoch<T> {
     /// Uses the same value for all epochs.
-    pub fn always(value: T) -> ByEpoch<T> {
+    pub(crate) fn always(value: T) -> ByEpoch<T> {
         ByEpoch(vec![(0, value)])
     }
 

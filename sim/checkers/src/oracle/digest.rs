@@ -41,7 +41,7 @@ pub(super) fn digest_of_version(kind: &str, version: u8, bytes: &[u8]) -> Hash {
 }
 
 /// The RFC 6962 Merkle root. The root of an empty list is the hash of the empty string.
-pub fn root(leaves: &[Hash]) -> Hash {
+pub(crate) fn root(leaves: &[Hash]) -> Hash {
     match leaves {
         [] => sha256(&[]),
         [leaf] => sha256(&[&[0], leaf]),
@@ -54,7 +54,7 @@ pub fn root(leaves: &[Hash]) -> Hash {
 }
 
 /// The RFC 6962 root over two subtrees.
-pub fn node(left: &Hash, right: &Hash) -> Hash {
+pub(crate) fn node(left: &Hash, right: &Hash) -> Hash {
     sha256(&[&[1], left, right])
 }
 
@@ -65,7 +65,7 @@ thread_local! {
 }
 
 /// Whether `key` signed `message`, by the strict Ed25519 verification that all nodes must use.
-pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
+pub(crate) fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
     let cache_key = sha256(&[key, signature, message]);
     if VERIFIED.with_borrow(|cache| cache.contains(&cache_key)) {
         return true;
@@ -92,7 +92,7 @@ pub(crate) fn from_base64url(text: &str) -> Option<Vec<u8>> {
 }
 
 /// The thumbprint of a key (RFC 7638, RFC 8037).
-pub fn thumbprint(key: &Key) -> String {
+pub(crate) fn thumbprint(key: &Key) -> String {
     let jwk = format!(r#"{{"crv":"Ed25519","kty":"OKP","x":"{}"}}"#, base64url(key));
     base64url(&sha256(&[jwk.as_bytes()]))
 }
@@ -107,7 +107,7 @@ pub fn protected(key: &Key, typ: &str) -> String {
 pub const TYP_BLOCK: &str = "gridseal-block+jws";
 
 /// Whether a node signed these bytes of a block header.
-pub fn signs_header(key: &Key, header: &str, signature: &[u8; 64]) -> bool {
+pub(crate) fn signs_header(key: &Key, header: &str, signature: &[u8; 64]) -> bool {
     let input = format!(
         "{}.{}",
         base64url(protected(key, TYP_BLOCK).as_bytes()),
@@ -165,7 +165,7 @@ impl Bytes {
 }
 
 /// The digest of a statement with the id `index.position`.
-pub fn statement(index: u64, position: u64, s: &Statement) -> Hash {
+pub(crate) fn statement(index: u64, position: u64, s: &Statement) -> Hash {
     let mut out = Bytes::default();
     out.int(index.into())
         .int(position.into())
@@ -183,7 +183,7 @@ pub fn statement(index: u64, position: u64, s: &Statement) -> Hash {
 }
 
 /// The digest of a seal's content.
-pub fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, approvals: &[Key]) -> Hash {
+pub(crate) fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, approvals: &[Key]) -> Hash {
     let mut out = Bytes::default();
     out.raw(cluster)
         .name(&s.asset)
@@ -222,7 +222,7 @@ pub fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, approvals
 }
 
 /// The digest of a contract's terms and notice period.
-pub fn terms(terms: &Terms, notice: u64) -> Hash {
+pub(crate) fn terms(terms: &Terms, notice: u64) -> Hash {
     let mut out = Bytes::default();
     for name in [
         &terms.id,
@@ -249,7 +249,7 @@ pub fn terms(terms: &Terms, notice: u64) -> Hash {
 }
 
 /// The digest of the voters in force, given as configurations that each list nodes and their keys.
-pub fn voters(configs: &[Vec<(u64, Option<Key>)>]) -> Hash {
+pub(crate) fn voters(configs: &[Vec<(u64, Option<Key>)>]) -> Hash {
     let mut out = Bytes::default();
     out.count(configs.len());
     for config in configs {

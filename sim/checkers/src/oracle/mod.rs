@@ -10,7 +10,7 @@
 pub mod allocation;
 pub mod answer;
 pub mod book;
-pub mod by_epoch;
+pub(crate) mod by_epoch;
 pub mod comparison;
 mod current;
 pub mod digest;
@@ -24,7 +24,7 @@ pub mod orders;
 pub mod parties;
 pub mod proof;
 pub mod quantities;
-pub mod reading;
+pub(crate) mod reading;
 mod rules_1;
 pub mod subject;
-pub mod versions;
+pub(crate) mod versions;

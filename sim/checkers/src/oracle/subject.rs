@@ -44,20 +44,11 @@ pub trait Subject: Sized {
     /// Creates a ledger that has applied no entry.
     fn new() -> Self;
 
-    /// Restores a ledger from a snapshot.
-    ///
-    /// # Errors
-    /// Returns the reason if the snapshot is invalid.
-    fn restore(snapshot: &[u8]) -> Result<Self, String>;
-
     /// Restores a ledger from a snapshot that may refer to files, which `file` looks up by name.
     ///
     /// # Errors
     /// Returns the reason if the snapshot is invalid, or if a file is missing or wrong.
-    fn restore_with(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
-        let _ = file;
-        Self::restore(snapshot)
-    }
+    fn restore(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String>;
 
     /// Applies the blank entry of a new leader.
     fn apply_blank(&mut self, index: u64);
@@ -88,25 +79,17 @@ pub trait Subject: Sized {
     ///
     /// # Errors
     /// Returns the reason if the table is invalid.
-    fn rows(table: &Bytes) -> Result<Vec<Value>, String> {
-        Err(format!("this ledger cannot read tables ({} bytes)", table.len()))
-    }
+    fn rows(table: &Bytes) -> Result<Vec<Value>, String>;
 
     /// The books that the newest entry cleared, in order. It has this index, and made a block.
-    fn clearings(&self, _index: u64) -> Vec<Clearing> {
-        Vec::new()
-    }
+    fn clearings(&self, index: u64) -> Vec<Clearing>;
 
     /// The imbalance of each member with a fill in an epoch, under its newest seal, and what it pays for
     /// that.
-    fn imbalances(&self, _epoch: u64) -> BTreeMap<String, Filled> {
-        BTreeMap::new()
-    }
+    fn imbalances(&self, epoch: u64) -> BTreeMap<String, Filled>;
 
     /// The result that a study gives each order of a cleared book.
-    fn clear_as_study(_clearing: &Clearing) -> Vec<Filled> {
-        Vec::new()
-    }
+    fn clear_as_study(clearing: &Clearing) -> Vec<Filled>;
 
     /// Verifies a proof against a list of trusted keys with the ledger's own verifier, and returns the seal's
     /// digest.

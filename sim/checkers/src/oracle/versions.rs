@@ -25,7 +25,7 @@ impl Contract {
 
     /// The version in force in an epoch: the most recently created one that has begun. Earlier epochs count
     /// as the PPA's first.
-    pub fn terms_in(&self, epoch: u64) -> &Terms {
+    pub(crate) fn terms_in(&self, epoch: u64) -> &Terms {
         let epoch = self.terms.valid_from.max(Some(epoch));
         self.later
             .iter()

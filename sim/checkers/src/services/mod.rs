@@ -64,7 +64,6 @@ pub(crate) fn check(
 
 /// The result of one checker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Findings {
     /// The violations, each with its time in milliseconds.
     pub violations: Vec<(u64, String)>,

@@ -1,12 +1,13 @@
 //! Wrappers that give the product's ledger a defect that a checker must detect.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use serde_json::Value;
 
 use super::product::Product;
-use checkers::subject::{Applied, Subject};
+use checkers::oracle::orders::{Clearing, Filled};
+use checkers::oracle::subject::{Applied, Subject};
 
 /// After a restore, this ledger appends an extra byte to its snapshots.
 pub(super) type PadsSnapshots = Faulty<PADS_SNAPSHOTS>;
@@ -45,8 +46,15 @@ impl<const DEFECT: char> Subject for Faulty<DEFECT> {
         }
     }
 
-    fn restore(snapshot: &[u8]) -> Result<Self, String> {
-        Product::restore(snapshot).map(|ledger| Faulty {
+    fn restore(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
+        if DEFECT == NEEDS_FILE {
+            let content = file("a file");
+            if content.as_deref() != Some(b"whole".as_slice()) {
+                return Err(format!("{content:?}"));
+            }
+        }
+
+        Product::restore(snapshot, file).map(|ledger| Faulty {
             ledger,
             restored: true,
             at: if DEFECT == DROPS_CERTIFICATES {
@@ -56,15 +64,6 @@ impl<const DEFECT: char> Subject for Faulty<DEFECT> {
             },
             ..Faulty::new()
         })
-    }
-
-    fn restore_with(snapshot: &[u8], file: &dyn Fn(&str) -> Option<Bytes>) -> Result<Self, String> {
-        let content = (DEFECT == NEEDS_FILE).then(|| file("a file"));
-        match content {
-            None => Faulty::restore(snapshot),
-            Some(Some(content)) if content == "whole" => Faulty::restore(snapshot),
-            Some(content) => Err(format!("{content:?}")),
-        }
     }
 
     fn apply_blank(&mut self, index: u64) {
@@ -99,6 +98,22 @@ impl<const DEFECT: char> Subject for Faulty<DEFECT> {
 
     fn difference(&self, other: &Self) -> Option<String> {
         self.ledger.difference(&other.ledger)
+    }
+
+    fn rows(table: &Bytes) -> Result<Vec<Value>, String> {
+        Product::rows(table)
+    }
+
+    fn clearings(&self, index: u64) -> Vec<Clearing> {
+        self.ledger.clearings(index)
+    }
+
+    fn imbalances(&self, epoch: u64) -> BTreeMap<String, Filled> {
+        self.ledger.imbalances(epoch)
+    }
+
+    fn clear_as_study(clearing: &Clearing) -> Vec<Filled> {
+        Product::clear_as_study(clearing)
     }
 
     fn verify(proof: &Value, keys: &[(u64, [u8; 32])]) -> Result<[u8; 32], String> {

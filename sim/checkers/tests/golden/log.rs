@@ -16,7 +16,7 @@ use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::history::{History, Operation, Outcome, SealSeen, Shown, write_response};
 use checkers::oracle::comparison::{Comparison, Kind, Payload};
 use checkers::oracle::digest;
-use checkers::subject::{Applied, Subject};
+use checkers::oracle::subject::{Applied, Subject};
 
 use crate::faulty_ledgers::{DropsCertificates, NeedsFile, PadsSnapshots};
 use crate::product::Product;

@@ -177,9 +177,15 @@ fn example() -> (Results, Services) {
     services.market_reads = vec![(1, MarketRead::Orders(lookup, 2)), (1, MarketRead::Book(book))];
     for (asset, other, amount) in [("s", "m", "0.030000"), ("m", "s", "-0.030000")] {
         let bill = json!({"period": {"markets": [{"counterparty": other, "amount": amount}]}});
-        services
-            .bills
-            .push(IssuedBill::new((0, 1), (asset, 2..=2), bill, Ok(Value::Null)));
+        services.bills.push(IssuedBill {
+            at_ms: 0,
+            node: 1,
+            asset: asset.to_owned(),
+            epochs: 2..=2,
+            known_index: 0,
+            bill,
+            verified: Ok(Value::Null),
+        });
     }
     example.finish()
 }

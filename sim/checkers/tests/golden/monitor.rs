@@ -11,7 +11,7 @@ use checkers::consensus::recovery::{EQUAL_MS, View};
 use checkers::history::History;
 use checkers::monitor::{Conclusion, Monitor, NodeStatus};
 use checkers::oracle::comparison::Payload;
-use checkers::subject::Subject;
+use checkers::oracle::subject::Subject;
 use checkers::wal::DiskView;
 
 /// A disk with the fixture's log up to `upto`, and its signing record. The entry at `damage` is altered.
@@ -168,7 +168,7 @@ fn a_block_is_signed_once_it_is_committed() {
 
 fn post_mortem<S: Subject>(disks: &[Files], history: &History) -> Conclusion {
     let disks = (1..).zip(disks.iter().map(|disk| disk as &dyn DiskView));
-    Monitor::post_mortem::<S>(1, disks, history)
+    Monitor::of_stopped_cluster(1, disks, history).conclude::<S>(1, history)
 }
 
 fn failed_checkers(conclusion: &Conclusion) -> Vec<&'static str> {

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::oracle::comparison::Payload;
+use checkers::oracle::subject::Subject as _;
 use checkers::oracle::{entry, invariants, proof};
-use checkers::subject::Subject as _;
 use ledger::base::canonical::{Canonical as _, DecodeError};
 use ledger::log::voters::Voter;
 use ledger::{Action, PublicKey};

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::oracle::comparison::Payload;
 use checkers::oracle::invariants;
-use checkers::subject::Subject as _;
+use checkers::oracle::subject::Subject as _;
 use loggen::Log;
 
 use super::oracle::histories;

@@ -73,6 +73,19 @@ fn assert_violated(findings: &Findings, part: &str) {
 /// A part of the expected message, and a function that introduces the defect.
 type Defect<T> = (&'static str, fn(&mut T));
 
+/// The flat's bill for epochs 6 to 8, as n2 returned it.
+fn issued(bill: Value, verified: Result<Value, String>) -> IssuedBill {
+    IssuedBill {
+        at_ms: 9,
+        node: 2,
+        asset: FLAT.to_owned(),
+        epochs: 6..=8,
+        known_index: 0,
+        bill,
+        verified,
+    }
+}
+
 #[test]
 fn a_forwarded_meter_has_what_it_measured_in_each_epoch() {
     let book = log_and_book(&run(&TRADE).0).1;
@@ -98,8 +111,10 @@ fn a_bill_must_verify_and_equal_the_newest_certified_seals() {
     let (cluster, indexes) = run(&TRADE);
     let book = log_and_book(&cluster).1;
     let check = |bill: &Value, verified: Result<Value, String>| {
-        let mut services = Services::default();
-        services.bills = vec![IssuedBill::new((9, 2), (FLAT, 6..=8), bill.clone(), verified)];
+        let services = Services {
+            bills: vec![issued(bill.clone(), verified)],
+            ..Services::default()
+        };
         bills::check(&services, &book)
     };
     let (earlier, bill) = (bill_after(&TRADE[..7]), bill_after(&TRADE));
@@ -118,22 +133,15 @@ fn a_bill_must_verify_and_equal_the_newest_certified_seals() {
     let mut unlinked = bill.clone();
     unlinked["unlinkedBlock"] = json!(indexes[6]);
     assert_violated(&check(&unlinked, Err("why".into())), "doesn't verify: why");
-    let (mut services, mut changed) = (Services::default(), book.clone());
-    services.bills = vec![IssuedBill::new(
-        (9, 2),
-        (FLAT, 6..=8),
-        unlinked,
-        Err("why".into()),
-    )];
+    let mut services = Services {
+        bills: vec![issued(unlinked, Err("why".into()))],
+        ..Services::default()
+    };
+    let mut changed = book.clone();
     changed.blocks.get_mut(&indexes[6]).unwrap().voters[0].pop();
     assert_met(&bills::check(&services, &changed), 1);
 
-    services.bills = vec![IssuedBill::new(
-        (9, 2),
-        (FLAT, 6..=8),
-        earlier.clone(),
-        Ok(earlier.clone()),
-    )];
+    services.bills = vec![issued(earlier.clone(), Ok(earlier.clone()))];
     services.bills[0].known_index = indexes[6];
     assert_met(&bills::check(&services, &book), 1);
     services.bills[0].known_index = indexes[7];
@@ -179,13 +187,20 @@ fn a_stream_may_omit_events_only_with_a_gap_and_may_invent_none() {
     });
     let journal =
         Node::of(run(&TRADE[..5]).0).ask("balancing.journal", &json!({"assetId": FLAT, "epoch": 7}));
-    let mut batch = EventBatch::default();
-    (batch.asset, batch.after, batch.until) = (Some(FLAT.to_owned()), indexes[1], indexes[4]);
-    (batch.statements, batch.seals) = (journal["statements"].as_array().unwrap().clone(), vec![seal]);
+    let batch = EventBatch {
+        asset: Some(FLAT.to_owned()),
+        after: indexes[1],
+        until: indexes[4],
+        statements: journal["statements"].as_array().unwrap().clone(),
+        seals: vec![seal],
+        ..EventBatch::default()
+    };
     let events = batch.statements.len() as u64 + 1;
     let check = |change: fn(&mut EventBatch), has_gap: bool| {
-        let mut services = Services::default();
-        services.events = vec![batch.clone()];
+        let mut services = Services {
+            events: vec![batch.clone()],
+            ..Services::default()
+        };
         services.events[0].has_gap = has_gap;
         change(&mut services.events[0]);
         events::check(&services, &book)
@@ -283,12 +298,15 @@ fn an_audit_needs_the_committed_log_and_must_find_its_seals() {
     let head = cluster.ledger.head().unwrap();
     let report = json!({"seals": book.oracle.seals.len(), "newest": [head.header.index, head.digest]});
     let check = |change: fn(&mut Audit)| {
-        let mut services = Services::default();
-        services.audits = vec![Audit::new(
-            (9, 2),
-            Vec::from_iter(log.clone()),
-            Ok(report.clone()),
-        )];
+        let mut services = Services {
+            audits: vec![Audit {
+                at_ms: 9,
+                node: 2,
+                log: Vec::from_iter(log.clone()),
+                report: Ok(report.clone()),
+            }],
+            ..Services::default()
+        };
         change(&mut services.audits[0]);
         audit::check(&services, &log, &book)
     };
@@ -320,25 +338,32 @@ fn a_month_is_billed_once_and_adds_up_to_zero() {
     let billing_run = |month: &str, entry: u64, cents: i64, energy: Value| {
         let mut flat = energy;
         (flat["member"], flat["total"]) = (json!("flat"), json!(cents + 3));
-        let mut run = BillingRun::default();
-        (run.community, run.month, run.last_epoch) = ("coop".to_owned(), month.to_owned(), 7);
-        run.is_recorded = true;
-        run.body = json!({
+        let body = json!({
             "root": month, "entry": entry, "invoices": [flat, {"member": "roof", "total": -cents}],
             "account": {"vat": -2, "fees": 0, "rounding": -1, "total": -3},
         });
-        run
+        BillingRun {
+            at_ms: 0,
+            node: 0,
+            community: "coop".to_owned(),
+            month: month.to_owned(),
+            last_epoch: 7,
+            is_recorded: true,
+            body,
+        }
     };
-    let mut services = Services::default();
-    services.billing_runs = vec![
-        billing_run("01", indexes[4], 12, json!({"energy": {"from_community": 600}})),
-        billing_run(
-            "02",
-            indexes[7],
-            2,
-            json!({"corrections": [{"from_community": 100}]}),
-        ),
-    ];
+    let mut services = Services {
+        billing_runs: vec![
+            billing_run("01", indexes[4], 12, json!({"energy": {"from_community": 600}})),
+            billing_run(
+                "02",
+                indexes[7],
+                2,
+                json!({"corrections": [{"from_community": 100}]}),
+            ),
+        ],
+        ..Services::default()
+    };
     let list = json!({"runs": [{"month": "01", "root": "01"}, {"month": "02", "root": "02"}]});
     services.run_lists = vec![(3, list)];
     let check = |change: fn(&mut Services)| {

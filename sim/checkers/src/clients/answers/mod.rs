@@ -19,7 +19,7 @@ use crate::oracle::model::{Contract, ROOT, Rule, Seal, Statement};
 use crate::oracle::proof;
 
 /// Returns the audit id of a seal version: the first 12 bytes of a digest of its asset, epoch and version.
-pub fn audit_id(asset: &str, epoch: u64, version: usize) -> String {
+pub(crate) fn audit_id(asset: &str, epoch: u64, version: usize) -> String {
     let name = format!("{asset}/{epoch}/{version}");
     digest::base64url(&digest::digest("audit-id", name.as_bytes())[..12])
 }

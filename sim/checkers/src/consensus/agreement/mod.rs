@@ -43,14 +43,9 @@ mod digests;
 mod responses;
 mod states;
 
-#[doc(hidden)]
 pub use self::blocks::{BlockComparison, BlockDigests, forged_block};
 pub use self::chains::Chains;
-#[doc(hidden)]
 pub use self::digests::{FirstDigests, MajorityDigests, all_equal, contested};
-pub use self::responses::check;
-#[doc(hidden)]
+pub(crate) use self::responses::check;
 pub use self::responses::differing_bills;
-#[doc(hidden)]
-pub use self::states::StateDigests;
-pub use self::states::States;
+pub use self::states::{StateDigests, States};

@@ -34,7 +34,7 @@ struct FinalState<'a> {
 
 /// Compares the nodes' final journals and contracts, and the seal digests that clients received. Returns each
 /// violation as a time in milliseconds and a message.
-pub fn check(history: &History) -> Vec<(u64, String)> {
+pub(crate) fn check(history: &History) -> Vec<(u64, String)> {
     let mut violations = differing_final_states(history);
     violations.extend(differing_seals(history));
     violations

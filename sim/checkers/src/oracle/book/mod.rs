@@ -208,7 +208,7 @@ impl Book {
     }
 
     /// Whether a rule was set for an epoch after something had been booked in it.
-    pub fn rules_changed_since(&self, epoch: u64) -> bool {
+    pub(crate) fn rules_changed_since(&self, epoch: u64) -> bool {
         let Some(first) = self.oracle.statements.iter().position(|s| s.epoch == epoch) else {
             return false;
         };
@@ -226,12 +226,12 @@ impl Book {
     }
 
     /// The voters: one configuration, or two during a joint configuration.
-    pub fn configs(&self) -> &[BTreeSet<u64>] {
+    pub(crate) fn configs(&self) -> &[BTreeSet<u64>] {
         &self.configs
     }
 
     /// The (signer, nonce) pairs that are currently in the nonce table.
-    pub fn nonces(&self) -> impl Iterator<Item = &(Key, Nonce)> {
+    pub(crate) fn nonces(&self) -> impl Iterator<Item = &(Key, Nonce)> {
         self.nonces.keys()
     }
 
@@ -255,7 +255,7 @@ impl Book {
     }
 
     /// An asset's type, if one was ever set.
-    pub fn type_of(&self, asset: &str) -> Option<&str> {
+    pub(crate) fn type_of(&self, asset: &str) -> Option<&str> {
         self.fields.types.get(asset).map(String::as_str)
     }
 
@@ -296,7 +296,7 @@ impl Book {
 
 impl Block {
     /// Whether its own signatures are a quorum of every configuration.
-    pub fn has_quorum(&self) -> bool {
+    pub(crate) fn has_quorum(&self) -> bool {
         !self.voters.is_empty()
             && self.voters.iter().all(|config| {
                 let signed = config

@@ -22,7 +22,7 @@ impl Oracle {
     }
 
     /// The statements of an epoch, in booking order.
-    pub fn of_epoch(&self, epoch: u64) -> impl Iterator<Item = &Statement> {
+    pub(crate) fn of_epoch(&self, epoch: u64) -> impl Iterator<Item = &Statement> {
         let indexes = self.by_epoch.get(&epoch).into_iter().flatten();
         indexes.map(|index| &self.statements[*index])
     }
@@ -51,7 +51,7 @@ impl Oracle {
     }
 
     /// Whether a journal has statements past its watermark.
-    pub fn is_open(&self, asset: &str, epoch: u64) -> bool {
+    pub(crate) fn is_open(&self, asset: &str, epoch: u64) -> bool {
         let all = self.of_epoch(epoch).filter(|s| s.from == asset || s.to == asset);
         all.count() > self.watermark(asset, epoch)
     }

@@ -245,7 +245,7 @@ impl Contract {
     }
 
     /// Whether it is valid in an epoch.
-    pub fn is_valid(&self, epoch: u64) -> bool {
+    pub(crate) fn is_valid(&self, epoch: u64) -> bool {
         self.status(epoch) == "active" && self.terms.covers(epoch)
     }
 
@@ -352,7 +352,7 @@ pub struct Rule {
 
 impl Rule {
     /// The upstreams that the rule names.
-    pub fn names(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
         [&self.from, &self.to].into_iter().flatten()
     }
 }

@@ -10,7 +10,7 @@ const RECENT_MS: u64 = 45 * DAY_MS;
 
 impl Oracle {
     /// The rules that an epoch follows: those of its first seal.
-    pub fn rules_of(&self, epoch: u64) -> Rules {
+    pub(crate) fn rules_of(&self, epoch: u64) -> Rules {
         self.epoch_rules.get(&epoch).copied().unwrap_or(self.in_force)
     }
 
@@ -61,7 +61,7 @@ impl Oracle {
 
     /// The default `valid_from` of a new contract or a first rule: the epoch after the newest that the asset
     /// has sealed, else 0.
-    pub fn after_sealed(&self, asset: &str) -> u64 {
+    pub(crate) fn after_sealed(&self, asset: &str) -> u64 {
         let newest = self
             .sealed
             .iter()
@@ -72,7 +72,7 @@ impl Oracle {
 
     /// The default `valid_from` of an update: the epoch after the asset's newest with a statement, else 0. It
     /// is not before the current epoch if the asset has statements in the last 45 days.
-    pub fn after_booked(&self, asset: &str) -> u64 {
+    pub(crate) fn after_booked(&self, asset: &str) -> u64 {
         let has_statement = |epoch: &&u64| self.of_epoch(**epoch).any(|s| s.from == asset || s.to == asset);
         let Some(newest) = self.by_epoch.keys().rev().find(has_statement) else {
             return 0;
@@ -99,7 +99,7 @@ impl Oracle {
     }
 
     /// The first epoch to which a new rule of the asset applies.
-    pub fn rule_from(&self, asset: &str, given: Option<u64>) -> u64 {
+    pub(crate) fn rule_from(&self, asset: &str, given: Option<u64>) -> u64 {
         let rules = self.rules.get(asset).into_iter().flat_map(ByEpoch::values);
         let is_first = rules.flat_map(|(_, rule)| rule.names()).next().is_none();
         self.valid_from(given, |oracle| {

@@ -154,7 +154,7 @@ impl Parties {
     }
 
     /// Whether a key is an admin or a gateway, or has a grant.
-    pub fn has_rights(&self, key: &Key) -> bool {
+    pub(crate) fn has_rights(&self, key: &Key) -> bool {
         self.admins.contains(key) || self.gateways.contains(key) || self.has_grants(key)
     }
 

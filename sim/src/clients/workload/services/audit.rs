@@ -59,7 +59,12 @@ impl Client {
 
         let mut history = self.history.lock();
         history.count("audits");
-        let audit = Audit::new((self.time.now_ms(), node), log, report);
+        let audit = Audit {
+            at_ms: self.time.now_ms(),
+            node,
+            log,
+            report,
+        };
         self.services.lock().audits.push(audit);
         true
     }

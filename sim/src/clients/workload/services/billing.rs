@@ -233,17 +233,20 @@ impl Biller {
             self.seal(node, EPOCHS).await?;
         }
 
-        let mut run = BillingRun::default();
-        run.is_recorded = body["recorded"] == true;
-        if !run.is_recorded && body["record"].is_null() {
+        let is_recorded = body["recorded"] == true;
+        if !is_recorded && body["record"].is_null() {
             return None;
         }
-        run.at_ms = self.client.time.now_ms();
-        run.node = node;
-        run.body = body;
-        run.community = NAME.to_owned();
-        run.month = month.name.to_owned();
-        run.last_epoch = month.last_epoch;
+
+        let run = BillingRun {
+            at_ms: self.client.time.now_ms(),
+            node,
+            community: NAME.to_owned(),
+            month: month.name.to_owned(),
+            last_epoch: month.last_epoch,
+            is_recorded,
+            body,
+        };
         self.client.services.lock().billing_runs.push(run.clone());
         Some(run)
     }

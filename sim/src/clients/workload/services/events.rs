@@ -25,10 +25,12 @@ struct Parser {
 
 impl Parser {
     fn new(node: u64, asset: Option<String>, last_id: String) -> Self {
-        let mut batch = EventBatch::default();
-        batch.node = node;
-        batch.asset = asset;
-        batch.after = index_of(&last_id);
+        let batch = EventBatch {
+            node,
+            asset,
+            after: index_of(&last_id),
+            ..EventBatch::default()
+        };
         Parser {
             line: Vec::new(),
             kind: String::new(),

@@ -94,8 +94,10 @@ impl Forwarder {
             max_watts: 12_000,
         });
 
-        let mut measured = Forwarded::default();
-        measured.meter = METER.to_owned();
+        let mut measured = Forwarded {
+            meter: METER.to_owned(),
+            ..Forwarded::default()
+        };
         let mut queue = draw_readings(&mut client.rng, &mut measured);
         for messages in queue.chunks_mut(REORDERED) {
             client.rng.shuffle(messages);

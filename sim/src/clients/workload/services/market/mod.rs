@@ -370,8 +370,15 @@ impl Trader {
         };
 
         let verified = verify(&body["proof"], session.load.cluster);
-        let answered = (session.time.now_ms(), session.node);
-        let bill = IssuedBill::new(answered, (asset, first..=last), body["bill"].clone(), verified);
+        let bill = IssuedBill {
+            at_ms: session.time.now_ms(),
+            node: session.node,
+            asset: asset.to_owned(),
+            epochs: first..=last,
+            known_index: 0,
+            bill: body["bill"].clone(),
+            verified,
+        };
 
         let mut history = session.history.lock();
         if bill.bill["period"]["markets"].is_array() {
