@@ -361,7 +361,7 @@ impl<'a> Run<'a> {
         }
         if !self.case.parties {
             for service in self.case.mix.services() {
-                report.checked(service.name(), 0, "response(s)");
+                report.checked(service.checker(), 0, "response(s)");
             }
         }
 

@@ -210,7 +210,7 @@ impl<'a> Assessment<'a> {
     pub(crate) fn summary(&self) -> String {
         let guarantees = self.guarantee_verdicts();
         let violated = guarantees.iter().filter(|(_, verdict)| verdict.is_violated());
-        let violated: Vec<&str> = violated.map(|(name, _)| *name).collect();
+        let violated: Vec<&str> = violated.map(|(checker, _)| checker.name()).collect();
         let all_hold = violated.is_empty();
 
         let mut parts = Vec::new();

@@ -92,6 +92,10 @@ impl Service {
     pub(crate) fn name(self) -> &'static str {
         Kind::from(self).name()
     }
+
+    pub(crate) fn checker(self) -> Checker {
+        SERVICES[self as usize].1
+    }
 }
 
 const KINDS: usize = OPERATIONS.len() + SERVICES.len();
@@ -432,8 +436,9 @@ mod tests {
         for (operation, name, _) in OPERATIONS {
             assert_eq!(Kind::from(operation).name(), name);
         }
-        for (service, name) in SERVICES {
-            assert_eq!(service.name(), name);
+        for (service, checker) in SERVICES {
+            assert_eq!(service.checker(), checker);
+            assert_eq!(Kind::from(service).name(), checker.name());
         }
     }
 

@@ -96,7 +96,10 @@ fn report(seed: u64, at_ms: u64, machine: u64, json: bool) -> String {
         })
         .to_string()
     } else {
-        format!("seed {seed}: CHECK FAILED\n  {virtual_s:.3} {Checker::TheRun}: {what}")
+        format!(
+            "seed {seed}: CHECK FAILED\n  {virtual_s:.3} {}: {what}",
+            Checker::TheRun
+        )
     }
 }
 

@@ -523,7 +523,7 @@ fn client_outcomes_must_match_the_log() {
     let mut other = fixture.history();
     other.operations[0].body["consumption"] = json!(499);
     let found = exactly_once::check(&other, &comparison);
-    assert!(found.len() == 1 && found[0].1 == "answers", "{found:?}");
+    assert!(found.len() == 1 && found[0].1.name() == "answers", "{found:?}");
     let mut twice = Compared::of(&fixture.log);
     let again = twice.first_answers[0].clone();
     twice.first_answers.push(again);

@@ -135,6 +135,9 @@ mod tests {
         assert_eq!(chains.signatures(), 2);
         assert!(chains.has_signed(3, [2; 32]) && !chains.has_signed(4, [2; 32]));
         let message = "n3 signed block 20 of one chain and block 25 of another";
-        assert_eq!(chains.signed(3, [5; 32]), Some(("one chain", message.to_owned())));
+        assert_eq!(
+            chains.signed(3, [5; 32]),
+            Some((Checker::OneChain, message.to_owned()))
+        );
     }
 }

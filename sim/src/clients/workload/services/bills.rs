@@ -29,6 +29,29 @@ impl Client {
     /// Requests bills of the first epochs. They are fully sealed by now, and may be archived.
     pub(super) async fn request_final_bills(&mut self) -> Result<(), String> {
         let first = FIRST_EPOCH - LATE_EPOCHS;
+        let mut issued = false;
+        for _ in 0..FINAL_BILLS {
+            issued |= self.request_bill(first..=first + MAX_EPOCHS - 1).await;
+        }
+
+        if !issued {
+            return self.give_up(format!("{FINAL_BILLS} requests to healthy nodes gave no bill"));
+        }
+        Ok(())
+    }
+
+    /// Requests the bill of a random asset, and returns whether it was issued.
+    async fn request_bill(&mut self, epochs: RangeInclusive<u64>) -> bool {
+        let node = self.service_node();
+        let asset = self.rng.pick(&self.community.assets).clone();
+        let params = json!({"assetId": asset, "from": epochs.start(), "to": epochs.end()});
+        let known_index = self.last_acknowledged_index();
+        let Some(mut answer) = self.ask(node, "balancing.bill", &params).await else {
+            return false;
+        };
+
+        let verified = verify(&answer.body["proof"], self.load.cluster);
+        let bill = answer.body.get_mut("bill").map(Value::take).unwrap_or_default();
         let issued = IssuedBill {
             at_ms: self.time.now_ms(),
             node,
