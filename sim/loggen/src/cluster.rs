@@ -60,19 +60,9 @@ pub struct Cluster {
     pub log: Vec<(u64, Vec<u8>)>,
 }
 
-impl Default for Cluster {
-    fn default() -> Self {
-        Cluster::new()
-    }
-}
-
 impl Cluster {
-    /// Creates a cluster of three nodes.
-    pub fn new() -> Cluster {
-        Cluster::begun(genesis(3))
-    }
-
-    /// Creates a cluster with this genesis.
+    /// Creates a cluster with this genesis. Unless it is jointly founded, it has rules 1 until it
+    /// [adopts](Cluster::adopt) others.
     pub fn begun(genesis: Genesis) -> Cluster {
         let mut cluster = Cluster {
             ledger: Ledger::new(),
@@ -90,10 +80,12 @@ impl Cluster {
         cluster
     }
 
-    /// Creates a cluster of three nodes that has adopted this version of the rules.
+    /// Creates a cluster of three nodes under this version of the rules.
     pub fn with_rules(rules: u32) -> Cluster {
-        let mut cluster = Cluster::new();
-        cluster.adopt(rules);
+        let mut cluster = Cluster::begun(genesis(3));
+        if rules != cluster.ledger.rules() {
+            cluster.adopt(rules);
+        }
         assert_eq!(cluster.ledger.rules(), rules, "they are adopted");
         cluster
     }

@@ -23,7 +23,7 @@ fn adopt(cluster: &mut Cluster, rules: u32) -> Outcome {
 
 #[test]
 fn rules_are_adopted_once_all_voters_support_them_and_never_downgraded() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in [
         "total load 1 5",
         "rule load from=grid since=3",
@@ -88,7 +88,7 @@ fn rules_5_are_adopted_from_any_earlier_rules_once_no_voter_runs_an_older_build(
 
 #[test]
 fn an_epoch_keeps_the_rules_of_its_first_seal() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in ["rule load from=grid", "settle load 1 5, load 2 5", "seal load 1"] {
         assert_eq!(say(&mut cluster, line), "done", "{line}");
     }
@@ -125,7 +125,7 @@ fn an_epoch_keeps_the_rules_of_its_first_seal() {
 
 #[test]
 fn newer_actions_use_a_higher_entry_version() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     let mut entry = |action: Action| {
         let envelopes = vec![cluster.envelope(action)];
         let body = Body::Envelopes { envelopes };

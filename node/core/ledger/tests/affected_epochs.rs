@@ -76,11 +76,7 @@ fn apply_together(cluster: &mut Cluster, lines: &[impl AsRef<str>]) {
 /// A roof shares with two homes in epochs 1 to 3, and a mill has values in 3 and 4. Epoch 5 is empty. All are
 /// sealed. If the rules have markets, epochs 2 and 3 have fills, also of the shop, which has no values.
 fn community(rules: u32) -> Cluster {
-    let mut cluster = if rules == 1 {
-        Cluster::new()
-    } else {
-        Cluster::with_rules(rules)
-    };
+    let mut cluster = Cluster::with_rules(rules);
     run(&mut cluster, &["rule ann from=house", "rule shop", "rule mill"]);
     let delivery = if rules == 1 {
         "matched"

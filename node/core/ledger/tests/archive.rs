@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// A log with late values, corrections, contracts and certificates in a few epochs.
 fn history(choices: &[(u8, u8, u8)]) -> Cluster {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     let mut sent: Vec<Envelope> = Vec::new();
     for (what, a, b) in choices {
         let (x, y, epoch) = (a % 6, b % 6, u64::from(b / 6 % 5));
@@ -205,7 +205,7 @@ fn certify(cluster: &mut Cluster) {
 
 #[test]
 fn only_old_sealed_and_certified_epochs_are_evicted() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     cluster.now = 900_000 * 100;
     let policy = EvictionPolicy {
         after_epochs: 2,
@@ -297,7 +297,7 @@ fn evict(cluster: &mut Cluster, epoch: u64, name: &str) -> (Arc<ArchivedEpoch>, 
 
 #[test]
 fn a_forged_envelope_loads_no_archived_epoch() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     act(&mut cluster, "settle a 1 5");
     act(&mut cluster, "epoch 1");
     certify(&mut cluster);
@@ -325,7 +325,7 @@ fn a_forged_envelope_loads_no_archived_epoch() {
 
 #[test]
 fn an_unevictable_epoch_does_not_force_newer_ones_out() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in [
         "settle a 1 5, b 1 5, c 1 5",
         "epoch 1",
@@ -351,7 +351,7 @@ fn an_unevictable_epoch_does_not_force_newer_ones_out() {
 
 #[test]
 fn an_archived_epoch_leaves_nothing_of_its_contracts_labels_and_leaves_in_memory() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in [
         "settle a 1 500 label=given-once",
         "contract k a->b 40 firm",
@@ -378,7 +378,7 @@ fn an_archived_epoch_leaves_nothing_of_its_contracts_labels_and_leaves_in_memory
 
 #[test]
 fn the_read_cache_is_bounded_by_its_number_of_statements() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for epoch in 1..=2 {
         act(
             &mut cluster,
@@ -417,7 +417,7 @@ fn the_read_cache_is_bounded_by_its_number_of_statements() {
 
 #[test]
 fn an_epoch_counts_once_in_the_cache_and_not_after_it_is_loaded() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for epoch in 1..=4 {
         act(&mut cluster, &format!("settle a {epoch} 5"));
         act(&mut cluster, &format!("epoch {epoch}"));
@@ -439,7 +439,7 @@ fn an_epoch_counts_once_in_the_cache_and_not_after_it_is_loaded() {
 
 #[test]
 fn an_outdated_copy_of_a_corrected_epoch_is_not_served() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     act(&mut cluster, "settle a 1 5");
     act(&mut cluster, "epoch 1");
     certify(&mut cluster);
@@ -461,7 +461,7 @@ fn an_outdated_copy_of_a_corrected_epoch_is_not_served() {
 
 #[test]
 fn archived_statements_have_a_label_exactly_if_they_are_metered() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in ["settle a 1 500", "contract k a->b 40 firm", "epoch 1"] {
         act(&mut cluster, line);
     }
@@ -487,7 +487,7 @@ fn archived_statements_have_a_label_exactly_if_they_are_metered() {
 
 #[test]
 fn an_archived_epoch_is_read_by_the_rules_that_it_was_sealed_by() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in ["rule meter to=street", "settle meter 1 5", "epoch 1"] {
         act(&mut cluster, line);
     }
@@ -570,7 +570,7 @@ fn budgets_do_not_depend_on_what_is_archived() {
     for seed in 0..12 {
         let mut cluster = Cluster {
             ledger: Ledger::new(),
-            ..Cluster::new()
+            ..Cluster::with_rules(1)
         };
         let mut archiving = Archiving::default();
         for entry in loggen::Log::parties(seed, 120).decoded() {

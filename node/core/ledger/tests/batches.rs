@@ -60,7 +60,7 @@ fn random_batches_do_what_their_items_do_one_by_one() {
         let mut rng = Rng(seed);
         let auditor = ledger::PublicKey([1; 32]);
         let mut generator = ActionGenerator::draw(&mut rng, vec![auditor]);
-        let mut cluster = Cluster::new();
+        let mut cluster = Cluster::with_rules(1);
         for step in 0..30 {
             if step == seed % 4 * 10 {
                 cluster.adopt(2);
@@ -153,7 +153,7 @@ fn a_second_rule_in_one_batch_is_an_update_and_leaves_booked_epochs_alone() {
 
 #[test]
 fn a_long_chain_is_one_entry_of_version_3_whose_small_outcome_survives_a_snapshot() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     let link = |n: u32| below(&format!("a{n}"), &format!("a{}", n + 1), None);
     let assets: Vec<AssetUpsert> = (0..10_000).map(link).collect();
     let mut closed = assets.clone();

@@ -13,7 +13,7 @@ fn trusted() -> Vec<(NodeId, PublicKey)> {
 
 /// A proof of `pv`/1, whose block nodes `signers` signed, or its successor did.
 fn proof(signers: &[NodeId], later: bool) -> Proof {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in [
         "rule pv to=s",
         "settle pv 1 70, load 1 5",
@@ -291,7 +291,7 @@ fn headers_are_canonical_json() {
 
 #[test]
 fn revoked_keys_no_longer_sign() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in ["settle pv 1 70", "seal pv 1"] {
         cluster.act(script::parse(line).expect("an action"));
     }

@@ -226,7 +226,7 @@ fn whatever_a_growing_cluster_can_certify_is_accepted_by_a_node_at_any_earlier_s
 
 #[test]
 fn a_certificate_holds_only_unchanged_and_at_its_position() {
-    let cluster = Cluster::new();
+    let cluster = Cluster::with_rules(1);
     let holds = |bytes: &[u8], position| match Certificate::split(bytes) {
         Ok((Some(certificate), [])) => anchor(3)
             .verify(&Context::new(&cluster.ledger, position), &certificate)

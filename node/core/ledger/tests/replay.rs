@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 /// A history with every kind of entry: script lines, batches of envelopes, retries, attestations, ticks.
 fn history(choices: &[(u8, u8, u8)]) -> Cluster {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     let mut sent: Vec<Envelope> = Vec::new();
     for (what, a, b) in choices {
         let (x, y, epoch) = (a % 6, b % 6, u64::from(b / 6 % 3));
@@ -74,7 +74,7 @@ fn replayed(from: Ledger, log: &[(u64, Vec<u8>)]) -> (Ledger, Vec<Applied>) {
 
 /// A ledger whose epochs have both shared and unique labels, including a sealed epoch and one with contracts.
 fn labelled() -> Ledger {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in [
         "settle a 1 5 label=day, b 1 7 label=night, a 1 6 label=day",
         "settle b 2 7 label=night",
@@ -144,7 +144,7 @@ fn snapshots_of_every_version_are_read() {
 
 #[test]
 fn a_replaced_auditor_still_gets_the_outcome_of_a_retried_approval() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     let line = |line: &str| script::parse(line).expect("an action");
     for setting in ["settle s 1 5", "audit s 1 a1"] {
         assert!(cluster.act(line(setting)).refusal().is_none());
@@ -161,7 +161,7 @@ fn a_replaced_auditor_still_gets_the_outcome_of_a_retried_approval() {
 #[test]
 fn the_running_digest_covers_all_earlier_outcomes() {
     let after = |first: &str| {
-        let mut cluster = Cluster::new();
+        let mut cluster = Cluster::with_rules(1);
         for line in [first, "settle b 1 5"] {
             cluster.act(script::parse(line).expect("an action"));
         }
@@ -232,7 +232,7 @@ proptest! {
 
     #[test]
     fn arbitrary_bytes_cause_no_panic(entries in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..300), 1..8)) {
-        let mut cluster = Cluster::new();
+        let mut cluster = Cluster::with_rules(1);
         for mut bytes in entries {
             let _ = Ledger::restore(&bytes);
             let _ = Entry::decode(&bytes);
@@ -426,7 +426,7 @@ impl Memory {
 
 #[test]
 fn an_invalid_snapshot_is_refused_with_its_reason() {
-    let good = Cluster::new().ledger.snapshot();
+    let good = Cluster::with_rules(1).ledger.snapshot();
     assert!(Ledger::restore(&good).is_ok());
     let mut version = good.clone();
     version[0] = 99;
@@ -442,7 +442,7 @@ fn an_invalid_snapshot_is_refused_with_its_reason() {
 
 #[test]
 fn an_index_is_applied_once() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     let envelope = cluster.envelope(script::parse("settle pv 1 5").expect("an action"));
     let entry = Entry {
         at: Default::default(),
@@ -459,7 +459,7 @@ fn an_index_is_applied_once() {
 
 #[test]
 fn attestations_ticks_and_memberships_leave_the_running_digest_alone() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     cluster.act(script::parse("settle pv 1 5").expect("an action"));
     cluster.act(script::parse("seal pv 1").expect("an action"));
     let state = cluster.ledger.state();
@@ -498,7 +498,7 @@ fn under_rules_4_a_membership_entry_drops_only_revoked_voters() {
 
 #[test]
 fn a_time_jump_preserves_the_remaining_lifetime_of_a_nonce() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     let envelope = cluster.envelope(script::parse("settle pv 1 5").expect("an action"));
     cluster.submit(envelope.clone());
     cluster.now += 10_000;
@@ -526,7 +526,7 @@ fn a_time_jump_preserves_the_remaining_lifetime_of_a_nonce() {
 #[test]
 fn a_log_begins_with_one_genesis() {
     let mut empty = Ledger::new();
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     let envelope = cluster.envelope(script::parse("settle pv 1 5").expect("an action"));
     let before = empty.apply(
         1,

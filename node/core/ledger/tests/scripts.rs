@@ -47,7 +47,7 @@ fn golden_scripts_give_their_recorded_output() {
 #[test]
 fn an_empty_batch_is_answered_and_books_nothing() {
     let settlements = Vec::new();
-    let outcome = Cluster::new().act(Action::Settle { settlements });
+    let outcome = Cluster::with_rules(1).act(Action::Settle { settlements });
     assert!(
         matches!(outcome, Outcome::Settled { count: 0, .. }),
         "{outcome:?}"
@@ -56,7 +56,7 @@ fn an_empty_batch_is_answered_and_books_nothing() {
 
 #[test]
 fn a_journal_page_has_a_slice_of_the_statements_and_the_overall_watermark() {
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     for line in ["settle a 1 5, a 1 6, a 1 7", "epoch 1", "settle a 1 8"] {
         cluster.act(script::parse(line).expect("an action"));
     }
@@ -128,7 +128,7 @@ struct Stage {
 impl Stage {
     fn new() -> Stage {
         Stage {
-            cluster: Cluster::new(),
+            cluster: Cluster::with_rules(1),
             witness: InvariantChecker::new(),
             last: None,
         }

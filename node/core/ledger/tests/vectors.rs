@@ -32,7 +32,7 @@ fn every_vector_passes_step_by_step() {
 fn run(name: &str, vector: &Value) {
     let mut cluster = match vector["rules"].as_u64() {
         Some(2) => Cluster::with_rules(2),
-        _ => Cluster::new(),
+        _ => Cluster::with_rules(1),
     };
     let mut refused = Vec::new();
     for (number, step) in vector["steps"].as_array().expect("steps").iter().enumerate() {

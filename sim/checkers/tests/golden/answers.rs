@@ -133,7 +133,7 @@ pub(super) struct Node {
 
 impl Node {
     fn new() -> Self {
-        let mut cluster = Cluster::new();
+        let mut cluster = Cluster::with_rules(1);
         for line in LINES {
             let outcome = cluster.act(script::parse(line).expect("an action"));
             assert_eq!(outcome.refusal(), None, "{line}");

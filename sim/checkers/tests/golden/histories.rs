@@ -58,7 +58,7 @@ fn run(seed: u64, seen: &mut Seen) {
     let auditors: Vec<_> = ["a1", "a2", "a3"].map(script::auditor).into();
     let mut generator = ActionGenerator::draw(&mut rng, auditors.iter().map(public).collect());
     let adopts = rng.pick(&[None, Some(0), Some(ACTIONS / 3)]);
-    let mut cluster = Cluster::new();
+    let mut cluster = Cluster::with_rules(1);
     let (mut compared, mut read, mut invariants) = (Compared::new(), 0, InvariantChecker::new());
     let mut lines: Vec<String> = Vec::new();
     for number in 0..ACTIONS {

@@ -133,7 +133,7 @@ fn parties(rules: u32) -> Cluster {
     let mut cluster = Cluster {
         ledger: Ledger::new(),
         now: NOW * 900_000,
-        ..Cluster::new()
+        ..Cluster::with_rules(1)
     };
     cluster.apply(Body::founding(genesis.jointly(rules)));
     for (holder, role, scope) in [
