@@ -1,9 +1,9 @@
 //! Generates random ledger logs from a seed, denser and more varied than a cluster's.
 //!
-//! A [`Log`] consists of generated actions, signed with the keys of a [`cluster`]. An [`Archiving`] ledger applies
-//! it while epochs are evicted and loaded. The ledger's and the checkers' tests and every simulator run use
-//! these logs to reach states that are rare in a cluster: voters that change while a signature is in flight,
-//! a late approval, or an epoch that is loaded for a batch that is then refused.
+//! A [`Log`] consists of generated actions, signed with the keys of a [`cluster`]. An [`Archiving`] ledger
+//! applies it while epochs are evicted and loaded. The ledger's and the checkers' tests and every simulator
+//! run use these logs to reach states that are rare in a cluster: voters that change while a signature is in
+//! flight, a late approval, or an epoch that is loaded for a batch that is then refused.
 //!
 //! This crate doesn't check results; the oracle does.
 
