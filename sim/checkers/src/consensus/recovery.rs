@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 
 use super::agreement;
 use super::raft::Finding;
-use crate::checker;
-use crate::oracle::digest::hex;
+use crate::Checker;
 use crate::wording::{self, or_none, short};
 
 /// The deadline for all nodes to follow the same leader.
@@ -92,7 +91,7 @@ impl Recovery {
                 goal.failure(),
                 describe_nodes(nodes, goal)
             );
-            violations.push((checker::RECOVERY, message));
+            violations.push((Checker::Recovery, message));
         }
         violations
     }
@@ -158,7 +157,7 @@ impl Goal {
             },
             Goal::EqualStates => format!(
                 "the state is {} at entry {}",
-                short(&hex(&view.state)),
+                short(&hex::encode(view.state)),
                 or_none(view.applied)
             ),
             Goal::Certified => {

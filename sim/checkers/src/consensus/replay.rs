@@ -14,7 +14,6 @@ use serde_json::Value;
 use crate::history::{History, SealSeen, Shown};
 use crate::oracle::book::Book;
 use crate::oracle::comparison::{Comparison, Payload};
-use crate::oracle::digest::hex;
 use crate::oracle::subject::{Applied, Subject};
 use crate::wording::{self, or_none, short};
 
@@ -33,7 +32,7 @@ pub type Membership = Option<(Option<u64>, Vec<BTreeSet<u64>>)>;
 
 /// Checks that each snapshot, keyed by node and index, has the membership that the log has at that index. A
 /// node that starts from a snapshot, or receives one, computes quorums from it.
-pub fn memberships(
+pub(crate) fn memberships(
     log: &BTreeMap<u64, Payload>,
     snapshots: &BTreeMap<(u64, u64), Membership>,
 ) -> Vec<String> {
@@ -76,7 +75,7 @@ fn describe_membership(membership: &Membership) -> String {
 
 /// Reports a joint configuration that is still in force at the final checks. The cluster then keeps needing a
 /// majority of the old voters too, whatever the nodes report.
-pub fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<String> {
+pub(crate) fn half_changed(history: &History, log: &BTreeMap<u64, Payload>) -> Option<String> {
     let (index, configs) = membership_at(log, u64::MAX)?;
     let is_incomplete = configs.len() > 1 && !history.shown.is_empty();
     is_incomplete.then(|| {
@@ -108,7 +107,7 @@ impl<S: Subject> Restored<S> {
             requested.borrow_mut().push((name.to_owned(), content.clone()));
             content
         };
-        let ledger = S::restore_with(bytes, &recording)?;
+        let ledger = S::restore(bytes, &recording)?;
         Ok(Restored {
             bytes: bytes.clone(),
             files: requested.into_inner(),
@@ -273,8 +272,8 @@ fn ledger_difference<S: Subject>(ledger: &S, replayed: &[u8], comparison: &Compa
         if let Err(message) = ledger.remembers_like(&comparison.ledger, signer, nonce) {
             return Some(format!(
                 "the stored outcome of {}/{} is {message}",
-                hex(signer),
-                hex(nonce)
+                hex::encode(signer),
+                hex::encode(nonce)
             ));
         }
     }
@@ -332,11 +331,11 @@ fn wrong_block(node: u64, block: &Value, book: &Book) -> Vec<String> {
     let expected = book.blocks.get(&index);
 
     let mut violations = Vec::new();
-    if expected.is_none_or(|expected| block["digest"] != hex(&expected.digest)) {
+    if expected.is_none_or(|expected| block["digest"] != hex::encode(expected.digest)) {
         violations.push(format!(
             "n{node} returns block {index} with the digest {}, but the oracle computes {}",
             short(block["digest"].as_str().unwrap_or("none")),
-            short(&or_none(expected.map(|expected| hex(&expected.digest))))
+            short(&or_none(expected.map(|expected| hex::encode(expected.digest))))
         ));
     }
     if expected.is_some_and(|expected| block["certified"] == true && !expected.certified) {
@@ -353,7 +352,7 @@ fn wrong_seal(seal: &SealSeen, book: &Book) -> Option<String> {
     let expected = usize::try_from(seal.version)
         .ok()
         .and_then(|version| versions.get(version));
-    if expected.is_some_and(|expected| hex(expected) == seal.digest) {
+    if expected.is_some_and(|expected| hex::encode(expected) == seal.digest) {
         return None;
     }
 
@@ -362,7 +361,7 @@ fn wrong_seal(seal: &SealSeen, book: &Book) -> Option<String> {
         seal.node,
         short(&seal.digest),
         wording::seal(&seal.asset, seal.epoch, seal.version),
-        short(&or_none(expected.map(|expected| hex(expected))))
+        short(&or_none(expected.map(hex::encode)))
     ))
 }
 

@@ -2,8 +2,9 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ed25519_dalek::{Signature, VerifyingKey};
 use ring::digest::{Context, SHA256};
 
@@ -40,7 +41,7 @@ pub(super) fn digest_of_version(kind: &str, version: u8, bytes: &[u8]) -> Hash {
 }
 
 /// The RFC 6962 Merkle root. The root of an empty list is the hash of the empty string.
-pub fn root(leaves: &[Hash]) -> Hash {
+pub(crate) fn root(leaves: &[Hash]) -> Hash {
     match leaves {
         [] => sha256(&[]),
         [leaf] => sha256(&[&[0], leaf]),
@@ -53,7 +54,7 @@ pub fn root(leaves: &[Hash]) -> Hash {
 }
 
 /// The RFC 6962 root over two subtrees.
-pub fn node(left: &Hash, right: &Hash) -> Hash {
+pub(crate) fn node(left: &Hash, right: &Hash) -> Hash {
     sha256(&[&[1], left, right])
 }
 
@@ -64,7 +65,7 @@ thread_local! {
 }
 
 /// Whether `key` signed `message`, by the strict Ed25519 verification that all nodes must use.
-pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
+pub(crate) fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
     let cache_key = sha256(&[key, signature, message]);
     if VERIFIED.with_borrow(|cache| cache.contains(&cache_key)) {
         return true;
@@ -82,54 +83,16 @@ pub fn verifies(key: &Key, message: &[u8], signature: &[u8; 64]) -> bool {
 
 /// base64url without padding.
 pub fn base64url(bytes: &[u8]) -> String {
-    const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    let mut out = String::new();
-    let mut bits = 0_u32;
-    let mut bit_count = 0;
-    for byte in bytes {
-        bits = (bits << 8) | u32::from(*byte);
-        bit_count += 8;
-        while bit_count >= 6 {
-            bit_count -= 6;
-            out.push(ALPHABET[((bits >> bit_count) & 63) as usize].into());
-        }
-    }
-
-    if bit_count > 0 {
-        out.push(ALPHABET[((bits << (6 - bit_count)) & 63) as usize].into());
-    }
-    out
+    URL_SAFE_NO_PAD.encode(bytes)
 }
 
 /// Decodes base64url without padding. Returns `None` if the text is invalid or not canonical.
-pub fn from_base64url(text: &str) -> Option<Vec<u8>> {
-    let value = |c: u8| match c {
-        b'A'..=b'Z' => Some(u32::from(c - b'A')),
-        b'a'..=b'z' => Some(u32::from(c - b'a') + 26),
-        b'0'..=b'9' => Some(u32::from(c - b'0') + 52),
-        b'-' => Some(62),
-        b'_' => Some(63),
-        _ => None,
-    };
-
-    let mut bytes = Vec::new();
-    let mut bits = 0_u32;
-    let mut bit_count = 0;
-    for c in text.bytes() {
-        bits = (bits << 6) | value(c)?;
-        bit_count += 6;
-        if bit_count >= 8 {
-            bit_count -= 8;
-            bytes.push(((bits >> bit_count) & 0xff) as u8);
-        }
-    }
-
-    // Encoding it again rejects a text whose unused bits are not zero.
-    (base64url(&bytes) == text).then_some(bytes)
+pub(crate) fn from_base64url(text: &str) -> Option<Vec<u8>> {
+    URL_SAFE_NO_PAD.decode(text).ok()
 }
 
 /// The thumbprint of a key (RFC 7638, RFC 8037).
-pub fn thumbprint(key: &Key) -> String {
+pub(crate) fn thumbprint(key: &Key) -> String {
     let jwk = format!(r#"{{"crv":"Ed25519","kty":"OKP","x":"{}"}}"#, base64url(key));
     base64url(&sha256(&[jwk.as_bytes()]))
 }
@@ -144,22 +107,13 @@ pub fn protected(key: &Key, typ: &str) -> String {
 pub const TYP_BLOCK: &str = "gridseal-block+jws";
 
 /// Whether a node signed these bytes of a block header.
-pub fn signs_header(key: &Key, header: &str, signature: &[u8; 64]) -> bool {
+pub(crate) fn signs_header(key: &Key, header: &str, signature: &[u8; 64]) -> bool {
     let input = format!(
         "{}.{}",
         base64url(protected(key, TYP_BLOCK).as_bytes()),
         base64url(header.as_bytes())
     );
     verifies(key, input.as_bytes(), signature)
-}
-
-/// Lower-case hexadecimal.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut out, byte| {
-        // Writing to a string can't fail.
-        let _ = write!(out, "{byte:02x}");
-        out
-    })
 }
 
 /// Collects canonical bytes.
@@ -211,7 +165,7 @@ impl Bytes {
 }
 
 /// The digest of a statement with the id `index.position`.
-pub fn statement(index: u64, position: u64, s: &Statement) -> Hash {
+pub(crate) fn statement(index: u64, position: u64, s: &Statement) -> Hash {
     let mut out = Bytes::default();
     out.int(index.into())
         .int(position.into())
@@ -229,7 +183,7 @@ pub fn statement(index: u64, position: u64, s: &Statement) -> Hash {
 }
 
 /// The digest of a seal's content.
-pub fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, approvals: &[Key]) -> Hash {
+pub(crate) fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, approvals: &[Key]) -> Hash {
     let mut out = Bytes::default();
     out.raw(cluster)
         .name(&s.asset)
@@ -268,7 +222,7 @@ pub fn seal(cluster: &Hash, previous: &Hash, journal: &Hash, s: &Seal, approvals
 }
 
 /// The digest of a contract's terms and notice period.
-pub fn terms(terms: &Terms, notice: u64) -> Hash {
+pub(crate) fn terms(terms: &Terms, notice: u64) -> Hash {
     let mut out = Bytes::default();
     for name in [
         &terms.id,
@@ -295,7 +249,7 @@ pub fn terms(terms: &Terms, notice: u64) -> Hash {
 }
 
 /// The digest of the voters in force, given as configurations that each list nodes and their keys.
-pub fn voters(configs: &[Vec<(u64, Option<Key>)>]) -> Hash {
+pub(crate) fn voters(configs: &[Vec<(u64, Option<Key>)>]) -> Hash {
     let mut out = Bytes::default();
     out.count(configs.len());
     for config in configs {
@@ -320,7 +274,7 @@ mod tests {
     #[test]
     fn known_values() {
         assert_eq!(
-            hex(&root(&[])),
+            hex::encode(root(&[])),
             "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
         );
         // Our leaves are digests, so the root of one all-zero leaf is the hash of the 0x00 prefix and 32 zero
@@ -334,6 +288,15 @@ mod tests {
             .and_then(|bytes| bytes.try_into().ok())
             .unwrap();
         assert_eq!(thumbprint(&key), "kPrK_qmxVWaYVA9wwBF6Iuo3vVzz7TxHCTwXBygrS4k");
+    }
+
+    #[test]
+    fn only_canonical_base64url_is_decoded() {
+        assert_eq!(from_base64url("-_8"), Some(vec![0xfb, 0xff]));
+        // Unused bits that are set, padding, the standard alphabet, and an impossible length.
+        for invalid in ["-_9", "-_8=", "+/8", "A"] {
+            assert_eq!(from_base64url(invalid), None, "{invalid}");
+        }
     }
 
     #[test]

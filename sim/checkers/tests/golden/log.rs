@@ -15,8 +15,8 @@ use checkers::clients::exactly_once;
 use checkers::consensus::replay::{self, Files, Snapshots};
 use checkers::history::{History, Operation, Outcome, SealSeen, Shown, write_response};
 use checkers::oracle::comparison::{Comparison, Kind, Payload};
-use checkers::oracle::digest::{self, hex};
-use checkers::subject::{Applied, Subject};
+use checkers::oracle::digest;
+use checkers::oracle::subject::{Applied, Subject};
 
 use crate::faulty_ledgers::{DropsCertificates, NeedsFile, PadsSnapshots};
 use crate::product::Product;
@@ -175,7 +175,7 @@ impl Fixture {
             ..Operation::default()
         };
         let block = self.ledger.head().unwrap();
-        let seal = hex(&block.seals[0].0);
+        let seal = hex::encode(block.seals[0].0);
         let shown = Shown {
             status: json!({"applied": self.ledger.applied(), "state": self.ledger.state()}),
             blocks: vec![json!({"index": block.header.index, "digest": block.digest, "certified": true})],
@@ -494,7 +494,7 @@ fn client_outcomes_must_match_the_log() {
         history.operations[operation].outcome = outcome;
         exactly_once::check(&history, &comparison)
             .into_iter()
-            .map(|(_, checker, _)| checker)
+            .map(|(_, checker, _)| checker.name())
             .collect()
     };
     let done = || Outcome::Done;
@@ -523,13 +523,13 @@ fn client_outcomes_must_match_the_log() {
     let mut other = fixture.history();
     other.operations[0].body["consumption"] = json!(499);
     let found = exactly_once::check(&other, &comparison);
-    assert!(found.len() == 1 && found[0].1 == "answers", "{found:?}");
+    assert!(found.len() == 1 && found[0].1.name() == "answers", "{found:?}");
     let mut twice = Compared::of(&fixture.log);
     let again = twice.first_answers[0].clone();
     twice.first_answers.push(again);
     let found: Vec<_> = exactly_once::check(&fixture.history(), &twice)
         .into_iter()
-        .map(|(_, checker, _)| checker)
+        .map(|(_, checker, _)| checker.name())
         .collect();
     assert_eq!(found, ["exactly once"]);
 }
@@ -553,7 +553,7 @@ fn the_index_and_result_in_a_response_must_match_the_log() {
         let found = exactly_once::check(&history, &comparison);
         found
             .into_iter()
-            .map(|(_, checker, what)| (checker, what))
+            .map(|(_, checker, what)| (checker.name(), what))
             .collect()
     };
     assert_eq!(violations(correct.clone()), []);

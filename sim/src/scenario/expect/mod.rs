@@ -4,6 +4,8 @@ mod community;
 
 use std::fmt;
 
+use checkers::Checker;
+
 pub(crate) use self::community::Claim;
 pub(crate) use self::community::CommunityExpectation;
 use crate::faults::duration::{duration, read_duration};
@@ -40,7 +42,7 @@ pub enum Expect {
     /// All guarantees hold. This is checked in every run anyway.
     Promises,
     /// The named checker reports a violation, and no other checker does.
-    Breaks(String),
+    Breaks(Checker),
     /// The durability checker finds every acknowledged write, and there is at least one.
     NothingLost,
     /// The agreement checker finds no difference, and has compared at least two nodes.
@@ -152,7 +154,7 @@ impl Expect {
         let words: Vec<&str> = sentence.split_whitespace().collect();
         Ok(match words[..] {
             ["every", "promise", "holds"] => Expect::Promises,
-            ["breaks", _, ..] => Expect::Breaks(words[1..].join(" ")),
+            ["breaks", _, ..] => Expect::Breaks(read_checker(sentence, &words[1..].join(" "))?),
             ["no", "acknowledged", "write", "is", "lost"] => Expect::NothingLost,
             ["every", "node", "shows", "the", "same"] => Expect::Agreement,
             ["the", "nodes", "agree"] => Expect::NodesAgree,
@@ -233,12 +235,22 @@ impl Expect {
     }
 
     /// Returns the checker that is expected to report a violation, if any.
-    pub(crate) fn broken(&self) -> Option<&str> {
+    pub(crate) fn broken(&self) -> Option<Checker> {
         match self {
-            Expect::Breaks(checker) => Some(checker),
+            Expect::Breaks(checker) => Some(*checker),
             _ => None,
         }
     }
+}
+
+fn read_checker(sentence: &str, name: &str) -> Result<Checker, String> {
+    Checker::named(name).ok_or_else(|| {
+        let names = Vec::from_iter(Checker::suggested().map(Checker::name));
+        format!(
+            "`{sentence}`: expected a checker, not `{name}`; checker names include: {}",
+            names.join(", ")
+        )
+    })
 }
 
 #[cfg(test)]
@@ -277,6 +289,7 @@ mod tests {
         for invalid in [
             "",
             "luck",
+            "breaks luck",
             "alarm on node 6",
             "leader within 3 of heal",
             "certificates within 10",

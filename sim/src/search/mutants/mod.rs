@@ -12,6 +12,7 @@ mod search;
 use std::path::PathBuf;
 use std::{fmt, io};
 
+use checkers::Checker;
 use clap::Args;
 
 pub(crate) use list::{MUTANTS, Mutant};
@@ -123,7 +124,7 @@ pub(crate) fn plant(name: &str) -> Result<&'static Mutant, String> {
 
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let checker = self.checker.as_deref().unwrap_or("nobody");
+        let checker = self.checker.map_or("nobody", Checker::name);
         let run = match cases::of(self.name) {
             Some(case) => format!("seed {} of case {case}", self.seed),
             None => format!("seed {}", self.seed),
@@ -135,11 +136,12 @@ impl fmt::Display for Verdict {
                 self.name, self.virtual_s
             )?;
         } else {
-            let expected = self.expected.join("\" or \"");
+            let expected =
+                Vec::from_iter(self.expected.iter().map(|checker| checker.name())).join("\" or \"");
             write!(f, "{:<30} MISSED up to {run}: expected \"{expected}\"", self.name)?;
         }
         if !self.others.is_empty() {
-            let others: Vec<&str> = self.others.iter().map(String::as_str).collect();
+            let others: Vec<&str> = self.others.iter().map(|checker| checker.name()).collect();
             write!(f, " (others: {})", others.join(", "))?;
         }
         if !self.caught {

@@ -8,12 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use super::book::{self, Book};
-use super::digest::hex;
 use super::entry::{Action, Nonce};
 use super::model::Statement;
 use super::orders::Clearing;
 use super::parties::Parties;
-use crate::checker;
+use crate::Checker;
 use crate::oracle::subject::{Applied, EnvelopeResult, Subject};
 use crate::wording::{list, or_none};
 
@@ -46,12 +45,12 @@ pub enum Kind {
 
 impl Kind {
     /// The name of the checker that reports the violation.
-    pub fn checker(self) -> &'static str {
+    pub fn checker(self) -> Checker {
         match self {
-            Kind::Result => checker::ORACLE,
-            Kind::Authority => checker::AUTHORITY,
-            Kind::Once => checker::EXACTLY_ONCE,
-            Kind::Certificate => checker::CERTIFICATE_SOUNDNESS,
+            Kind::Result => Checker::Oracle,
+            Kind::Authority => Checker::Authority,
+            Kind::Once => Checker::ExactlyOnce,
+            Kind::Certificate => Checker::CertificateSoundness,
         }
     }
 }
@@ -142,7 +141,7 @@ impl<S: Subject> Comparison<S> {
             Payload::App(bytes) => self.apply_entry(index, bytes),
         }
 
-        self.states.insert(index, hex(&self.ledger.state()));
+        self.states.insert(index, hex::encode(self.ledger.state()));
         self.times.insert(index, self.book.now);
     }
 
@@ -235,8 +234,8 @@ impl<S: Subject> Comparison<S> {
         let expected_answer = expected.answer.to_string();
         let who = format!(
             "the action of signer {} with nonce {}",
-            hex(&expected.signer[..4]),
-            hex(&expected.nonce[..4])
+            hex::encode(&expected.signer[..4]),
+            hex::encode(&expected.nonce[..4])
         );
 
         if actual.duplicate != expected.duplicate {

@@ -52,8 +52,15 @@ impl Client {
 
         let verified = verify(&answer.body["proof"], self.load.cluster);
         let bill = answer.body.get_mut("bill").map(Value::take).unwrap_or_default();
-        let mut issued = IssuedBill::new((self.time.now_ms(), node), (&asset, epochs), bill, verified);
-        issued.known_index = known_index.unwrap_or(0);
+        let issued = IssuedBill {
+            at_ms: self.time.now_ms(),
+            node,
+            asset,
+            epochs,
+            known_index: known_index.unwrap_or(0),
+            bill,
+            verified,
+        };
 
         let mut history = self.history.lock();
         history.count("bills");
