@@ -15,7 +15,7 @@ pub use crate::model::{
     seal, settlement, statement, tariff,
 };
 pub use crate::query::{export, listing, overview, read};
-pub use crate::sealing::v1::{correction, epoch};
+pub use crate::sealing::rules_1::{correction, epoch};
 pub use crate::state::ledger::{AttestationResult as AttestationAnswer, EnvelopeResult as Answer};
 pub use crate::state::{journal, nonce, rules_version as rules, snapshot};
 

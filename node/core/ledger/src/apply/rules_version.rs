@@ -162,8 +162,10 @@ impl Ledger {
     ) -> Result<SealRef, Refusal> {
         let handle = self.sealable(asset)?;
         let seal = match self.rules_of(epoch) {
-            Rules::One => self.seal_v1(work, handle, epoch)?,
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => self.seal_v2(work, handle, epoch)?,
+            Rules::One => self.seal_under_rules_1(work, handle, epoch)?,
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+                self.seal_under_current_rules(work, handle, epoch)?
+            }
         };
 
         self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
@@ -179,8 +181,10 @@ impl Ledger {
     ) -> Result<SealRef, Refusal> {
         let handle = self.sealable(asset)?;
         let seal = match self.rules_of(epoch) {
-            Rules::One => self.correct_v1(work, handle, epoch)?,
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => self.correct_v2(work, handle, epoch)?,
+            Rules::One => self.correct_under_rules_1(work, handle, epoch)?,
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+                self.correct_under_current_rules(work, handle, epoch)?
+            }
         };
 
         self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
@@ -259,9 +263,9 @@ impl Ledger {
         scope: Option<&BTreeSet<Handle>>,
     ) -> Result<(Vec<SealRef>, Vec<Held>), Refusal> {
         let (seals, held) = match self.rules_of(epoch) {
-            Rules::One => self.seal_epoch_v1(work, epoch, scope),
+            Rules::One => self.seal_epoch_under_rules_1(work, epoch, scope),
             Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
-                self.seal_epoch_v2(work, epoch, scope)?
+                self.seal_epoch_under_current_rules(work, epoch, scope)?
             }
         };
 

@@ -1,5 +1,5 @@
-//! Sealing, by version of the rules: [`v1`] serves contracts asset by asset, [`v2`] allocates an epoch as a
+//! Sealing, by version of the rules: [`rules_1`] serves contracts asset by asset, [`current`] allocates an epoch as a
 //! whole.
 
-pub mod v1;
-pub(crate) mod v2;
+pub(crate) mod current;
+pub mod rules_1;

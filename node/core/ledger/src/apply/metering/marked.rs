@@ -12,7 +12,7 @@ use crate::model::asset::AssetId;
 use crate::model::flow::{Flow, marked};
 use crate::model::settlement::Settlement;
 use crate::model::statement::{LABELS_OF_READINGS, Label};
-use crate::sealing::v2::postings::Subject;
+use crate::sealing::current::postings::Subject;
 use crate::state::ledger::{ApplyContext, Ledger};
 use std::collections::BTreeSet;
 

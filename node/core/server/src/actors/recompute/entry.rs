@@ -344,8 +344,8 @@ impl ShadowLedger {
         let number = self.names.number(asset);
 
         let result = match self.load_epoch(epoch)? {
-            Rules::One => self.seal_v1(cursor, number, claim),
-            Rules::Two | Rules::Three | Rules::Five => self.seal_v2(cursor, number, claim),
+            Rules::One => self.seal_under_rules_1(cursor, number, claim),
+            Rules::Two | Rules::Three | Rules::Five => self.seal_under_current_rules(cursor, number, claim),
         };
         result.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))?;
         Ok(number)

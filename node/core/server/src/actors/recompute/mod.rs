@@ -3,7 +3,7 @@
 //!
 //! - Statements of settlements, totals and readings are rebuilt from the log and the meters' balancing rules.
 //! - Events about rules, contracts, rosters and approvals must match the logged actions ([`event_check`]).
-//! - Seals are rebuilt by [`v1`] under rules 1 and by [`v2`] under rules 2. Other actors can share their
+//! - Seals are rebuilt by [`rules_1`] under rules 1 and by [`current`] under rules 2. Other actors can share their
 //!   [`hashing`].
 //! - Books are rebuilt from the log's orders, and must clear exactly when they are due ([`markets`]).
 //! - No seal that was due may be missing ([`omission`]).
@@ -19,6 +19,7 @@ mod account;
 mod adjustments;
 mod allocation_cache;
 mod asset_numbers;
+mod current;
 mod entry;
 mod epoch_book;
 mod event_check;
@@ -28,6 +29,7 @@ mod omission;
 mod packing;
 mod preparation;
 mod readings;
+mod rules_1;
 mod rules_version;
 mod settlements;
 mod shadow_ledger;
@@ -35,8 +37,6 @@ mod statements;
 mod terms;
 #[cfg(test)]
 mod tests;
-mod v1;
-mod v2;
 
 pub(super) use hashing::{Batch, Hashed, PendingSeals};
 pub(super) use shadow_ledger::ShadowLedger;

@@ -55,8 +55,11 @@ impl ShadowLedger {
             // Drafting fails if approvals are missing or a figure is out of range. The ledger was then right
             // not to seal the asset.
             let can_be_sealed = match &allocation {
-                Some(allocation) => matches!(self.draft_v2(allocation, asset, epoch), Ok(Some(_))),
-                None => self.draft_v1(asset, epoch, next).is_ok(),
+                Some(allocation) => matches!(
+                    self.draft_under_current_rules(allocation, asset, epoch),
+                    Ok(Some(_))
+                ),
+                None => self.draft_under_rules_1(asset, epoch, next).is_ok(),
             };
             if can_be_sealed {
                 return Err(format!(

@@ -1,5 +1,5 @@
-//! How each rules version picks an asset's upstreams and a meter's side. Sealing is in [`super::v1`] and
-//! [`super::v2`].
+//! How each rules version picks an asset's upstreams and a meter's side. Sealing is in [`super::rules_1`] and
+//! [`super::current`].
 
 use ledger::model::statement::MeterSide;
 

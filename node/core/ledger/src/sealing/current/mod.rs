@@ -22,8 +22,8 @@ use crate::model::contract::Direction;
 use crate::model::merit_order::Reason;
 use crate::model::seal::{Seal, SealRef, Served};
 use crate::model::statement::{MeterSide, Statement, StatementId};
-use crate::sealing::v2::hashing::{Closing, MAX_BATCH};
-use crate::sealing::v2::postings::{Account, Draft, Posting, Postings, Subject, Traded};
+use crate::sealing::current::hashing::{Closing, MAX_BATCH};
+use crate::sealing::current::postings::{Account, Draft, Posting, Postings, Subject, Traded};
 use crate::state::allocation_cache::{EpochAllocation, reason};
 use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
@@ -75,7 +75,7 @@ fn out_of_range(_: OutOfRange) -> Refusal {
 
 impl Ledger {
     /// Creates seal version 0 of `(asset, epoch)` under rules 2.
-    pub(crate) fn seal_v2(
+    pub(crate) fn seal_under_current_rules(
         &mut self,
         work: &mut ApplyContext,
         asset: Handle,
@@ -99,7 +99,7 @@ impl Ledger {
     }
 
     /// Creates the next seal version of `(asset, epoch)` under rules 2.
-    pub(crate) fn correct_v2(
+    pub(crate) fn correct_under_current_rules(
         &mut self,
         work: &mut ApplyContext,
         asset: Handle,

@@ -213,7 +213,7 @@ impl ShadowLedger {
 
     /// Recomputes a seal's statements and figures, and queues it for hashing. The figures are compared
     /// through the seal's digest.
-    pub(super) fn seal_v2(
+    pub(super) fn seal_under_current_rules(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         asset: AssetNum,
@@ -221,7 +221,7 @@ impl ShadowLedger {
     ) -> Result<(), String> {
         let epoch = claim.seal.epoch;
         let allocation = self.allocation_of(epoch)?;
-        let draft = self.draft_v2(&allocation, asset, epoch)?;
+        let draft = self.draft_under_current_rules(&allocation, asset, epoch)?;
         let mut draft = draft.ok_or("there was nothing to seal")?;
         for adjustment in &mut draft.adjustments {
             adjustment.statement.id = cursor.take_id();
@@ -246,7 +246,7 @@ impl ShadowLedger {
     }
 
     /// Drafts an asset's next seal; `None` if it is not due.
-    pub(super) fn draft_v2(
+    pub(super) fn draft_under_current_rules(
         &self,
         allocation: &Allocation,
         asset: AssetNum,

@@ -27,7 +27,7 @@ const MAX_LISTED: usize = 16;
 
 impl Ledger {
     /// Creates seal version 0 of `(asset, epoch)` under rules 1.
-    pub(crate) fn seal_v1(
+    pub(crate) fn seal_under_rules_1(
         &mut self,
         work: &mut ApplyContext,
         handle: Handle,

@@ -17,7 +17,7 @@ use std::ops::Range;
 
 impl Ledger {
     /// Seals all open journals of `epoch` within a scope, under rules 1.
-    pub(crate) fn seal_epoch_v1(
+    pub(crate) fn seal_epoch_under_rules_1(
         &mut self,
         work: &mut ApplyContext,
         epoch: Epoch,

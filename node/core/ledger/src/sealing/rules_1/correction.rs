@@ -9,7 +9,7 @@ use crate::state::ledger::{ApplyContext, Ledger};
 
 impl Ledger {
     /// Creates seal version n + 1 of `(asset, epoch)` over its late statements, under rules 1.
-    pub(crate) fn correct_v1(
+    pub(crate) fn correct_under_rules_1(
         &mut self,
         work: &mut ApplyContext,
         handle: Handle,

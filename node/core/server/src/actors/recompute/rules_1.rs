@@ -164,14 +164,14 @@ impl Draft {
 
 impl ShadowLedger {
     /// Recomputes a seal's statements and figures, and queues it for hashing.
-    pub(super) fn seal_v1(
+    pub(super) fn seal_under_rules_1(
         &mut self,
         cursor: &mut EntryCursor<'_>,
         asset: AssetNum,
         claim: &Arc<Sealed>,
     ) -> Result<(), String> {
         let epoch = claim.seal.epoch;
-        let draft = self.draft_v1(asset, epoch, cursor.next_id())?;
+        let draft = self.draft_under_rules_1(asset, epoch, cursor.next_id())?;
         if draft.residual != claim.residual || draft.turns != claim.turns {
             return Err(format!(
                 "recomputed {}, but the ledger booked {}",
@@ -198,7 +198,7 @@ impl ShadowLedger {
     }
 
     /// Drafts an asset's next seal, whose first statement has the id `first`.
-    pub(super) fn draft_v1(
+    pub(super) fn draft_under_rules_1(
         &self,
         asset: AssetNum,
         epoch: Epoch,
@@ -221,7 +221,7 @@ impl ShadowLedger {
         approvals: Vec<PublicKey>,
     ) -> Result<Draft, OutOfRange> {
         let upstreams = Rules::One.upstreams(self.terms.links_in(asset, epoch));
-        let ages = self.merit_order_v1(asset, epoch);
+        let ages = self.merit_order_under_rules_1(asset, epoch);
         let sealed_part = book.sealed_part(asset);
         let open = book.open_balance(asset);
 
@@ -288,7 +288,7 @@ impl ShadowLedger {
     }
 
     /// An asset's valid contracts under rules 1: by priority, then by id.
-    fn merit_order_v1(&self, asset: AssetNum, epoch: Epoch) -> Ages {
+    fn merit_order_under_rules_1(&self, asset: AssetNum, epoch: Epoch) -> Ages {
         let mut ages = self.terms.served(asset, epoch);
         ages.sort_by_key(|age| {
             let state = self.terms.contract(*age);

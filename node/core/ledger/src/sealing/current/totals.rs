@@ -9,7 +9,7 @@ use crate::model::asset::{Handle, ROOT};
 use crate::model::roster::RosterBatch;
 use crate::model::settlement::Settlement;
 use crate::model::statement::{MeterSide, StatementId};
-use crate::sealing::v2::postings::{Draft, Posting, Subject};
+use crate::sealing::current::postings::{Draft, Posting, Subject};
 use crate::state::ledger::{ApplyContext, Ledger};
 use crate::state::rules_version::Rules;
 use crate::state::stored::{Stored, Tag};

@@ -12,7 +12,7 @@ use crate::log::outcome::Held;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::seal::SealRef;
-use crate::sealing::v1::epoch::Queue;
+use crate::sealing::rules_1::epoch::Queue;
 use crate::state::allocation_cache::EpochAllocation;
 use crate::state::ledger::{ApplyContext, Ledger};
 
@@ -26,7 +26,7 @@ fn within(scope: Scope<'_>, asset: Handle) -> bool {
 
 impl Ledger {
     /// Seals all assets that are due in an epoch within a scope, under rules 2.
-    pub(crate) fn seal_epoch_v2(
+    pub(crate) fn seal_epoch_under_current_rules(
         &mut self,
         work: &mut ApplyContext,
         epoch: Epoch,
