@@ -1,5 +1,8 @@
 //! Resale demand under rules 2: a reseller buys up to its customers' unmet demand.
 //!
+//! It serves the ledger's epochs that follow rules 2, and also every study whose agreements have no
+//! priorities. From rules 3 on, the ledger resells by `quantities::resale`.
+//!
 //! A few customers are scanned one by one. For a seller with many, their demand is kept in prefix sums by
 //! price.
 

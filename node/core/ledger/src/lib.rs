@@ -11,7 +11,7 @@
 //! | [`invariant`] | checks for tests and the simulator |
 //! | [`checkpoint`] | the digest and the certificate of a snapshot |
 //! | [`apply`] | what each action does |
-//! | [`sealing`] | how seals are made under rules 1 and rules 2 |
+//! | [`sealing`] | how seals are made under the current rules and under rules 1 |
 //! | [`query`] | reads and certificates |
 //! | [`state`] | the ledger, its journals, snapshots and archive |
 //! | [`log`] | entries, actions, outcomes, refusals and events |

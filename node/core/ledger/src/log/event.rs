@@ -186,8 +186,7 @@ impl Event {
     }
 }
 
-/// The result of a sealing, as reported by the ledger. Under rules 1, [`crate::model::seal::close`]
-/// recomputes it.
+/// The result of a sealing, as reported by the ledger. The actors recompute it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sealed {
     /// The seal's content.

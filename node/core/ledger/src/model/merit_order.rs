@@ -1,12 +1,12 @@
-//! The merit order: the order in which an asset's contracts are served, and how much each takes under
-//! rules 1.
+//! The merit order: the order in which an asset's contracts are served, with each one's capacity and
+//! value.
 //!
 //! These are pure functions, shared by the ledger and the actors.
 
 use crate::base::canonical::{canonical_enum, string_enum};
 use crate::base::units::round_div;
 use crate::model::balance::Flow;
-use crate::model::contract::{Contract, ContractId, Delivery, Direction, Terms};
+use crate::model::contract::{Contract, ContractId, Terms};
 
 string_enum!(
     /// The reason why a contract booked nothing at its turn in the merit order.
@@ -38,15 +38,6 @@ pub enum PartnerView {
 
 canonical_enum!(PartnerView { 0 => Sealed {}, 1 => Open { position } });
 
-/// The quantity allocated to a contract at its turn.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Take {
-    /// The energy in watt-hours, at least 0.
-    pub energy: i128,
-    /// The reason, if the energy is zero.
-    pub reason: Option<Reason>,
-}
-
 /// A contract's sort key in the merit order: priority, then id in byte order.
 pub fn rank(contract: &Contract) -> (i64, &ContractId) {
     (contract.priority, &contract.terms.id)
@@ -64,60 +55,6 @@ pub fn cap(terms: &Terms, booked_in_epoch: i128, balanced: i128) -> i128 {
         .energy_total
         .map_or(per_epoch, |total| total.wide() - balanced);
     per_epoch.min(in_life).max(0)
-}
-
-/// Computes the contract's quantity. `position` is the owner's (step 4), less the quantities of earlier
-/// contracts.
-pub fn take(
-    terms: &Terms,
-    booked_in_epoch: i128,
-    balanced: i128,
-    position: i128,
-    partner: PartnerView,
-) -> Take {
-    let PartnerView::Open { position: theirs } = partner else {
-        return Take {
-            energy: 0,
-            reason: Some(Reason::PartnerSealed),
-        };
-    };
-    let cap = cap(terms, booked_in_epoch, balanced);
-    let (avail, room) = match terms.direction {
-        Direction::To => (position.max(0), (-theirs.energy).max(0)),
-        Direction::From => ((-position).max(0), theirs.energy.max(0)),
-    };
-    let energy = match terms.delivery {
-        Delivery::AsAvailable => avail.min(cap),
-        // Rules 1 serve a shared contract like a matched one.
-        Delivery::Matched | Delivery::Shared { .. } => avail.min(room).min(cap),
-        Delivery::Firm => cap,
-    };
-    let reason = if cap == 0 {
-        Some(Reason::Fulfilled)
-    } else if energy == 0 {
-        Some(Reason::Exhausted)
-    } else if energy < terms.load_min.wide() {
-        Some(Reason::BelowLoadMin)
-    } else {
-        None
-    };
-    Take {
-        energy: if reason.is_some() { 0 } else { energy },
-        reason,
-    }
-}
-
-/// The CO2 carried by `energy` from the seller: `round(C × q / P)`, or 0 if the seller has nothing to sell.
-pub fn intensity(seller: Flow, energy: i128) -> i128 {
-    if seller.energy <= 0 {
-        return 0;
-    }
-    // Positions beyond 2^74 would overflow the product; a seal with such figures is refused anyway.
-    seller
-        .co2
-        .checked_mul(energy)
-        .and_then(|product| round_div(product, seller.energy))
-        .unwrap_or(i128::MAX)
 }
 
 /// The value of `energy`: `round(q × price / 1000)`, in millionths of the currency.

@@ -1,5 +1,7 @@
-//! Sealing, by version of the rules: [`rules_1`] serves contracts asset by asset, [`current`] allocates an epoch as a
-//! whole.
+//! Sealing. [`current`] allocates an epoch as a whole, and serves rules 2 and all later ones. [`rules_1`]
+//! serves contracts asset by asset, for the epochs that were first sealed under those rules.
 
 pub(crate) mod current;
+mod preconditions;
+mod queue;
 pub mod rules_1;

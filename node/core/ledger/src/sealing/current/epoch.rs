@@ -1,5 +1,5 @@
-//! Seals a whole epoch under rules 2: books all trades first, then seals each due asset once, from the leaves
-//! to the root.
+//! Seals a whole epoch under rules 2 and later: books all trades first, then seals each due asset once, from
+//! the leaves to the root.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::log::outcome::Held;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{Handle, ROOT_HANDLE};
 use crate::model::seal::SealRef;
-use crate::sealing::rules_1::epoch::Queue;
+use crate::sealing::queue::Queue;
 use crate::state::allocation_cache::EpochAllocation;
 use crate::state::ledger::{ApplyContext, Ledger};
 
@@ -25,7 +25,7 @@ fn within(scope: Scope<'_>, asset: Handle) -> bool {
 }
 
 impl Ledger {
-    /// Seals all assets that are due in an epoch within a scope, under rules 2.
+    /// Seals all assets that are due in an epoch within a scope.
     pub(crate) fn seal_epoch_under_current_rules(
         &mut self,
         work: &mut ApplyContext,

@@ -1,12 +1,12 @@
 //! The ledger's view of an asset's contract partners while it is sealed under rules 1.
 
+use super::closing::Partners;
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::model::asset::Handle;
 use crate::model::balance::Flow;
 use crate::model::contract::Contract;
 use crate::model::merit_order::PartnerView;
-use crate::model::seal::Partners;
 use crate::model::statement::Statement;
 use crate::state::ledger::Ledger;
 use smallvec::SmallVec;

@@ -110,7 +110,7 @@ impl Ledger {
         self.symbols(book).statement(epoch, stored)
     }
 
-    /// Converts a statement from [`crate::model::seal::close`] to stored form. `asset` must be one side, and
+    /// Converts a statement of a sealing under rules 1 to stored form. `asset` must be one side, and
     /// all names must exist.
     pub(crate) fn stored(&self, asset: Handle, statement: &Statement) -> Option<Stored> {
         let contract = |id: &ContractId| self.own_contract(asset, id);

@@ -9,7 +9,7 @@ use crate::model::balancing_rule::Rule;
 use crate::model::contract::{Contract, Record};
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::{Order, Rules};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const TOO_OLD: Refusal = Refusal::RulesTooOld { needed: 2 };
 
@@ -141,6 +141,19 @@ impl Ledger {
                 .upstreams(self.assets.links_in(handle, epoch)),
         };
         upstreams.map(|upstream| self.assets.id(upstream).clone())
+    }
+
+    /// An asset and everything downstream of it in an epoch.
+    pub(crate) fn subtree(&self, top: Handle, epoch: Epoch) -> BTreeSet<Handle> {
+        let mut found = BTreeSet::new();
+        let mut stack = vec![top];
+        while let Some(handle) = stack.pop() {
+            if found.insert(handle) {
+                let downstream = self.assets.get(handle).downstream.iter().copied();
+                stack.extend(downstream.filter(|below| self.links_in(*below, epoch).names(handle)));
+            }
+        }
+        found
     }
 
     /// An asset's own contracts that are served in `epoch`, in merit order, each with what it booked there

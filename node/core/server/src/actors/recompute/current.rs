@@ -1,5 +1,5 @@
-//! Recomputes totals and seals under rules 2. An asset's account and the allocation give the target of each
-//! posting; the ledger must have booked the difference and sealed the result.
+//! Recomputes totals and seals under rules 2 and later. An asset's account and the allocation give the target
+//! of each posting; the ledger must have booked the difference and sealed the result.
 
 use std::sync::Arc;
 

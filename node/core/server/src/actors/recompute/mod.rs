@@ -3,8 +3,8 @@
 //!
 //! - Statements of settlements, totals and readings are rebuilt from the log and the meters' balancing rules.
 //! - Events about rules, contracts, rosters and approvals must match the logged actions ([`event_check`]).
-//! - Seals are rebuilt by [`rules_1`] under rules 1 and by [`current`] under rules 2. Other actors can share their
-//!   [`hashing`].
+//! - Seals are rebuilt by [`rules_1`] under rules 1 and by [`current`] under rules 2. Other actors can share
+//!   their [`hashing`].
 //! - Books are rebuilt from the log's orders, and must clear exactly when they are due ([`markets`]).
 //! - No seal that was due may be missing ([`omission`]).
 //!

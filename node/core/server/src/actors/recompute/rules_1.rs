@@ -1,5 +1,7 @@
 //! Recomputes a seal under rules 1: the residual, then the contracts in merit order. It follows the steps of
-//! the ledger's [`ledger::model::seal::close`], but leaves all hashing to [`super::hashing`].
+//! the ledger's [`ledger::sealing::rules_1`], but leaves all hashing to [`super::hashing`].
+//!
+//! This code is frozen, like the ledger's. It serves the epochs that were first sealed under rules 1.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,9 +10,10 @@ use ledger::base::units::OutOfRange;
 use ledger::log::event::Sealed;
 use ledger::model::balance::{Balance, Flow};
 use ledger::model::contract::Direction;
-use ledger::model::merit_order::{PartnerView, intensity, take, value};
+use ledger::model::merit_order::{PartnerView, value};
 use ledger::model::seal::{Seal, Served, Turn};
 use ledger::model::statement::{Kind, MeterSide};
+use ledger::sealing::rules_1::{intensity, take};
 use ledger::{Digest, Epoch, GramsCo2, MicroCurrency, PublicKey, Statement, StatementId, Wh};
 
 use super::account::OpenSides;
