@@ -31,6 +31,7 @@ mod run;
 mod schedule;
 mod stored;
 mod terms;
+mod version_1;
 
 pub use billed::Billed;
 pub use calendar::{ALWAYS, Calendar, Month, Span};

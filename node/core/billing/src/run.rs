@@ -28,11 +28,11 @@ use crate::terms::Terms;
 /// no effect on the result.
 #[derive(Debug)]
 pub struct Run {
-    head: Head,
+    pub(crate) head: Head,
     billed: Billed,
     secret: Digest,
     added: BTreeSet<Month>,
-    changes: Billed,
+    pub(crate) changes: Billed,
     /// By member id: the run's own month.
     current: BTreeMap<String, MemberMonth>,
     /// By member id: the gaps of the corrected months.
@@ -284,25 +284,6 @@ impl Run {
             entry.amends = invoicing.amended(id, month);
         }
         Ok(changes)
-    }
-
-    /// Writes the corrections of version 1: each month's change, rounded as one sum.
-    fn lump_corrections(&self, invoice: &mut Invoice) -> Result<(), Error> {
-        let changes = self.changes.members.get(&invoice.member).into_iter().flatten();
-        for (month, change) in changes.filter(|(month, _)| **month != self.head.month) {
-            let vat = round(change.vat.into(), 2)?;
-            let amount = round(i128::from(change.energy) + i128::from(change.fees), 2)? + vat;
-            if change.bought != 0 || change.sold != 0 || amount != 0 || vat != 0 {
-                invoice.corrections.push(Correction {
-                    month: *month,
-                    from_community: change.bought,
-                    to_community: change.sold,
-                    amount,
-                    vat,
-                });
-            }
-        }
-        Ok(())
     }
 
     /// Writes the corrections of version 2: each changed line, and each month's sum of them.

@@ -11,7 +11,7 @@ use ledger::model::record::Run;
 use ledger::{Digest, Epoch};
 use protocol::response::books::run::{Completeness, RunProgress};
 
-use super::completeness::{AcceptedGaps, DayCounts, Meters, ranges};
+use super::completeness::ranges;
 use super::directions::Directions;
 use super::history::{EpochRows, History};
 use super::records::{Community, Extension, Query, RunError, Summary, before_start, epoch};
@@ -23,7 +23,7 @@ use super::version;
 #[derive(Debug, Default)]
 pub struct Progress {
     /// The quarter-hours that were read.
-    epochs: AtomicU64,
+    pub(super) epochs: AtomicU64,
     /// Those to read; 0 while the run waits for its turn. It grows if billed months need corrections.
     of: AtomicU64,
 }
@@ -258,25 +258,25 @@ struct Scan {
 }
 
 /// Reads the epochs of one run.
-struct Pass<'a, H> {
-    history: &'a H,
+pub(super) struct Pass<'a, H> {
+    pub(super) history: &'a H,
     query: &'a Query,
-    progress: &'a Progress,
-    community: &'a Community,
+    pub(super) progress: &'a Progress,
+    pub(super) community: &'a Community,
     own: OwnAssets,
     /// The first epoch that has not ended.
-    now: u64,
+    pub(super) now: u64,
     unsealed: BTreeSet<Epoch>,
     /// After an error, the pass only checks completeness.
-    run: Result<billing::Run, billing::Error>,
+    pub(super) run: Result<billing::Run, billing::Error>,
     missing_price: Option<String>,
     /// Accepted gaps count too.
-    months_with_gaps: BTreeSet<Month>,
+    pub(super) months_with_gaps: BTreeSet<Month>,
 }
 
 impl<H: History> Pass<'_, H> {
     /// An epoch's rows up to the query's entry.
-    async fn rows(&mut self, epoch: Epoch) -> Result<EpochRows, RunError> {
+    pub(super) async fn rows(&mut self, epoch: Epoch) -> Result<EpochRows, RunError> {
         let mut all = self.history.rows(epoch).await?;
         let count = all.rows.partition_point(|row| row.index <= self.query.entry);
         // Seals can be checked only in the ledger's current state. If the community got rows after the
@@ -408,7 +408,7 @@ impl<H: History> Pass<'_, H> {
     }
 
     /// Passes a month's amounts to the run, or the error that ended them.
-    fn close_month(
+    pub(super) fn close_month(
         &mut self,
         amounts: Option<MonthRun>,
         mut added: Result<(), billing::Error>,
@@ -427,64 +427,5 @@ impl<H: History> Pass<'_, H> {
         if let Err(error) = added.and_then(|()| run.correct(amounts, last, original)) {
             self.run = Err(error);
         }
-    }
-
-    /// [`Self::add_month`] for runs of version 1, whose results must never change.
-    async fn add_month_v1(&mut self, month: Month, since: Option<u64>) -> Result<Completeness, RunError> {
-        let mut accepted = match since {
-            Some(entry) => AcceptedGaps::of(&self.history.ledger(), &self.community.ids, month, entry)?,
-            None => None,
-        };
-        let community = self.community;
-        let now = self.now;
-        let (terms, last) = community.terms(month)?;
-        let reader = Reader::new(&self.history.ledger(), &community.ids, &terms)?;
-        let mut meters = Meters::of(&self.history.ledger(), &community.ids, &terms)?;
-        let mut amounts = match &self.run {
-            Ok(run) => Some(run.month(month, terms.clone(), community.series(&terms, last)?)?),
-            Err(_) => None,
-        };
-        let mut added = Ok(());
-        let mut missing = DayCounts::default();
-        let mut estimated = DayCounts::default();
-        let Range { start, end } = terms.epochs(month);
-        // Scan the previous day (96 epochs) first, to learn which registers each meter reports.
-        for number in start.saturating_sub(96).max(terms.start)..start {
-            let rows = self.rows(epoch(number)).await?;
-            meters.check(&terms, number, &rows, &mut Quantities::new(&terms));
-            if let Some(accepted) = &mut accepted {
-                accepted.at(number, &rows);
-            }
-        }
-        for number in start..end.min(now) {
-            let rows = self.rows(epoch(number)).await?;
-            let mut quantities = Quantities::new(&terms);
-            meters.check(&terms, number, &rows, &mut quantities);
-            let day = terms.calendar.date(number);
-            let mut gaps = quantities.missing.clone();
-            if !gaps.is_empty() {
-                self.months_with_gaps.insert(month);
-            }
-            if let Some(accepted) = &mut accepted {
-                let known = accepted.at(number, &rows);
-                gaps.retain(|&(member, meter)| {
-                    !known.contains(terms.members[member].meters[meter].id.as_str())
-                });
-            }
-            missing.add(day, &gaps);
-            estimated.add(day, &quantities.estimated);
-            if let (Some(amounts), Ok(())) = (&mut amounts, &added) {
-                added = reader
-                    .read(number, rows.rows, &mut quantities)
-                    .and_then(|()| amounts.add(number, &quantities));
-            }
-            self.progress.epochs.fetch_add(1, Ordering::Relaxed);
-        }
-        self.close_month(amounts, added, [None; 2]);
-        Ok(Completeness {
-            missing: missing.named(&terms),
-            estimated: estimated.named(&terms),
-            ..Completeness::default()
-        })
     }
 }

@@ -9,10 +9,10 @@ mod directions;
 mod history;
 mod jobs;
 mod records;
-mod registers;
 mod tally;
 mod unsealed;
 mod version;
+mod version_1;
 
 pub(crate) use compute::{Computed, Invoices, Progress, compute};
 pub(crate) use history::{EpochRows, History, Resident};

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use billing::{Correction, Entry, Invoice, Item, Line, Month, Vat};
+use billing::{Entry, Invoice, Item, Line, Month, Vat};
 use formatting::short_decimal;
 use jiff::civil::Date;
 
-use super::{Letterhead, amount, kwh, money};
+use super::{Letterhead, amount, kwh, version_1};
 use crate::bill::render::layout::{Block, row, table};
 use crate::bill::render::words::day_range;
 
@@ -28,7 +28,7 @@ fn days(first: &str, last: &str) -> String {
     day_range(first, last, "%B")
 }
 
-fn percent(millionths: i64) -> String {
+pub(super) fn percent(millionths: i64) -> String {
     format!("{} %", short_decimal(millionths, 4, 0))
 }
 
@@ -89,7 +89,7 @@ fn items(invoice: &Invoice, letterhead: &Letterhead) -> Block {
                 .flat_map(|entries| month_rows(invoice, entries, letterhead))
                 .collect()
         }
-        None => rows_v1(invoice, letterhead),
+        None => version_1::rows(invoice, letterhead),
     };
 
     if invoice.rounding != 0 {
@@ -103,7 +103,7 @@ fn items(invoice: &Invoice, letterhead: &Letterhead) -> Block {
 }
 
 /// A row of the items that has only a text and an amount.
-fn amount_row(text: &str, amount: &str) -> Vec<String> {
+pub(super) fn amount_row(text: &str, amount: &str) -> Vec<String> {
     row([text, "", "", "", amount])
 }
 
@@ -116,23 +116,6 @@ fn result(invoice: &Invoice, stage: Stage) -> String {
         (Stage::Final, total @ 1..) => format!("You pay {}.", sum(total)),
         (Stage::Final, total) => format!("You receive {}.", sum(total.saturating_neg())),
     }
-}
-
-/// The items of a run of version 1, which has two decimals, and one sum for each corrected month.
-fn rows_v1(invoice: &Invoice, letterhead: &Letterhead) -> Vec<Vec<String>> {
-    let mut rows: Vec<_> = invoice
-        .lines
-        .iter()
-        .map(|line| item(line, letterhead, 2).into())
-        .collect();
-    for vat in &invoice.vat {
-        let text = format!("VAT of {} on {}", percent(vat.rate), money(vat.base));
-        rows.push(amount_row(&text, &money(vat.amount)));
-    }
-    for correction in &invoice.corrections {
-        rows.push(amount_row(&corrected(correction), &money(correction.amount)));
-    }
-    rows
 }
 
 /// The entries of one month, and their VAT. Those of an earlier month come below a heading.
@@ -189,7 +172,7 @@ fn vat_rows(entries: &[Entry], decimals: u32) -> impl Iterator<Item = Vec<String
 }
 
 /// A line's cells: its text, energy, price, VAT rate and net amount.
-fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
+pub(super) fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
     let id = line.partner.as_deref().unwrap_or_default();
     let partner = letterhead.partners.get(id).map_or(id, String::as_str);
     let text = match line.item {
@@ -219,23 +202,6 @@ fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
         percent(line.vat_rate),
         amount(line.amount, decimals),
     ]
-}
-
-fn corrected(correction: &Correction) -> String {
-    let mut text = format!("Correction for {}", month_name(correction.month));
-    for (wh, what) in [
-        (correction.from_community, "bought"),
-        (correction.to_community, "sold"),
-    ] {
-        if wh != 0 {
-            let direction = if wh > 0 { "more" } else { "less" };
-            text += &format!(", {} kWh {direction} {what}", kwh(wh.saturating_abs()));
-        }
-    }
-    if correction.vat != 0 {
-        text += &format!(", including {} VAT", money(correction.vat));
-    }
-    text
 }
 
 /// Where the energy came from and went, and the saving.

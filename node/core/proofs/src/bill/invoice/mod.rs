@@ -9,6 +9,7 @@ mod content;
 mod table;
 #[cfg(test)]
 mod tests;
+mod version_1;
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! For runs of version 1: notices when a meter that reports drawn and fed-in energy under separate labels
-//! stops reporting one of them.
+//! Notices when a meter that reports drawn and fed-in energy under separate labels stops reporting one of
+//! them.
 //!
 //! The terms give at most the number of a meter's registers, so their directions are learned from its earlier
 //! values.
