@@ -365,11 +365,6 @@ impl Terms {
         }
     }
 
-    /// Returns the oldest version of billing runs that can bill these terms.
-    pub fn billing_version(&self) -> u8 {
-        if self.supplement().is_empty() { 1 } else { 2 }
-    }
-
     /// Returns the epochs of a month that are billed.
     pub fn epochs(&self, month: Month) -> Span {
         let all = self.calendar.epochs(month);

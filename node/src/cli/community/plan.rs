@@ -74,12 +74,6 @@ impl Comparison {
     pub(super) async fn of(session: &Session, series: &SeriesSet) -> Result<Comparison, Failure> {
         let request = ApiRequest::of(&Layout::new(session.ids.community()));
         let layout: CommunityLayout = session.client.call(0, &request).await?.parse(&request.action)?;
-        if layout.billing_version < session.operation.terms.billing_version() {
-            return Err(Failure::Refused(format!(
-                "{} has `direction`, `vat_community`, `vat_seller` or `invoice_prefix`; upgrade all nodes to this release first",
-                session.file.display()
-            )));
-        }
         let unexpected = || Failure::Broken(format!("{}: unexpected response", request.action));
         let refused = |why: billing::Error| Failure::Refused(why.to_string());
         let bytes = base64url_decode(&layout.state).ok_or_else(unexpected)?;

@@ -18,7 +18,7 @@ pub(crate) use compute::{Computed, Invoices, Progress, compute};
 pub(crate) use history::{EpochRows, History, Resident};
 pub(crate) use jobs::{Finished, Job, Jobs, RunStatus};
 pub(crate) use records::{Community, Query, RunError, months};
-pub(crate) use version::supported_version;
+pub(crate) use version::BILLING_VERSION;
 
 #[cfg(test)]
 pub(crate) mod example;

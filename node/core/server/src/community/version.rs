@@ -1,5 +1,5 @@
-//! Chooses a run's version, and in version 2 its decimals and the prefix of its invoices' numbers. A recorded
-//! run keeps its own.
+//! Chooses a new run's decimals and the prefix of its invoices' numbers. A recorded run keeps its own, and its
+//! version.
 
 use std::collections::BTreeSet;
 
@@ -8,20 +8,10 @@ use ledger::Ledger;
 
 use super::records::{Community, Extension, Query, RunError, Summary};
 
-/// Builds that announce these rules compute runs of version 2. The rules need not be in force.
-const RULES: u32 = 4;
+/// The version of every new run.
+pub(crate) const BILLING_VERSION: u8 = 2;
 
-/// The version of new runs: 1 while a voter's last announcement is that of an older build.
-pub(crate) fn supported_version(ledger: &Ledger) -> u8 {
-    let has_announced = |node| ledger.known_rules(node) > 1;
-    if ledger.unaware_of(RULES).into_iter().any(has_announced) {
-        1
-    } else {
-        2
-    }
-}
-
-/// `None` for a run of version 1.
+/// `None` for a recorded run of version 1.
 pub(super) fn extension(
     ledger: &Ledger,
     query: &Query,
@@ -34,12 +24,8 @@ pub(super) fn extension(
     if let Some((_, run, _)) = records.and_then(|records| records.runs().nth(community.runs.len())) {
         return Ok(Summary::of(run)?.extension);
     }
+
     let last = community.runs.last().map(|run| &run.summary);
-    if supported_version(ledger).max(terms.billing_version()) == 1
-        && last.is_none_or(|last| last.extension.is_none())
-    {
-        return Ok(None);
-    }
     Ok(Some(Extension {
         prefix: prefix(ledger, query, community, terms),
         decimals: decimals(&terms.currency, last),

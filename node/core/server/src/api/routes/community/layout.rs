@@ -39,7 +39,7 @@ async fn layout(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         state: base64url(&observed.to_bytes()),
         operators: keys.filter(operates).copied().collect(),
         admins: access.threshold(),
-        billing_version: crate::community::supported_version(&ledger),
+        billing_version: crate::community::BILLING_VERSION,
         development: ledger.genesis().is_some_and(|genesis| genesis.development),
     }))
 }

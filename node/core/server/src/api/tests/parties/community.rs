@@ -229,20 +229,6 @@ fn each_gap_in_a_billed_month_stops_exactly_one_run() {
 }
 
 #[test]
-fn runs_have_version_1_until_the_voters_are_upgraded() {
-    let client = Client::community(EPOCHS);
-    let announce = |rules| client.must(&Node.key(), Action::KnowRules { node: NODE, rules });
-    announce(3);
-    client.bill("2023-08");
-    announce(4);
-    client.all([value("flat", START, 2000, "l"), seal(START)]);
-    assert_eq!(client.bill("2023-09"), 80 + 20);
-    let details = |month| client.final_run(month)["invoices"][0]["details"].clone();
-    assert_eq!(details("2023-08"), Value::Null);
-    assert_eq!(details("2023-09")["entries"][1]["amends"], "2023-08-0001");
-}
-
-#[test]
 fn a_missing_price_is_not_zero() {
     let (client, mut terms) = (Client::community(EPOCHS), example::terms());
     let spot = Rate::Series {
