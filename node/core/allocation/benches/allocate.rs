@@ -5,7 +5,7 @@
 extern crate gridseal_allocation as allocation;
 
 use allocation::{
-    Contract, Delivery, Direction, Flow, Network, ROOT, Rules, Terms, Values, allocate_under, splitmix64,
+    Contract, Delivery, Direction, Flow, Network, ROOT, Rules, Terms, Values, allocate, splitmix64,
 };
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 
@@ -120,7 +120,7 @@ fn allocations(criterion: &mut Criterion) {
                 group.bench_with_input(id, &community, |bench, community| {
                     bench.iter(|| {
                         let network = Network::new(&community.terms).expect("terms");
-                        allocate_under(rules, &network, &community.values).expect("values")
+                        allocate(rules, &network, &community.values).expect("values")
                     });
                 });
             }

@@ -32,13 +32,17 @@ pub(crate) struct Backing {
     fills: Vec<Fill>,
     /// Whether a fill is also bounded by the surplus that its member would have without contracts, as under
     /// rules 4.
-    pub(crate) metered_only: bool,
+    metered_only: bool,
     /// By fill; `None` after the values have changed.
     pub(crate) backed: Option<Vec<Flow>>,
 }
 
 impl Backing {
-    pub(crate) fn new(terms: &Terms, fills: Vec<Fill>) -> Result<Backing, InputError> {
+    pub(crate) fn new(
+        terms: &Terms,
+        fills: Vec<Fill>,
+        contracts_back_fills: bool,
+    ) -> Result<Backing, InputError> {
         let zeros = vec![Flow::default(); terms.upstream_to.len()];
         if fills.iter().any(|fill| fill.asset as usize >= zeros.len()) {
             return Err(InputError::Length);
@@ -56,7 +60,7 @@ impl Backing {
                 ..Values::default()
             },
             fills,
-            metered_only: true,
+            metered_only: !contracts_back_fills,
             backed: None,
         })
     }

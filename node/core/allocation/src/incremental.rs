@@ -46,8 +46,8 @@ impl IncrementalAllocation {
     ///
     /// # Errors
     /// As [`Components::new`] and [`crate::allocate`].
-    pub fn new(terms: &Terms, values: &Values) -> Result<IncrementalAllocation, InputError> {
-        IncrementalAllocation::of(Arc::new(Components::new(terms.clone())?), values)
+    pub fn new(rules: Rules, terms: &Terms, values: &Values) -> Result<IncrementalAllocation, InputError> {
+        IncrementalAllocation::of(rules, Arc::new(Components::new(terms.clone())?), values)
     }
 
     /// Like [`Self::new`], but takes the components from `cache` if their terms are equal, and otherwise
@@ -57,16 +57,21 @@ impl IncrementalAllocation {
     /// As [`Self::new`].
     pub fn cached(
         cache: &mut Arc<Components>,
+        rules: Rules,
         terms: Terms,
         values: &Values,
     ) -> Result<IncrementalAllocation, InputError> {
         if *cache.terms() != terms {
             *cache = Arc::new(Components::new(terms)?);
         }
-        IncrementalAllocation::of(Arc::clone(cache), values)
+        IncrementalAllocation::of(rules, Arc::clone(cache), values)
     }
 
-    fn of(components: Arc<Components>, values: &Values) -> Result<IncrementalAllocation, InputError> {
+    fn of(
+        rules: Rules,
+        components: Arc<Components>,
+        values: &Values,
+    ) -> Result<IncrementalAllocation, InputError> {
         let terms = components.terms();
         let contracts = terms.contracts.len();
         if !values.has_lengths(terms.upstream_from.len(), contracts) {
@@ -91,7 +96,7 @@ impl IncrementalAllocation {
 
         let count = components.all.len();
         Ok(IncrementalAllocation {
-            rules: Rules::Two,
+            rules,
             states: states.collect(),
             components,
             stale: count,
@@ -103,41 +108,24 @@ impl IncrementalAllocation {
         })
     }
 
-    /// Allocates under these rules instead of rules 2. All components become stale.
-    #[must_use]
-    pub fn under(mut self, rules: Rules) -> IncrementalAllocation {
-        self.rules = rules;
-        self.states.iter_mut().for_each(|state| state.stale = true);
-        self.stale = self.states.len();
-        self.changed = (0..self.stale).collect();
-        if let Some(backing) = &mut self.backing {
-            backing.backed = None;
-        }
-        self
-    }
-
     /// Also computes what is [backed](Self::backed) of these fills, by the values that are
     /// [added](Self::add_metered) from now on. Among members of equal depth, earlier fills go first.
     ///
+    /// Metered energy always backs a fill. With `contracts_back_fills`, as from rules 5 on, so does energy
+    /// that contracts delivered.
+    ///
     /// # Errors
     /// A fill's asset doesn't exist, or the upstreams form a cycle.
-    pub fn with_fills(mut self, fills: Vec<Fill>) -> Result<IncrementalAllocation, InputError> {
+    pub fn with_fills(
+        mut self,
+        fills: Vec<Fill>,
+        contracts_back_fills: bool,
+    ) -> Result<IncrementalAllocation, InputError> {
         if !fills.is_empty() {
-            self.backing = Some(Box::new(Backing::new(self.components.terms(), fills)?));
+            let backing = Backing::new(self.components.terms(), fills, contracts_back_fills)?;
+            self.backing = Some(Box::new(backing));
         }
         Ok(self)
-    }
-
-    /// Sets whether energy that contracts delivered backs the fills [given before](Self::with_fills), as it
-    /// does from rules 5 on. By default only metered energy does.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn backed_by_contracts(mut self, is_allowed: bool) -> IncrementalAllocation {
-        if let Some(backing) = &mut self.backing {
-            backing.metered_only = !is_allowed;
-            backing.backed = None;
-        }
-        self
     }
 
     /// Returns the backed part of each fill, once the allocation [is current](Self::is_current).
@@ -290,11 +278,11 @@ mod tests {
     fn components_match_the_full_allocation_and_only_changed_ones_are_stale() {
         let (terms, mut values) = street(5);
         let network = Network::new(&terms).expect("valid terms");
-        let mut components = IncrementalAllocation::new(&terms, &values).expect("valid terms");
+        let mut components = IncrementalAllocation::new(Rules::Two, &terms, &values).expect("valid terms");
         components.refresh();
         assert_eq!(
             components.delivered(),
-            crate::allocate(&network, &values).expect("matching lengths")
+            crate::allocate(Rules::Two, &network, &values).expect("matching lengths")
         );
 
         let more = Flow { energy: 5, co2: 1 };
@@ -305,7 +293,7 @@ mod tests {
         components.refresh();
         values.used[8].energy += 5;
         values.used[8].co2 += 1;
-        let allocated = crate::allocate(&network, &values).expect("matching lengths");
+        let allocated = crate::allocate(Rules::Two, &network, &values).expect("matching lengths");
         assert_eq!(allocated[2].energy, 95);
         assert_eq!(components.delivered(), allocated);
     }
@@ -318,7 +306,7 @@ mod tests {
             used: vec![Flow::default(); values.used.len()],
             ..values.clone()
         };
-        let mut allocation = IncrementalAllocation::new(&terms, &empty).expect("valid terms");
+        let mut allocation = IncrementalAllocation::new(Rules::Two, &terms, &empty).expect("valid terms");
         let report = |allocation: &mut IncrementalAllocation, assets: &[u32]| {
             for asset in assets {
                 allocation.add_metered(*asset, values.made[*asset as usize], values.used[*asset as usize]);

@@ -1,6 +1,6 @@
 //! The allocation (docs/internals/rules.md, "Allocation"): what each contract delivers in an epoch.
 //!
-//! [`allocate_under`] takes a [`Network`], built from the [`Terms`] (upstreams and contracts), and the
+//! [`allocate`] takes a [`Network`], built from the [`Terms`] (upstreams and contracts), and the
 //! metered [`Values`], and returns one [`Delivered`] per contract. It is a pure function of numbers: no ids,
 //! bookings, seals, clock or I/O.
 //!
@@ -62,24 +62,12 @@ pub use network::{InputError, Network};
 pub use turn_order::splitmix64;
 pub use types::{Contract, Delivered, Delivery, Direction, Flow, ROOT, Reason, Rules, Terms, Values};
 
-/// Calls [`allocate_under`] with [`Rules::Two`].
-///
-/// # Errors
-/// As [`allocate_under`].
-pub fn allocate(network: &Network, values: &Values) -> Result<Vec<Delivered>, InputError> {
-    allocate_under(Rules::Two, network, values)
-}
-
 /// Returns what each contract of the network delivers, in the order of [`Terms::contracts`].
 ///
 /// # Errors
 /// [`InputError::Length`] unless `values` has one entry per asset in `made` and `used`, and one per contract
 /// in `caps`.
-pub fn allocate_under(
-    rules: Rules,
-    network: &Network,
-    values: &Values,
-) -> Result<Vec<Delivered>, InputError> {
+pub fn allocate(rules: Rules, network: &Network, values: &Values) -> Result<Vec<Delivered>, InputError> {
     if !values.has_lengths(network.order.len(), network.trades.len()) {
         return Err(InputError::Length);
     }

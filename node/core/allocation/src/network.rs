@@ -440,7 +440,7 @@ mod tests {
 
         let network = Network::new(&terms(&[ROOT; 2], &[])).expect("valid terms");
         assert_eq!(
-            crate::allocate(&network, &Values::default()),
+            crate::allocate(crate::Rules::Three, &network, &Values::default()),
             Err(InputError::Length)
         );
     }

@@ -136,8 +136,9 @@ pub struct Delivered {
 #[non_exhaustive]
 pub enum Rules {
     /// Each owner serves all its contracts in one turn, and buys ahead for its customers.
-    #[default]
     Two,
-    /// Priorities hold across owners, and energy is bought for resale only as it is resold.
+    /// Priorities hold across owners, and energy is bought for resale only as it is resold. All later rules
+    /// allocate like this.
+    #[default]
     Three,
 }

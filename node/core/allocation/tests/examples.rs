@@ -1,7 +1,7 @@
 //! Small markets under rules 3, with results that follow from what their contracts mean.
 
 use crate::common::oracle;
-use allocation::{Contract, Delivery, Direction, Flow, Network, ROOT, Rules, Terms, Values, allocate_under};
+use allocation::{Contract, Delivery, Direction, Flow, Network, ROOT, Rules, Terms, Values, allocate};
 
 /// Checks the energy of each contract, in several epochs.
 ///
@@ -67,7 +67,7 @@ fn check(assets: &str, contracts: &str, expected: &[i64]) {
     for epoch in 0..8 {
         values.epoch = epoch;
         let delivered =
-            allocate_under(Rules::Three, &Network::new(&terms).expect("terms"), &values).expect("values");
+            allocate(Rules::Three, &Network::new(&terms).expect("terms"), &values).expect("values");
         assert_eq!(
             Vec::from_iter(delivered.iter().map(|delivered| delivered.energy)),
             expected,

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use crate::common::generate::{self, Rng};
 use crate::common::oracle;
-use allocation::{Delivery, Direction, Network, Rules, Terms, Values, allocate_under};
+use allocation::{Delivery, Direction, Network, Rules, Terms, Values, allocate};
 use checkers::oracle::laws;
 
 fn energies(rules: Rules, terms: &Terms, values: &Values) -> Vec<i128> {
-    let delivered = allocate_under(rules, &Network::new(terms).expect("terms"), values).expect("values");
+    let delivered = allocate(rules, &Network::new(terms).expect("terms"), values).expect("values");
     delivered
         .iter()
         .map(|delivered| delivered.energy.into())

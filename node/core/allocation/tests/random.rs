@@ -2,17 +2,17 @@
 //! communities.
 
 use crate::common::{generate, oracle};
-use allocation::{Delivered, IncrementalAllocation, Network, Rules, Terms, Values, allocate_under};
+use allocation::{Delivered, IncrementalAllocation, Network, Rules, Terms, Values, allocate};
 
 const RULES: [Rules; 2] = [Rules::Two, Rules::Three];
 
-fn allocate(rules: Rules, terms: &Terms, values: &Values) -> Vec<Delivered> {
-    allocate_under(rules, &Network::new(terms).expect("terms"), values).expect("values")
+fn deliveries(rules: Rules, terms: &Terms, values: &Values) -> Vec<Delivered> {
+    allocate(rules, &Network::new(terms).expect("terms"), values).expect("values")
 }
 
 fn assert_matches(rules: Rules, (terms, values): &(Terms, Values)) {
     assert_eq!(
-        allocate(rules, terms, values),
+        deliveries(rules, terms, values),
         oracle::allocate(rules, terms, values),
         "{rules:?}\n{terms:?}\n{values:?}"
     );
@@ -56,12 +56,10 @@ fn reordering_assets_and_splitting_into_components_change_nothing() {
         let (terms, values) = generate::community(seed, 12, 16);
         let (other_terms, other_values) = generate::shuffled(seed, &terms, &values);
         for rules in RULES {
-            let mut split = IncrementalAllocation::new(&other_terms, &other_values)
-                .expect("terms")
-                .under(rules);
+            let mut split = IncrementalAllocation::new(rules, &other_terms, &other_values).expect("terms");
             split.refresh();
             assert_eq!(
-                allocate(rules, &terms, &values),
+                deliveries(rules, &terms, &values),
                 split.delivered(),
                 "{rules:?}, seed {seed}\n{terms:?}\n{values:?}"
             );

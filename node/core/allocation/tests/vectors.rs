@@ -1,7 +1,7 @@
 //! Checks the allocation against the test vectors: what each contract and its counter book in a sealed epoch.
 
 use crate::common::{oracle, vectors};
-use allocation::{Network, Rules, allocate, allocate_under};
+use allocation::{Network, Rules, allocate};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -21,14 +21,15 @@ fn the_allocation_matches_every_vector() {
             if step["call"] == "balancing.sealEpoch" {
                 let epoch = step["params"]["epoch"].as_u64().expect("an epoch");
                 let (terms, values, ids) = community.epoch(epoch);
-                let delivered = allocate(&Network::new(&terms).expect("terms"), &values).expect("values");
+                let delivered =
+                    allocate(Rules::Two, &Network::new(&terms).expect("terms"), &values).expect("values");
                 assert_eq!(
                     delivered,
                     oracle::allocate(Rules::Two, &terms, &values),
                     "{name} step {number}: the oracle differs"
                 );
-                let newer = allocate_under(Rules::Three, &Network::new(&terms).expect("terms"), &values)
-                    .expect("values");
+                let newer =
+                    allocate(Rules::Three, &Network::new(&terms).expect("terms"), &values).expect("values");
                 // Only the random vectors have markets in which the rules differ.
                 if newer != delivered && !name.contains("random") {
                     mismatches.push(format!(

@@ -53,7 +53,7 @@ pub(crate) fn allocate(rules: Rules, terms: &Terms, values: &Values) -> Vec<Deli
     };
     let allocate = match rules {
         Rules::Two => oracle::deal,
-        _ => checkers::oracle::quantities::allocate,
+        Rules::Three => checkers::oracle::quantities::allocate,
     };
     allocate(&community(terms, values))
         .into_iter()

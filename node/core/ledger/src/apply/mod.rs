@@ -102,6 +102,7 @@ impl Ledger {
     fn apply_body(&mut self, work: &mut ApplyContext, body: &Body) {
         let index = work.index;
         match body {
+            // This entry names no rules, so the ledger stays under rules 1.
             Body::Genesis { genesis } => {
                 let outcome = self.begin_cluster(index, genesis).unwrap_or_else(Outcome::from);
                 self.finish_with_outcome(work, outcome);

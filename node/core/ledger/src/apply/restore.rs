@@ -2,8 +2,8 @@
 //!
 //! - Sections have no tags, so writing and reading must keep the same order. `version > BEFORE_X` means that
 //!   a snapshot has the section X.
-//! - A snapshot gets the oldest version that can hold the state, so that older builds can read it for as long
-//!   as possible.
+//! - A snapshot gets the oldest version that can hold the state, and that choice must not change: stored
+//!   certificates sign the encoded fields, which the version selects.
 //! - A snapshot may come from a peer or a damaged disk, so inconsistent content is an error and no panic.
 
 use crate::base::canonical::{Canonical, Decoder, Encoder};
@@ -24,7 +24,7 @@ use crate::state::archive::{Archive, Groups};
 use crate::state::journal::{Book, SealRecord};
 use crate::state::ledger::Ledger;
 use crate::state::nonce::NonceTable;
-use crate::state::rules_version::Rules;
+use crate::state::rules_version::{InForce, Rules};
 use crate::state::snapshot::{
     BEFORE_ACCESS, BEFORE_BUDGETS, BEFORE_COMPACT_ARCHIVE, BEFORE_GENERATIONS, BEFORE_GROUPS,
     BEFORE_READINGS, BEFORE_RECORDS, BEFORE_REPLACEMENTS, BEFORE_RULES, BEFORE_RULES_5, BEFORE_SAFEGUARDS,
@@ -108,7 +108,7 @@ impl Ledger {
             BEFORE_ACCESS
         } else if !self.generations.recoveries.is_empty() {
             BEFORE_GROUPS
-        } else if self.in_force.is_old() {
+        } else if self.in_force.is_unversioned() {
             BEFORE_RULES
         } else if self.readings.is_empty() {
             BEFORE_READINGS
@@ -294,6 +294,8 @@ fn decode_tail(ledger: &mut Ledger, version: u8, from: &mut Decoder<'_>) -> Resu
             }
             ledger.contracts.get_mut(number).history = Some(Box::new(history));
         }
+    } else {
+        ledger.in_force = InForce::unversioned();
     }
 
     if ledger.in_force.rules >= Rules::Three {

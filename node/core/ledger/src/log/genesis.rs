@@ -59,7 +59,7 @@ impl Genesis {
     /// Returns the genesis of a cluster that is to be founded under these rules.
     ///
     /// They are written into the salt, of which 20 random bytes remain. So the cluster's id covers them, and
-    /// the layout of a genesis stays the one that released verifiers read.
+    /// every stored genesis has the same layout.
     #[must_use]
     pub fn with_rules(mut self, rules: u32) -> Genesis {
         self.salt[..8].copy_from_slice(RULES_TAG);

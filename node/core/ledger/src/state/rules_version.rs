@@ -1,9 +1,9 @@
 //! The versions of the rules and their differences. Only `apply/rules_version.rs` (which sealing to use) and
 //! `state/ledger/terms.rs` (which actions and terms exist) also depend on the version.
 //!
-//! A cluster starts with the rules named in its first entry, by default rules 1. An adopted version applies
-//! to every epoch without a seal. An epoch keeps the rules of its first seal, so old logs replay to the same
-//! bytes.
+//! A cluster starts with the rules named in its first entry; an entry that names none means rules 1. An
+//! adopted version applies to every epoch without a seal. An epoch keeps the rules of its first seal, so old
+//! logs replay to the same bytes.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::units::Epoch;
@@ -20,10 +20,9 @@ use std::sync::Arc;
 pub const NEWEST: u32 = 5;
 
 /// A version of the rules.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rules {
     /// Deliveries are computed per asset, when it is sealed. Terms apply to all epochs.
-    #[default]
     One,
     /// Deliveries are allocated for the epoch as a whole; sealing an asset books its adjustments. Terms
     /// belong to epochs.
@@ -130,7 +129,7 @@ impl Order {
 }
 
 /// The rules version in force and the versions that the nodes support.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct InForce {
     pub(crate) rules: Rules,
     pub(crate) known: BTreeMap<NodeId, u32>,
@@ -144,6 +143,16 @@ pub(crate) struct InForce {
 type EpochRuns = Arc<BTreeMap<Epoch, Epoch>>;
 
 impl InForce {
+    /// What stored data means if it names no version: rules 1, with nothing announced.
+    pub(crate) fn unversioned() -> InForce {
+        InForce {
+            rules: Rules::One,
+            known: BTreeMap::new(),
+            before_rules_3: Arc::default(),
+            before_rules_5: Arc::default(),
+        }
+    }
+
     /// The rules of an epoch whose seals, if it has any, have this format.
     pub(crate) fn of_epoch(&self, epoch: Epoch, format: Option<Rules>) -> Rules {
         let is_in = |runs: &EpochRuns| {
@@ -187,8 +196,8 @@ impl InForce {
     }
 
     /// Whether no version later than rules 1 was ever announced or adopted.
-    pub(crate) fn is_old(&self) -> bool {
-        *self == InForce::default()
+    pub(crate) fn is_unversioned(&self) -> bool {
+        *self == InForce::unversioned()
     }
 }
 

@@ -78,7 +78,7 @@ pub(crate) const BEFORE_GROUPS: u8 = 6;
 pub(crate) const BEFORE_GENERATIONS: u8 = 5;
 /// The format version written while there are no meter readings.
 pub(crate) const BEFORE_READINGS: u8 = 4;
-/// The format version written while the ledger has no data of later rules, so that older builds can read it.
+/// The format version written while the ledger has no data of rules 2 or later.
 pub(crate) const BEFORE_RULES: u8 = 3;
 /// The oldest readable format version.
 pub(crate) const OLDEST: u8 = 2;

@@ -197,7 +197,7 @@ impl Agreements {
             *cap = agreement.cap(quarter);
         }
 
-        let delivered = allocation::allocate_under(self.rules, &self.network, &self.values)
+        let delivered = allocation::allocate(self.rules, &self.network, &self.values)
             .expect("the columns have the network's length");
         for (agreement, delivered) in self.physical.iter().zip(delivered) {
             agreement.deliver(delivered.energy, quarter, totals);

@@ -93,14 +93,12 @@ impl Ledger {
         let fills = self.add_fills(epoch, &mut input, &mut allocation)?;
 
         let (terms, values, places) = input.finish(&self.assets, epoch);
-        let parts = IncrementalAllocation::cached(&mut self.allocations.components, terms, &values);
         let rules = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::Rules::Two,
             Rules::Three | Rules::Four | Rules::Five => allocation::Rules::Three,
         };
-        let parts = parts
-            .and_then(|parts| parts.under(rules).with_fills(fills))
-            .map(|parts| parts.backed_by_contracts(self.contracts_back_fills(epoch)));
+        let parts = IncrementalAllocation::cached(&mut self.allocations.components, rules, terms, &values)
+            .and_then(|parts| parts.with_fills(fills, self.contracts_back_fills(epoch)));
         allocation.parts = parts.map_err(|fault| Refusal::DealFailed {
             epoch,
             fault: fault.to_string(),

@@ -317,10 +317,9 @@ impl AllocationCache {
             Rules::One | Rules::Two => allocation::Rules::Two,
             Rules::Three | Rules::Five => allocation::Rules::Three,
         };
-        let mut parts = IncrementalAllocation::cached(&mut self.components, input, &values)
-            .and_then(|parts| parts.under(procedure).with_fills(fills))
-            .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?
-            .backed_by_contracts(rules >= Rules::Five);
+        let mut parts = IncrementalAllocation::cached(&mut self.components, procedure, input, &values)
+            .and_then(|parts| parts.with_fills(fills, rules >= Rules::Five))
+            .map_err(|fault| format!("the allocation of epoch {epoch} failed: {fault}"))?;
 
         for (asset, account) in accounts.into_iter().flat_map(Accounts::iter) {
             if let Some(place) = columns.places.get(asset) {

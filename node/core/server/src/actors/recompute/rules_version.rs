@@ -6,9 +6,8 @@ use ledger::model::statement::MeterSide;
 use super::asset_numbers::{AssetNum, ROOT_NUM};
 
 /// A version of the rules.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rules {
-    #[default]
     One,
     Two,
     Three,

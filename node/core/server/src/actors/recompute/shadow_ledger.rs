@@ -36,7 +36,7 @@ use crate::actors::mismatch;
 const PACK_FROM_ONE_IN: usize = 4;
 
 /// A second copy of the state that seals depend on, built from the log.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct ShadowLedger {
     pub(super) cluster: ClusterId,
     pub(super) names: AssetNumbers,
@@ -87,7 +87,17 @@ impl ShadowLedger {
     pub(crate) fn new(cluster: ClusterId) -> Self {
         ShadowLedger {
             cluster,
-            ..ShadowLedger::default()
+            names: AssetNumbers::default(),
+            terms: Terms::default(),
+            markets: Markets::default(),
+            books: EpochMap::default(),
+            deferred: BTreeMap::new(),
+            allocations: AllocationCache::default(),
+            rosters: BTreeMap::new(),
+            readings: BTreeMap::new(),
+            directions: BTreeMap::new(),
+            // A log or a snapshot that has no `RulesAdopted` follows rules 1.
+            in_force: Rules::One,
         }
     }
 
