@@ -87,9 +87,9 @@ canonical_enum!(Body {
 impl Body {
     /// The first entry of a cluster: its genesis, with the rules that the genesis names.
     pub fn founding(genesis: Genesis) -> Body {
-        match genesis.rules() {
-            None | Some(1) => Body::Genesis { genesis },
-            Some(rules) => Body::GenesisWithRules { genesis, rules },
+        match genesis.founding_rules() {
+            1 => Body::Genesis { genesis },
+            rules => Body::GenesisWithRules { genesis, rules },
         }
     }
 }

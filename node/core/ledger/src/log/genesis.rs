@@ -74,6 +74,11 @@ impl Genesis {
         Some(u32::from_be_bytes(*number))
     }
 
+    /// The rules under which this genesis founds a cluster. One that names none means rules 1.
+    pub fn founding_rules(&self) -> u32 {
+        self.rules().unwrap_or(1)
+    }
+
     /// Marks the cluster as jointly founded under these rules. The last 12 bytes of the salt are unchanged.
     #[must_use]
     pub fn jointly(self, rules: u32) -> Genesis {

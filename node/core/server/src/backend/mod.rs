@@ -106,6 +106,14 @@ pub trait Backend: Send + Sync + 'static {
         self.ledger().read().access().is_joint()
     }
 
+    /// The rules that the configured genesis names. A node knows them before it has applied the genesis.
+    fn founding_rules(&self) -> u32 {
+        self.ledger()
+            .read()
+            .genesis()
+            .map_or(1, ledger::Genesis::founding_rules)
+    }
+
     /// Loads an epoch into the read cache if it is archived. It may be evicted again later.
     fn readable(&self, epoch: Epoch) -> BoxFuture<'_, Result<(), RequestError>>;
 

@@ -216,6 +216,10 @@ impl Backend for Gateway {
         self.inner.is_private
     }
 
+    fn founding_rules(&self) -> u32 {
+        self.inner.founding_rules
+    }
+
     fn health(&self) -> Health {
         let status = self.inner.replica.status();
         let stalls = self.stalls().clone();

@@ -172,6 +172,8 @@ pub(crate) struct Inner {
     pub(crate) signs_for_all: bool,
     /// Whether reads need a token.
     pub(crate) is_private: bool,
+    /// The rules that the configured genesis names.
+    pub(crate) founding_rules: u32,
     /// Tracks when this node was last known to be up to date.
     pub(crate) freshness: Freshness,
     /// Tracks whether a majority responds to this node.

@@ -165,6 +165,7 @@ fn new_gateway(
         sealing: cluster.seal,
         signs_for_all: genesis.development,
         is_private: genesis.is_joint(),
+        founding_rules: genesis.founding_rules(),
         freshness: gateway::Freshness::default(),
         waiters: Arc::clone(&state.waiters),
         rates: Arc::clone(&state.rates),

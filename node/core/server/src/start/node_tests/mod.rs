@@ -70,6 +70,21 @@ async fn three_nodes_certify_what_their_actors_recomputed() {
     .await;
 }
 
+#[tokio::test]
+async fn a_founder_reports_the_rules_of_its_genesis_before_applying_it() {
+    on_local_set(async {
+        let mut three = Three::new("");
+        three.genesis = three.genesis.clone().with_rules(5);
+        let alone = three.start(1, None).await;
+
+        let (_, status) = asked(&edge(&alone), "/api/cluster/status").await;
+        assert!(!alone.gateway().glance().begun);
+        assert!(status.contains(r#""in_force":5"#), "{status}");
+        stop([alone]).await;
+    })
+    .await;
+}
+
 /// Sealing a large epoch locks the ledger for seconds.
 #[tokio::test]
 async fn health_status_and_metrics_respond_while_the_ledger_is_locked() {

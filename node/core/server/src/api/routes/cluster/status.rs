@@ -35,6 +35,12 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
     });
     let quarantine = if health.has_lost_data { "loss" } else { "copy" };
     let lineage = backend.lineage();
+    // An empty ledger is under rules 1, whatever rules its genesis will bring.
+    let rules_in_force = if ledger.begun {
+        ledger.rules
+    } else {
+        backend.founding_rules()
+    };
 
     Status {
         cluster: Hex(ledger.cluster),
@@ -56,7 +62,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         missing: Some(health::missing(&status, &ledger, &health)),
         newest_block: ledger.newest.as_ref().map(wire::block),
         rules: Some(RulesStatus {
-            in_force: ledger.rules,
+            in_force: rules_in_force,
             newest: NEWEST,
             unknown_to: ledger.unaware.clone(),
         }),
