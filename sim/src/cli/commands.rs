@@ -445,7 +445,7 @@ pub fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
         "\nwritten to {}; `{} scenario {}` fails until the bug is mended",
         out.display(),
         program::name(),
-        program::quoted(&out.display().to_string())
+        formatting::shell_word(&out.display().to_string())
     );
     Ok(run.report.ok && minimized.unmet(&run.report).is_empty())
 }

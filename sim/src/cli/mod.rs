@@ -99,7 +99,7 @@ struct ForSeed<A: Args> {
 
 fn refuse_file(file: &str) -> Result<String, String> {
     let name = program::name();
-    let file = program::quoted(file);
+    let file = formatting::shell_word(file);
     Err(format!(
         "this command draws its faults from --seed; to run a scenario, use `{name} scenario {file}`"
     ))

@@ -5,7 +5,6 @@ use std::path::{Component, Path, PathBuf};
 use serde::Deserialize;
 
 use crate::faults::duration::{DurationText, duration, read_duration};
-use crate::support::program::quoted;
 
 const MAX_PROGRAMS: usize = 32;
 /// Longer than a node's own request timeout, so that its error arrives.
@@ -113,7 +112,7 @@ impl ProgramTable {
         }
 
         let name = self.name.clone().or_else(|| Some(self.members()?.join(", ")));
-        let name = name.unwrap_or_else(|| shell_words(&self.command));
+        let name = name.unwrap_or_else(|| formatting::shell_words(&self.command));
         if earlier.iter().any(|other| other.name == name) {
             return Err(format!(
                 "two programs are called `{name}`; give each its own `name`"
@@ -168,10 +167,6 @@ fn relative_path(from: &Path, to: &Path) -> Option<PathBuf> {
     Some(up.chain(down).collect())
 }
 
-fn shell_words(words: &[String]) -> String {
-    Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ")
-}
-
 impl ProgramSpec {
     /// The words of its command as paths, since any of them may name a file that it reads.
     pub(crate) fn input_files(&self) -> impl Iterator<Item = PathBuf> {
@@ -185,7 +180,7 @@ impl ProgramSpec {
 
     /// The command, as it would be typed in a shell.
     pub(crate) fn command_line(&self) -> String {
-        shell_words(&self.command)
+        formatting::shell_words(&self.command)
     }
 
     /// Returns the program's table for a file in `folder`, which can then be moved together with the program.

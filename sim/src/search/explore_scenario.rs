@@ -227,8 +227,8 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs, parameters: &[(String, String
             "{} of {total} seeds FAILED: `{} replay {} {}` shows the first",
             summary.failed.len(),
             program::name(),
-            program::quoted(&file.display().to_string()),
-            program::shell_words(&options(first.seed))
+            formatting::shell_word(&file.display().to_string()),
+            formatting::shell_words(&options(first.seed))
         ),
     };
     let mut note = String::new();

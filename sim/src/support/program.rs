@@ -5,17 +5,10 @@ use std::path::{Path, PathBuf};
 /// Returns the name by which the program was invoked, quoted for a shell.
 pub fn name() -> String {
     let called = std::env::args_os().next();
-    called.map_or_else(|| "sim".to_owned(), |called| quoted(&called.to_string_lossy()))
-}
-
-/// Quotes a word for a shell, if necessary.
-pub fn quoted(word: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "/._-+:,@%=".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
+    called.map_or_else(
+        || "sim".to_owned(),
+        |called| formatting::shell_word(&called.to_string_lossy()),
+    )
 }
 
 /// Whether the program or the working directory is inside the checkout that the program was built from. An
@@ -26,9 +19,4 @@ pub fn is_in_checkout() -> bool {
     };
     let places: [std::io::Result<PathBuf>; 2] = [std::env::current_exe(), std::env::current_dir()];
     places.into_iter().flatten().any(|place| place.starts_with(&root))
-}
-
-/// Joins arguments to a line that a shell splits into the same ones.
-pub(crate) fn shell_words(words: &[String]) -> String {
-    Vec::from_iter(words.iter().map(|word| quoted(word))).join(" ")
 }

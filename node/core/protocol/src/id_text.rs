@@ -3,6 +3,8 @@
 
 use std::fmt::{Display, Write as _};
 
+use formatting::{shell_word, shell_words};
+
 /// Characters that have no appearance and no use in a name: zero-width spaces, fillers, and marks of the
 /// writing direction.
 pub fn is_invisible(c: char) -> bool {
@@ -47,16 +49,6 @@ pub fn quoted_id(id: impl Display) -> String {
     quoted + "`"
 }
 
-/// Quotes a word for the shell, if necessary.
-#[doc(hidden)]
-pub fn shell_word(word: &str) -> String {
-    let plain = |c: char| c.is_alphanumeric() || "/._-+:,@%=".contains(c);
-    if !word.is_empty() && word.chars().all(plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
-}
-
 /// An option with its value, for a printed command.
 #[doc(hidden)]
 pub fn shell_option(name: &str, value: &str) -> String {
@@ -68,7 +60,7 @@ pub fn shell_option(name: &str, value: &str) -> String {
 /// A command to print. Its `operands` are users' text, such as ids, and its `options` are already quoted.
 #[doc(hidden)]
 pub fn command_line(subcommand: &str, operands: &[&str], options: &str) -> String {
-    let quoted = Vec::from_iter(operands.iter().copied().map(shell_word)).join(" ");
+    let quoted = shell_words(operands);
 
     // Another party may have chosen an id that looks like an option.
     let mut parts = if operands.iter().any(|operand| operand.starts_with('-')) {

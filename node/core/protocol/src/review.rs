@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use formatting::shell_word;
 use ledger::ContractId;
 
-use crate::id_text::{quoted_id, shell_word};
+use crate::id_text::quoted_id;
 use crate::input::{Json, epochs, parse};
 use crate::response::books::contract::Contract;
 use crate::response::books::ppa::{Ppa, Version};

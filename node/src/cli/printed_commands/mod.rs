@@ -15,7 +15,8 @@ mod scan;
 use std::sync::LazyLock;
 
 use clap::CommandFactory as _;
-pub(super) use protocol::id_text::{command_line, shell_option, shell_word as quoted};
+pub(super) use formatting::shell_word as quoted;
+pub(super) use protocol::id_text::{command_line, shell_option};
 
 use self::connection::Connection;
 pub(super) use self::connection::{remember_cluster, remember_connection};

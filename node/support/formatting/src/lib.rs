@@ -1,4 +1,4 @@
-//! Lists, plurals and decimals for messages and documents.
+//! Lists, plurals, decimals and shell words for messages and documents.
 //!
 //! An invoice is verified by rendering it again, so the output of these functions must never change. The
 //! simulator's checkers don't use them, because they share no code with what they check.
@@ -69,6 +69,21 @@ pub fn short_decimal(units: impl Into<i128>, places: u32, min_places: u32) -> St
     short.trim_end_matches('.').to_owned()
 }
 
+/// Quotes a word for a shell, if necessary.
+pub fn shell_word(word: &str) -> String {
+    let is_plain = |c: char| c.is_alphanumeric() || "/._-+:,@%=".contains(c);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        return word.to_owned();
+    }
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
+
+/// Joins words to a line that a shell splits into the same ones.
+pub fn shell_words(words: &[impl AsRef<str>]) -> String {
+    let quoted: Vec<String> = words.iter().map(|word| shell_word(word.as_ref())).collect();
+    quoted.join(" ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -78,6 +93,15 @@ mod tests {
         assert_eq!(abridged_list(1..1, 2), "");
         assert_eq!(abridged_list(1..3, 2), "1, 2");
         assert_eq!(abridged_list(1..6, 2), "1, 2 and 3 more");
+    }
+
+    #[test]
+    fn only_words_that_a_shell_would_change_are_quoted() {
+        let words = ["data/Zähler.json", "id=a:1", "my data/it's", "$HOME", ""];
+        assert_eq!(
+            shell_words(&words),
+            r"data/Zähler.json id=a:1 'my data/it'\''s' '$HOME' ''"
+        );
     }
 
     #[test]

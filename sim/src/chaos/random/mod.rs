@@ -115,7 +115,7 @@ fn replay_command(file: &Path, options: &Options, testbed: &Testbed) -> String {
         words.extend(["--gridseal".to_owned(), binary.display().to_string()]);
     }
 
-    format!("{} {}", program::name(), program::shell_words(&words))
+    format!("{} {}", program::name(), formatting::shell_words(&words))
 }
 
 /// Unlike [`RunSpec::to_toml`], this ends each fault with `for`, so that a reader can delete faults one by

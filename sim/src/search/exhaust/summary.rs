@@ -412,7 +412,7 @@ impl fmt::Display for Summary<'_> {
                 f,
                 "\nEach failure was written as a scenario. `{} scenario {}` repeats the first.",
                 program::name(),
-                program::quoted(&file.display().to_string())
+                formatting::shell_word(&file.display().to_string())
             )?;
         }
         f.write_str(&self.verdict())

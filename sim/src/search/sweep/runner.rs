@@ -10,7 +10,7 @@ use super::SweepArgs;
 use super::printer::Printer;
 use crate::community::command::{prepare, replace_result, sibling_folder};
 use crate::search::child::{self, CaseOutcome};
-use crate::support::program::{self, shell_words};
+use crate::support::program;
 
 pub(super) const RUNS: &str = "sweep.csv";
 pub(super) const MEMBERS: &str = "members.csv";
@@ -61,7 +61,11 @@ impl Runner<'_> {
         position: usize,
         total: usize,
     ) -> io::Result<Option<CaseOutcome>> {
-        server::errln!("run {} of {total}: {}", position + 1, shell_words(options));
+        server::errln!(
+            "run {} of {total}: {}",
+            position + 1,
+            formatting::shell_words(options)
+        );
 
         let mut arguments = vec![
             OsString::from("replay"),
@@ -86,8 +90,12 @@ impl Runner<'_> {
     }
 
     pub(super) fn replay_command(&self, options: &[String]) -> String {
-        let name = program::quoted(&self.name.display().to_string());
-        format!("{} replay {name} {}", program::name(), shell_words(options))
+        let name = formatting::shell_word(&self.name.display().to_string());
+        format!(
+            "{} replay {name} {}",
+            program::name(),
+            formatting::shell_words(options)
+        )
     }
 }
 

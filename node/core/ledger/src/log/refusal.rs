@@ -370,7 +370,7 @@ pub enum Refusal {
     /// A reading spans epochs with marked totals of its direction.
     #[error(
         "`{meter}` already has imported or forwarded totals from epoch {first} to {last}, which this reading would bill again. To continue from this reading, run `gridseal call metering.exchange meterId={} time={time} reading={reading}`. That books nothing, so import any time before it that has no totals",
-        shell_word(meter)
+        formatting::shell_word(meter.as_str())
     )]
     CoveredByTotals {
         meter: AssetId,
@@ -383,7 +383,7 @@ pub enum Refusal {
     /// A marked total is for an epoch that readings of its direction have booked.
     #[error(
         "register readings (`metering.updateReading`) have already booked epoch {epoch} of `{meter}`, so this total would bill the same energy again. To replace them, import with `--replace-label {label}`, or first run `gridseal call balancing.setSettlement meterId={} epoch={epoch} label={label} drawn=0 flow={flow}`, for each epoch that the reading was spread over",
-        shell_word(meter)
+        formatting::shell_word(meter.as_str())
     )]
     CoveredByReadings {
         meter: AssetId,
@@ -634,19 +634,6 @@ impl Contracts {
         self.number(id.as_str())
             .map(|version| self.ppa_of(version))
             .ok_or_else(|| Refusal::UnknownContract { contract: id.clone() })
-    }
-}
-
-/// An id as it must be typed in a shell.
-fn shell_word(id: &AssetId) -> String {
-    if id
-        .as_str()
-        .chars()
-        .all(|c| c.is_alphanumeric() || "-_./:".contains(c))
-    {
-        id.to_string()
-    } else {
-        format!("'{}'", id.as_str().replace('\'', r"'\''"))
     }
 }
 

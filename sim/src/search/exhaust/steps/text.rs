@@ -53,7 +53,7 @@ pub(super) fn render(table: &Table<'_>) -> String {
         paragraphs.push(format!(
             "Each failure was written as a scenario. `{} scenario {}` repeats the first.",
             program::name(),
-            program::quoted(&first.file.display().to_string())
+            formatting::shell_word(&first.file.display().to_string())
         ));
     }
     paragraphs.push(table.verdict());

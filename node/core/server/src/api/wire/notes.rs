@@ -3,11 +3,12 @@
 
 use std::collections::BTreeSet;
 
+use formatting::shell_word;
 use ledger::model::contract::ppa::Ppa;
 use ledger::model::contract::{Change, Delivery, Direction, Status, Terms};
 use ledger::{Action, ContractId, Epoch, Ledger};
 use proofs::epoch_text;
-use protocol::id_text::{quoted_id, shell_word};
+use protocol::id_text::quoted_id;
 
 use crate::api::reader::{Part, Reader};
 
