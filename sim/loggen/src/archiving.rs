@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, Row, SealRow};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, BlockLeaves, EvictionPolicy, Row, SealRow};
 use ledger::{Applied, Digest, Entry, Epoch, Label, Ledger};
 
 /// Evicts every epoch that is eligible.
@@ -41,8 +41,15 @@ impl Archiving {
         let stored = &self.archive[&(epoch, files[0].name.clone())];
         let rows = stored.rows.iter().cloned();
         let seals = stored.seals.iter().cloned();
-        ArchivedEpoch::restore(self.ledger.bounds(), epoch, rows, seals, &stored.rest)
-            .expect("our own archive")
+        ArchivedEpoch::restore(
+            self.ledger.bounds(),
+            epoch,
+            rows,
+            seals,
+            &stored.rest,
+            &BlockLeaves::new(),
+        )
+        .expect("our own archive")
     }
 
     /// Loads an archived epoch back into memory.

@@ -40,7 +40,6 @@ mod allocator;
 mod apportion;
 pub mod auction;
 mod backing;
-mod compat;
 mod components;
 pub mod flows;
 mod incremental;
@@ -54,8 +53,6 @@ mod types;
 
 pub use apportion::apportion;
 pub use backing::Fill;
-#[doc(hidden)]
-pub use compat::*;
 pub use components::Components;
 pub use incremental::IncrementalAllocation;
 pub use network::{InputError, Network};

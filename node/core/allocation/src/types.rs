@@ -133,7 +133,6 @@ pub struct Delivered {
 
 /// The version of the rules that determines the quantities.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Rules {
     /// Each owner serves all its contracts in one turn, and buys ahead for its customers.
     Two,

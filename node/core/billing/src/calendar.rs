@@ -59,7 +59,7 @@ impl Month {
     }
 
     /// Returns its last day.
-    pub fn last_day(self) -> Date {
+    pub(crate) fn last_day(self) -> Date {
         self.0.last_of_month()
     }
 }

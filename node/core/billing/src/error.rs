@@ -2,7 +2,6 @@
 
 /// An error of this crate. Times are local, as in `2026-11-03 14:15`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The terms need a price that is not known.
     #[error(

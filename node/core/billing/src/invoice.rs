@@ -28,7 +28,6 @@ pub(crate) fn round(amount: i128, decimals: u32) -> Result<i64, Error> {
 /// What one run bills one member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Invoice {
     /// The prefix if there is one, the month and a serial number, as in `2026-11-0007`.
     pub number: String,
@@ -74,7 +73,6 @@ pub struct Invoice {
 /// What runs of version 2 add to an invoice.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Details {
     /// The decimals of all amounts.
     pub decimals: u32,
@@ -90,7 +88,6 @@ pub struct Details {
 /// A line of the invoice's month, or the change to a line of an earlier one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Entry {
     /// The month of supply.
     pub month: Month,
@@ -142,7 +139,6 @@ impl Invoice {
 /// Where a member's watt-hours came from and went.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Energy {
     /// By sharing and agreements.
     pub from_community: i64,
@@ -166,7 +162,6 @@ impl AddAssign for Energy {
 /// A member's day.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Day {
     /// In the community's time zone.
     pub date: String,
@@ -208,7 +203,6 @@ impl Item {
 /// The month's sum of one item with one partner, price and VAT rate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Line {
     /// What it is for.
     pub item: Item,
@@ -236,7 +230,6 @@ impl Line {
 /// The month's VAT at one rate, on purchases and fees or on sales.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Vat {
     /// In millionths.
     pub rate: i64,
@@ -249,7 +242,6 @@ pub struct Vat {
 /// How an earlier month differs from what has been billed for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Correction {
     /// The earlier month.
     pub month: Month,
@@ -266,7 +258,6 @@ pub struct Correction {
 /// Consecutive days on which a meter has missing, or estimated, values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Gap {
     /// The meter's id.
     pub meter: String,
@@ -281,7 +272,6 @@ pub struct Gap {
 /// An invoice's total by account, corrections included.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Amounts {
     /// Paid to other members, less received from them.
     pub energy: i64,
@@ -295,7 +285,6 @@ pub struct Amounts {
 
 /// The community's own side of a run. As on an invoice, a negative amount is one that it receives.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Account {
     /// The members' VAT.
     pub vat: i64,
@@ -309,7 +298,6 @@ pub struct Account {
 
 /// One of a member's quarter-hours.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Row {
     /// The watt-hours that its meters show as drawn; negative if fed in.
     pub drawn: i64,
@@ -319,7 +307,6 @@ pub struct Row {
 
 /// An item in one quarter-hour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Trade {
     /// What it is for.
     pub item: Item,

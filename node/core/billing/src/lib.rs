@@ -42,7 +42,7 @@ pub use invoice::{
 pub use invoicing::Invoicing;
 pub use money::PriceRule;
 pub use month_run::MonthRun;
-pub use proof::{Certificate, Head, PROOF_FORMAT, Proof};
+pub use proof::{Certificate, Head, Proof};
 pub use quantities::{MemberQuantities, Quantities};
 pub use run::{Run, RunResult};
 pub use schedule::{Rate, Schedule, Series, SeriesSet, When};

@@ -1,7 +1,5 @@
 //! The arithmetic of prices, VAT and fees, which studies and billing runs have in common.
 
-#[doc(hidden)]
-pub use formatting::decimal;
 use std::ops::Range;
 
 use jiff::civil::Date;
@@ -79,7 +77,6 @@ pub fn part_of_month(fee: i64, date: Date, day: &Range<u64>, epoch: u64) -> i64 
 
 /// A tariff's prices in a quarter-hour. VAT is included where it is due.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Prices {
     /// From the supplier, the grid's fees included.
     pub buy: i64,
@@ -142,7 +139,6 @@ impl PriceRule {
 
 /// A member's trades with other members in one quarter-hour.
 #[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
 pub struct Position {
     /// Watt-hours.
     pub bought: i64,

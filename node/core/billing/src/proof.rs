@@ -21,7 +21,7 @@ use crate::invoice::{Invoice, Item, Row, minor_unit};
 use crate::stored::Stored;
 
 /// The `format` of a [`Proof`] from a run of version 1.
-pub const PROOF_FORMAT: &str = "gridseal-invoice/1";
+const PROOF_FORMAT: &str = "gridseal-invoice/1";
 
 pub(crate) fn format_of(invoice: &Invoice) -> &'static str {
     match invoice.details {
@@ -33,7 +33,6 @@ pub(crate) fn format_of(invoice: &Invoice) -> &'static str {
 /// Identifies a run and all its results.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Head {
     /// The cluster's id.
     pub cluster: Digest,
@@ -84,7 +83,6 @@ impl Head {
 /// The voters' signatures of a run. The default is that of a draft.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Certificate {
     /// What they signed.
     pub header: Option<RunHeader>,
@@ -160,7 +158,6 @@ impl Certificate {
 /// An invoice with all that is needed to verify it, except the genesis.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Proof {
     /// [`PROOF_FORMAT`], or `gridseal-invoice/2` if the invoice has `details`.
     pub format: String,

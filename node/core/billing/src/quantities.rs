@@ -4,7 +4,6 @@ use crate::terms::Terms;
 
 /// A member's watt-hours. None is negative.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct MemberQuantities {
     /// The need, after netting the member's meters.
     pub drawn: i64,
@@ -18,7 +17,6 @@ pub struct MemberQuantities {
 
 /// The quantities of one quarter-hour.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Quantities {
     /// In the order of the terms.
     pub members: Vec<MemberQuantities>,

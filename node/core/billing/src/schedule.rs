@@ -10,7 +10,6 @@ use crate::stored::Stored;
 
 /// The quarter-hours that meet all of these conditions, in local time. The default has none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct When {
     /// The dates.
     pub span: Span,
@@ -70,7 +69,6 @@ pub enum Rate {
 
 /// A rate that depends on the time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Schedule {
     /// The last entry that matches applies. If none does, the price is missing.
     pub entries: Vec<(When, Rate)>,
@@ -118,7 +116,6 @@ impl Schedule {
 
 /// Prices of consecutive epochs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Series {
     /// The epoch of the first value.
     pub first: u64,

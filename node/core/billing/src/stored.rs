@@ -34,13 +34,11 @@ pub trait Stored: Serialize + DeserializeOwned {
 
     /// The encoding of the fields that serde skips, or nothing if they have their defaults. With it the value
     /// is stored as version 3.
-    #[doc(hidden)]
     fn supplement(&self) -> Vec<u8> {
         Vec::new()
     }
 
     /// Sets those fields. Invalid bytes may be ignored, since decoding compares the result with them.
-    #[doc(hidden)]
     fn restore(&mut self, _supplement: &[u8]) {}
 
     /// Returns the canonical bytes.

@@ -20,7 +20,6 @@ fn invalid(reason: &str) -> Result<(), Error> {
 
 /// The terms over the community's whole history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Terms {
     /// As printed on invoices.
     pub currency: String,
@@ -47,7 +46,6 @@ pub struct Terms {
 /// A member's net prices. Those of the supplier and the grid are not billed, but enter price rules and the
 /// saving.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Tariff {
     /// What the supplier charges.
     pub buy: Schedule,
@@ -101,7 +99,6 @@ impl Tariff {
 
 /// Somebody who gets invoices.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Member {
     /// Identifies the member across all versions of the terms.
     pub id: String,
@@ -117,7 +114,6 @@ pub struct Member {
 
 /// A member's claim to shared energy.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Share {
     /// The dates of the key, which are the same for all its members. It applies only during the membership.
     pub span: Span,
@@ -170,7 +166,6 @@ impl Member {
 
 /// A member's meter.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Meter {
     /// Its asset.
     pub id: String,
@@ -225,7 +220,6 @@ impl Meter {
 
 /// A power purchase agreement. It applies only while both parties are members.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Agreement {
     /// Identifies its deliveries in the ledger.
     pub id: String,
@@ -277,7 +271,6 @@ impl Agreement {
 
 /// The terms of a contract for difference: the buyer pays the seller's production × (price − index).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Difference {
     /// The name of a series.
     pub index: String,
@@ -294,7 +287,6 @@ impl Difference {
 
 /// What shared energy costs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Sharing {
     /// The net price.
     pub price: Schedule,

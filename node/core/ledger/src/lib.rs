@@ -25,7 +25,6 @@
 mod apply;
 pub mod base;
 pub mod checkpoint;
-mod compat;
 pub mod crypto;
 pub mod invariant;
 pub mod log;
@@ -44,7 +43,6 @@ pub use log::action::Action;
 pub use log::batch::{AssetUpsert, NewContract};
 pub use log::entry::{Body, Entry};
 pub use log::envelope::{Envelope, EnvelopeRef, Nonce};
-#[doc(hidden)]
 pub use log::epoch_range::EpochRange;
 pub use log::event::Event;
 pub use log::genesis::Genesis;
@@ -60,6 +58,3 @@ pub use model::seal_policy::SealPolicy;
 pub use model::settlement::Settlement;
 pub use model::statement::{Label, Statement, StatementId};
 pub use state::ledger::{Applied, AttestationResult, EnvelopeResult, Ledger};
-
-#[doc(hidden)]
-pub use compat::*;

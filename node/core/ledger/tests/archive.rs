@@ -2,7 +2,7 @@
 
 use crate::common::{ADMIN, Cluster, attestation, key, node_key, script};
 use ledger::model::statement::Label;
-use ledger::state::archive::{ArchiveFile, ArchivedEpoch, EvictionPolicy, Row};
+use ledger::state::archive::{ArchiveFile, ArchivedEpoch, BlockLeaves, EvictionPolicy, Row};
 use ledger::{
     Action, Body, Digest, Entry, Envelope, Epoch, Event, Ledger, ROOT, Refusal, Signature, Timestamp,
 };
@@ -470,7 +470,15 @@ fn archived_statements_have_a_label_exactly_if_they_are_metered() {
     let labelled = |row: Row| (row, lent.label(&row).cloned());
     let restored = |rows: Vec<(Row, Option<Label>)>| {
         let (bounds, rest) = (cluster.ledger.bounds(), lent.rest());
-        ArchivedEpoch::restore(bounds, lent.epoch(), rows.into_iter(), lent.seals(), &rest).map(drop)
+        ArchivedEpoch::restore(
+            bounds,
+            lent.epoch(),
+            rows.into_iter(),
+            lent.seals(),
+            &rest,
+            &BlockLeaves::new(),
+        )
+        .map(drop)
     };
     let whole: Vec<_> = lent.rows().map(labelled).collect();
     assert_eq!(restored(whole.clone()), Ok(()));

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use billing::money::decimal;
+use formatting::decimal;
 use ledger::Epoch;
 use proofs::epoch_text;
 use protocol::id_text::quoted_id;

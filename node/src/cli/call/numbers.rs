@@ -63,7 +63,7 @@ impl Doubt {
             Self::SmallEnergy => format!("is {whole} Wh, because a plain number is in watt-hours. {for_kwh}"),
             Self::SmallPrice => format!(
                 "is {} per kWh, because a plain number is in millionths of the currency. For cents, write {name}={value}ct",
-                billing::money::decimal(whole.into(), 6)
+                formatting::decimal(whole.into(), 6)
             ),
         };
         format!("warning: {name}={value} {meaning}")

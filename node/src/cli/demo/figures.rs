@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use billing::money::decimal;
+use formatting::decimal;
 use futures::stream::{self, StreamExt as _, TryStreamExt as _};
 use protocol::request::{balancing, contract};
 use protocol::response::Sum;

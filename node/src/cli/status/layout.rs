@@ -1,7 +1,6 @@
 //! The table of `gridseal status`, which continues in further tables so that it fits a terminal.
 
-use billing::money::decimal;
-use formatting::counted;
+use formatting::{counted, decimal};
 use protocol::response::node::status::{Actors, LastEntry, Status};
 
 use super::causes::Causes;

@@ -360,7 +360,7 @@ fn span(ms: i64) -> String {
         .find(|(unit, _)| ms >= 2 * unit)
         .unwrap_or((1_000, "s"));
     let tenths = (ms + unit / 20) / (unit / 10);
-    format!("{} {name}", billing::money::decimal(tenths.into(), 1))
+    format!("{} {name}", formatting::decimal(tenths.into(), 1))
 }
 
 #[cfg(test)]

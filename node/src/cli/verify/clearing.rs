@@ -96,5 +96,5 @@ fn words(proof: &ClearingProof, proved: &Summary, verified: &Verified) -> String
 
 /// Formats millionths with six decimals.
 fn amount(millionths: i64) -> String {
-    billing::money::decimal(millionths.into(), 6)
+    formatting::decimal(millionths.into(), 6)
 }

@@ -37,7 +37,7 @@ impl CorrectableEpochs {
         };
 
         let mut seals = 0;
-        for group in ledger.due_for_archive(&policy.eviction).into_iter().rev() {
+        for group in ledger.due_for_archive(&policy.eviction.into()).into_iter().rev() {
             let figures = group
                 .iter()
                 .filter_map(|epoch| ledger.epoch_state(*epoch).figures);

@@ -192,7 +192,7 @@ fn leftovers(
         Some(ArchiveTask::Group(epochs)) => epochs.first().map(ArchivedEpoch::epoch),
         None => {
             let may_keep = correctable.may_keep(&ledger);
-            let old_enough = ledger.due_for_archive(&cluster.archive.policy()).concat();
+            let old_enough = ledger.due_for_archive(&cluster.archive.policy().into()).concat();
             old_enough.into_iter().find(|epoch| !may_keep.contains(epoch))
         }
     };

@@ -12,7 +12,6 @@ use crate::terms::Terms;
 
 /// How a price series changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct PriceChange {
     /// The series.
     pub name: String,

@@ -67,7 +67,7 @@ impl Ledger {
     /// # Errors
     /// Returns the refusal that applying it would produce. [`Refusal::HeaderDiffers`] is based on the digest
     /// alone: the signature can't be verified without the other header, so it is a hint, not a proof.
-    pub fn check_attestation(&self, attestation: &Attestation) -> Result<(), Refusal> {
+    pub(crate) fn check_attestation(&self, attestation: &Attestation) -> Result<(), Refusal> {
         let Attestation {
             node,
             index,

@@ -25,7 +25,6 @@ pub struct DryRun {
 
 /// The predicted result of sealing an epoch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Outstanding {
     /// The assets that would get a seal.
     pub due: BTreeSet<AssetId>,
@@ -163,13 +162,11 @@ impl DryRun {
 
     /// Whether sealing again would make a PPA deliver more, although the epoch has no new values. Unlike
     /// [`DryRun::run`], this counts energy that other epochs have returned to a lifetime cap.
-    #[doc(hidden)]
     pub fn delivers_more(self, ppa: &ContractId) -> Result<bool, Refusal> {
         self.delivers_more_under(ppa, None)
     }
 
     /// Like [`DryRun::delivers_more`], if only the PPA's owner and the assets below it are sealed.
-    #[doc(hidden)]
     pub fn delivers_more_under_owner(self, ppa: &ContractId) -> Result<bool, Refusal> {
         let number = self.copy.contracts.known(ppa)?;
         let owner = self.copy.contracts.get(number).contract.terms.asset.clone();
@@ -189,7 +186,6 @@ impl DryRun {
     }
 
     /// Like [`DryRun::delivers_more`], as if no other epoch had used any of the PPA's lifetime cap.
-    #[doc(hidden)]
     pub fn delivers_more_if_first(mut self, ppa: &ContractId) -> Result<bool, Refusal> {
         let number = self.copy.contracts.known(ppa)?;
         let in_epoch = self.copy.contract_booked(ppa, self.epoch);

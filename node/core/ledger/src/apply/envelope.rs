@@ -131,7 +131,6 @@ impl Ledger {
 
     /// Like [`Ledger::remembered`], but a list of seals may name another epoch. Correcting it would take
     /// memory for as long as it is stored.
-    #[doc(hidden)]
     pub fn remembered_without_seals(&self, id: &EnvelopeRef) -> Option<&Outcome> {
         Some(self.nonces.entries().get(id)?.outcome.unexpanded())
     }

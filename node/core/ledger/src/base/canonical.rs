@@ -175,7 +175,7 @@ impl Encoder {
     }
 
     /// Writes a string of less than 2^32 bytes.
-    pub fn long_text(&mut self, text: &str) {
+    pub(crate) fn long_text(&mut self, text: &str) {
         self.count(text.len());
         self.raw(text.as_bytes());
     }
@@ -290,7 +290,7 @@ impl<'a> Decoder<'a> {
     ///
     /// # Errors
     /// [`DecodeError`] if the string is truncated or not valid UTF-8.
-    pub fn shared_text(&mut self) -> Result<SmolStr, DecodeError> {
+    pub(crate) fn shared_text(&mut self) -> Result<SmolStr, DecodeError> {
         let text = self.text()?;
         // The cache has two entries, with the most recently used one last.
         let hit = self
@@ -315,7 +315,7 @@ impl<'a> Decoder<'a> {
     ///
     /// # Errors
     /// [`DecodeError`] if the string is truncated or not valid UTF-8.
-    pub fn long_text(&mut self) -> Result<&'a str, DecodeError> {
+    pub(crate) fn long_text(&mut self) -> Result<&'a str, DecodeError> {
         let length = self.count()?;
         std::str::from_utf8(self.raw(length)?).map_err(|_| DecodeError::Invalid { what: "UTF-8" })
     }

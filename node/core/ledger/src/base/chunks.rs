@@ -68,7 +68,7 @@ impl<T: Clone> Chunks<T> {
     ///
     /// # Panics
     /// Panics if `place` is out of bounds.
-    pub fn at_mut(&mut self, place: usize) -> &mut T {
+    pub(crate) fn at_mut(&mut self, place: usize) -> &mut T {
         &mut Arc::make_mut(&mut self.pieces[place / PIECE])[place % PIECE]
     }
 

@@ -97,7 +97,7 @@ impl<T> SmallList<T> {
     }
 
     /// Replaces the tally of a long list.
-    pub fn set_tally(&mut self, tally: impl FnOnce(&[u32]) -> T) {
+    pub(crate) fn set_tally(&mut self, tally: impl FnOnce(&[u32]) -> T) {
         if let Some((numbers, known)) = self.tally_mut() {
             *known = tally(numbers);
         }

@@ -17,7 +17,6 @@ const MARKER: u8 = 0xa1;
 
 /// The evidence that a snapshot holds the state that the voters computed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Certificate {
     /// The result of [`super::Checkpoint::digest`].
     pub digest: Digest,
@@ -68,7 +67,6 @@ impl Certificate {
 
 /// Why a certificate proves nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum CertificateError {
     /// An endorsement or a recovery is invalid.
     #[error(transparent)]

@@ -34,7 +34,6 @@ pub struct DigestCache(BTreeMap<Epoch, (Weak<Book>, EpochSummary)>);
 
 impl DigestCache {
     /// Copies what is known of these epochs.
-    #[doc(hidden)]
     pub fn subset(&self, epochs: &[ArchivedEpoch]) -> DigestCache {
         let known = |archived: &ArchivedEpoch| Some((archived.epoch, self.0.get(&archived.epoch)?.clone()));
         DigestCache(epochs.iter().filter_map(known).collect())
@@ -42,7 +41,6 @@ impl DigestCache {
 
     /// Like [`ArchivedEpoch::scan`] for each epoch, but doesn't hash a book again that is unchanged since the
     /// last checkpoint.
-    #[doc(hidden)]
     pub fn scan(mut self, epochs: Vec<ArchivedEpoch>) -> Vec<ArchivedEpoch> {
         self.add_missing(epochs.iter().map(|archived| (&archived.epoch, &archived.book)));
         let scan = |archived: ArchivedEpoch| {

@@ -8,7 +8,6 @@
 mod certificate;
 mod derived;
 mod digest;
-#[doc(hidden)]
 pub mod forgery;
 
 pub use certificate::{Anchor, Certificate, CertificateError, Context};

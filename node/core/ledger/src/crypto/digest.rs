@@ -49,7 +49,6 @@ pub(crate) fn write_domain(kind: &str, version: u8, out: &mut Encoder) {
 }
 
 /// The digest of a preimage, which includes its prefix.
-#[doc(hidden)]
 pub fn digest_one(write_preimage: impl FnOnce(&mut Encoder)) -> Digest {
     let mut out = Encoder::with_capacity(ROOM);
     write_preimage(&mut out);
@@ -57,7 +56,6 @@ pub fn digest_one(write_preimage: impl FnOnce(&mut Encoder)) -> Digest {
 }
 
 /// Like [`digest_one`] for each item, but hashes several at once on processors where that is faster.
-#[doc(hidden)]
 pub fn digest_each<T>(items: &[T], write_preimage: impl Fn(&T, &mut Encoder)) -> Vec<Digest> {
     let mut digests = Vec::with_capacity(items.len());
     let mut out = Encoder::with_capacity(ROOM);

@@ -11,11 +11,11 @@ const BATCH: usize = 1024;
 
 /// Hashes by statement number. The default caches nothing.
 #[derive(Clone, Debug, Default)]
-pub struct LeafHashCache(Option<RadixMap<Digest>>);
+pub(crate) struct LeafHashCache(Option<RadixMap<Digest>>);
 
 impl LeafHashCache {
     /// An empty cache for one epoch.
-    pub fn enabled() -> LeafHashCache {
+    pub(crate) fn enabled() -> LeafHashCache {
         LeafHashCache(Some(RadixMap::default()))
     }
 
@@ -24,7 +24,7 @@ impl LeafHashCache {
     }
 
     /// Stores a hash that the caller has already computed.
-    pub fn insert(&mut self, number: u32, hash: Digest) {
+    pub(crate) fn insert(&mut self, number: u32, hash: Digest) {
         if let Some(kept) = &mut self.0 {
             *kept.entry(number) = hash;
         }
@@ -49,7 +49,7 @@ impl LeafHashCache {
     }
 
     /// The leaf hash of a statement. `digest` is called only on a cache miss.
-    pub fn of(&mut self, number: u32, digest: impl FnOnce() -> Digest) -> Digest {
+    pub(crate) fn of(&mut self, number: u32, digest: impl FnOnce() -> Digest) -> Digest {
         let known = self.0.as_ref().and_then(|kept| kept.get(number));
         if let Some(hash) = known {
             return *hash;

@@ -27,7 +27,6 @@ pub fn node(left: &Digest, right: &Digest) -> Digest {
 }
 
 /// The [`leaf`] hash of each digest.
-#[doc(hidden)]
 pub fn leaf_hashes(data: &[Digest]) -> Vec<Digest> {
     digest_each(data, |data, out| {
         out.byte(0);
@@ -137,7 +136,6 @@ impl Canonical for Frontier {
 const FOREST_LEAVES: usize = 1 << 17;
 
 /// Appends leaves to many trees together, so that each level of all trees is hashed as one batch.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Forest {
     /// Each tree's frontier before and after. The latter has only its length until [`Forest::finish`].

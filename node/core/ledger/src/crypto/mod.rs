@@ -4,6 +4,6 @@ pub(crate) mod checksum;
 pub mod digest;
 mod hex_text;
 pub mod jws;
-pub mod key;
-pub mod leaf_cache;
+pub(crate) mod key;
+pub(crate) mod leaf_cache;
 pub mod merkle;

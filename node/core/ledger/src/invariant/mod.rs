@@ -11,9 +11,6 @@ mod prefix;
 mod unique;
 mod upstream;
 
-#[doc(hidden)]
-pub use crate::compat::invariant_names::*;
-
 use crate::base::units::Epoch;
 use crate::crypto::digest::Digest;
 use crate::log::event::Event;

@@ -253,7 +253,6 @@ pub enum Action {
     /// Under rules 3: gives a PPA a new price and energy from an epoch on, as its next version.
     ReplaceContract { replacement: Replacement },
     /// Seals all open journals of consecutive epochs, one epoch after the other.
-    #[doc(hidden)]
     SealEpochs { range: EpochRange },
 }
 
@@ -276,7 +275,6 @@ pub const RULES_5_VERSION: u8 = 7;
 
 /// The entry version of [`Action::ReplaceContract`]. All members must support it before the first one is
 /// proposed.
-#[doc(hidden)]
 pub const REPLACEMENT_VERSION: u8 = 8;
 
 /// The entry version of [`Action::SealEpochs`]. The switch to compact archive tables has it too.
@@ -346,7 +344,6 @@ impl Action {
     }
 
     /// The epochs that an [`Action::SealEpoch`] or [`Action::SealEpochs`] names. Other actions have none.
-    #[doc(hidden)]
     pub fn epochs_to_seal(&self) -> impl Iterator<Item = Epoch> + use<> {
         let range = match self {
             Action::SealEpoch { epoch, .. } => Some(EpochRange::of(*epoch)),

@@ -95,7 +95,6 @@ impl Action {
 
     /// Whether the action adds data that sealing, billing, ending a contract and administration can do
     /// without.
-    #[doc(hidden)]
     #[deny(clippy::wildcard_enum_match_arm)]
     pub fn adds_data(&self) -> bool {
         match self {

@@ -20,7 +20,6 @@ pub const JUMP_VERSION: u8 = 3;
 /// The entry version of [`Body::EmptyBlock`], which is valid under all rules.
 pub const EMPTY_BLOCK_VERSION: u8 = 7;
 /// The entry version of [`Body::CompactArchive`], which is valid under all rules.
-#[doc(hidden)]
 pub const COMPACT_ARCHIVE_VERSION: u8 = 9;
 
 /// A log entry: the leader's timestamp and a body.

@@ -56,7 +56,6 @@ canonical_struct!(Envelope {
 impl Envelope {
     /// Signs an action for a cluster, and caches the signature as valid, so that this process need not verify
     /// it.
-    #[doc(hidden)]
     pub fn sign(
         key: &SigningKey,
         cluster: ClusterId,

@@ -6,9 +6,10 @@ use crate::base::units::Epoch;
 
 /// The epochs from `first` to `last`, both included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct EpochRange {
+    /// The first epoch of the range.
     pub first: Epoch,
+    /// The last epoch of the range.
     pub last: Epoch,
 }
 
@@ -21,6 +22,7 @@ impl EpochRange {
     /// Sealing stops once it has made this many seals, which bounds the size of its block.
     pub const MAX_SEALS: usize = 256;
 
+    /// The range of one epoch.
     pub fn of(epoch: Epoch) -> EpochRange {
         EpochRange {
             first: epoch,
@@ -28,6 +30,7 @@ impl EpochRange {
         }
     }
 
+    /// Whether it has between one and [`Self::MAX_EPOCHS`] epochs.
     pub fn is_valid(self) -> bool {
         let further = self.last.get().checked_sub(self.first.get());
         further.is_some_and(|further| further < Self::MAX_EPOCHS)

@@ -13,7 +13,6 @@ use crate::base::canonical::{Canonical, canonical_struct};
 use crate::crypto::digest::{ClusterId, Digest, digest, digest_of};
 use crate::crypto::key::{PublicKey, Signature};
 use crate::log::block::Header;
-use crate::log::genesis::Genesis;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -73,15 +72,6 @@ impl Recovery {
             ..self.clone()
         };
         digest("recovery", &unsigned.to_bytes())
-    }
-
-    /// Whether the genesis alone authorizes the recovery: one of its admins signed it, and the cluster is not
-    /// jointly founded.
-    pub fn is_authorized(&self, genesis: &Genesis) -> bool {
-        self.cluster == genesis.cluster()
-            && !genesis.is_joint()
-            && genesis.admins.contains(&self.admin)
-            && self.is_signed()
     }
 
     /// Whether `signature` is valid for the key `admin`.

@@ -2,7 +2,7 @@
 
 pub mod action;
 mod action_properties;
-pub mod batch;
+pub(crate) mod batch;
 pub mod block;
 pub(crate) mod chain;
 pub mod entry;
@@ -10,7 +10,7 @@ pub mod envelope;
 pub(crate) mod epoch_range;
 pub mod event;
 pub mod generation;
-pub mod genesis;
+pub(crate) mod genesis;
 pub mod outcome;
-pub mod refusal;
+pub(crate) mod refusal;
 pub mod voters;

@@ -159,7 +159,6 @@ pub enum Outcome {
     /// A market's terms were set or removed from an epoch on.
     Market { index: u64, valid_from: Epoch },
     /// The first epochs of a range were sealed, usually all of them.
-    #[doc(hidden)]
     EpochsSealed {
         index: u64,
         /// The range that was asked for.

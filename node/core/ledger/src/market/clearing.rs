@@ -33,7 +33,6 @@ string_enum!(
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
-#[non_exhaustive]
 pub struct Clearing {
     pub cluster: ClusterId,
     pub market: AssetId,
@@ -76,7 +75,6 @@ impl Clearing {
 /// A member's orders and results.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
-#[non_exhaustive]
 pub struct Position {
     pub placed: Placed,
     pub fill: Fill,
@@ -114,7 +112,6 @@ impl Position {
 
 /// A cleared book.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Cleared {
     /// What the block commits to.
     pub clearing: Clearing,
@@ -160,7 +157,6 @@ fn leaves(positions: &[Position]) -> Vec<Digest> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
-#[non_exhaustive]
 pub struct FillProof {
     pub fill: Fill,
     pub path: Path,
@@ -175,7 +171,6 @@ impl FillProof {
 
 /// A cleared book and its location in the chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ClearingRecord {
     /// The book.
     pub cleared: Arc<Cleared>,
@@ -190,7 +185,6 @@ canonical_struct!(ClearingRecord { cleared, index, leaf });
 /// The figures of a [`Clearing`] that stay in memory when its epoch is archived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
-#[non_exhaustive]
 pub struct ClearingSummary {
     pub price: Option<i64>,
     pub volume: i64,

@@ -13,6 +13,6 @@ pub use clearing::{
     BookState, Cleared, Clearing, ClearingRecord, ClearingSummary, ClosedBook, ENTRY_WEIGHT, FillProof,
     Position,
 };
-pub use orders::{Fill, MAX_LIST_ORDERS, Order, OrderList, Placed, Side};
+pub use orders::{Fill, Order, OrderList, Placed, Side};
 pub use refusal::MarketRefusal;
 pub use terms::{MAX_HORIZON, MAX_MEMBERS, MarketKind, MarketTerms, PriceRule};

@@ -8,7 +8,7 @@ use crate::model::asset::AssetId;
 use serde::{Deserialize, Serialize};
 
 /// The maximum number of orders in a list.
-pub const MAX_LIST_ORDERS: usize = 1_000;
+pub(crate) const MAX_LIST_ORDERS: usize = 1_000;
 
 string_enum!(
     /// Whether an order buys or sells.
@@ -55,7 +55,6 @@ canonical_struct!(OrderList {
 /// An accepted list of orders.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
-#[non_exhaustive]
 pub struct Placed {
     pub asset: AssetId,
     pub revision: u64,
@@ -96,7 +95,6 @@ impl Placed {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[allow(missing_docs, reason = "self-explanatory fields")]
-#[non_exhaustive]
 pub struct Fill {
     pub asset: AssetId,
     pub bought: i64,

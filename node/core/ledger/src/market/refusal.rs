@@ -7,7 +7,6 @@ use crate::model::asset::AssetId;
 /// Why a market's terms, members or orders were refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages explain the variants")]
-#[non_exhaustive]
 pub enum MarketRefusal {
     #[error("market `{market}` is unknown; `market.list` shows the markets")]
     UnknownMarket { market: AssetId },

@@ -6,7 +6,6 @@ use crate::model::asset::AssetId;
 
 /// The sums of a meter's values, in watt-hours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Sums {
     /// The sum of the drawn values, in watt-hours.
     pub drawn: u64,
@@ -35,7 +34,6 @@ impl Sums {
 
 /// The totals that may be set for one meter.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Allowance {
     /// The meter.
     pub meter: AssetId,

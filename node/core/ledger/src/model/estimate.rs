@@ -86,14 +86,12 @@ pub fn is_mark(label: &str, energy: i64) -> bool {
 
 /// The mark of an epoch that lies in a gap between the readings of the register with this label. The epoch
 /// has either an estimated share of the gap's energy, or a value from another source.
-#[doc(hidden)]
 pub fn gap_mark(label: &str, is_estimate: bool) -> String {
     let word = if is_estimate { ESTIMATED } else { MEASURED };
     format!("{word}0 {}", shortened(label))
 }
 
 /// Whether a label is a [`gap_mark`].
-#[doc(hidden)]
 pub fn is_gap_mark(label: &str) -> bool {
     parse(label).is_some_and(|(_, number, _)| number == 0)
 }

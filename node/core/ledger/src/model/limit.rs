@@ -9,7 +9,6 @@ const HORIZON_MS: u64 = 31 * 24 * 60 * 60 * 1000;
 string_enum!(
     /// A limit that the admins can set for all keys or for one. Its encoding is its name, so variants are in
     /// the order of their names.
-    #[non_exhaustive]
     Limit: "limit" {
         /// The sustained rate of encoded actions. Nodes enforce it before proposing.
         BytesPerSecond = "bytes_per_second",
@@ -44,7 +43,6 @@ impl Limit {
 
 /// What a key holds in the nodes' memory, in bytes as the rules count them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Usage {
     /// Assets, terms, rosters, grants and records.
     pub stored: u64,

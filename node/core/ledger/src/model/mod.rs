@@ -10,15 +10,14 @@ pub mod by_epoch;
 pub mod contract;
 pub mod estimate;
 pub mod flow;
-pub mod limit;
+pub(crate) mod limit;
 pub mod merit_order;
-#[doc(hidden)]
 pub mod reading;
 pub mod record;
-pub mod role;
+pub(crate) mod role;
 pub mod roster;
 pub mod seal;
-pub mod seal_policy;
+pub(crate) mod seal_policy;
 pub mod settlement;
 pub mod statement;
 pub mod tariff;

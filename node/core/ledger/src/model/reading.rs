@@ -108,7 +108,6 @@ impl Reading {
     }
 
     /// Whether the epochs of the energy between this reading and the next are only estimated.
-    #[doc(hidden)]
     pub fn is_long_before(&self, next: &Reading, epoch_ms: u64) -> bool {
         let gap = next.time.get().saturating_sub(self.time.get());
         let is_long = gap > LONG_GAP_EPOCHS.saturating_mul(epoch_ms) || self.stage || next.stage;
@@ -160,7 +159,6 @@ impl Reading {
 }
 
 /// The settlement that marks a part of a reading as an estimate.
-#[doc(hidden)]
 pub fn estimate_mark(part: &Settlement) -> Settlement {
     Settlement {
         consumption: Wh::ZERO,
@@ -172,7 +170,6 @@ pub fn estimate_mark(part: &Settlement) -> Settlement {
 
 /// Interpolates a register between the `last` reading and the `next`. `None` unless `time` is between them,
 /// and a ledger would accept their difference at the time `now`.
-#[doc(hidden)]
 pub fn interpolate(
     last: (Timestamp, Wh),
     next: (Timestamp, Wh),

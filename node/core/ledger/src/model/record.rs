@@ -66,7 +66,6 @@ impl Canonical for Content {
 
 /// One version of a community's terms, or of a price series.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Document {
     /// The document's name, 1 to 256 bytes long.
     pub name: String,
@@ -100,7 +99,6 @@ impl Document {
 /// A billing run. `C` is its content or the content's digest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Run<C = Content> {
     /// The run's sequence number, starting at 1.
     pub number: u32,

@@ -28,7 +28,7 @@ impl Role {
     }
 
     /// A description of who can grant the role, for messages.
-    pub fn grantors(self) -> &'static str {
+    pub(crate) fn grantors(self) -> &'static str {
         if self.is_granted_by_operator() {
             "its operator or the admins"
         } else {

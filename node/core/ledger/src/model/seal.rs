@@ -159,7 +159,6 @@ impl Seal {
     }
 
     /// Writes the bytes that [`Seal::digest`] hashes.
-    #[doc(hidden)]
     pub fn write_preimage(&self, out: &mut Encoder) {
         write_domain("seal", if self.standing.is_some() { 2 } else { 1 }, out);
         self.content(out);

@@ -14,13 +14,13 @@ name!(
 );
 
 /// The label of a residual.
-pub const LABEL_RESIDUAL: &str = ".end";
+const LABEL_RESIDUAL: &str = ".end";
 /// The label of a residual that offsets the asset's own metered flow.
-pub const LABEL_NET: &str = ".net";
+const LABEL_NET: &str = ".net";
 /// The label of a contract's two statements.
-pub const LABEL_CONTRACT: &str = ".ppa";
+const LABEL_CONTRACT: &str = ".ppa";
 /// The label of a market's delivery.
-pub const LABEL_MARKET: &str = ".market";
+const LABEL_MARKET: &str = ".market";
 
 /// The labels of readings for the day and night tariffs.
 pub static LABELS_OF_READINGS: [Label; 2] = [
@@ -232,7 +232,6 @@ impl Statement {
     }
 
     /// Writes the bytes that [`Statement::digest`] hashes.
-    #[doc(hidden)]
     pub fn write_preimage(&self, out: &mut Encoder) {
         self.parts().write_preimage(out);
     }
@@ -352,7 +351,6 @@ impl Metered<'_> {
     }
 
     /// Writes the bytes that [`Metered::digest`] hashes.
-    #[doc(hidden)]
     pub fn write_preimage(&self, out: &mut Encoder) {
         let parts = StatementFields {
             id: self.id,

@@ -75,7 +75,6 @@ pub struct Proof {
 /// Like a [`Proof`], for a clearing and optionally one member's fill.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(missing_docs, reason = "the fields are those of a `Proof`")]
-#[non_exhaustive]
 pub struct ClearingProof {
     pub clearing: Clearing,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -76,7 +76,6 @@ impl Listing<asset::Record> {
 
 impl Listing<contract::Record> {
     /// The item at index `place`, with its versions.
-    #[doc(hidden)]
     pub fn ppa(&self, place: usize) -> Ppa<'_> {
         Ppa {
             records: &self.records,
@@ -113,7 +112,6 @@ impl Ledger {
     }
 
     /// All PPAs in creation order, or only the one that has a version with this id.
-    #[doc(hidden)]
     pub fn list_ppas(&self, id: Option<&contract::ContractId>) -> Listing<contract::Record> {
         let records = self.contracts.records();
         match id {

@@ -24,7 +24,6 @@ impl Ledger {
     }
 
     /// Whether a market has suspended a member.
-    #[doc(hidden)]
     pub fn is_suspended(&self, market: &AssetId, asset: &AssetId) -> bool {
         let suspended = &self.markets.suspended;
         !suspended.is_empty() && suspended.contains(&(market.clone(), asset.clone()))

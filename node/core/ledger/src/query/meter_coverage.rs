@@ -23,22 +23,9 @@ enum Coverage {
 }
 
 impl Ledger {
-    /// Whether each of the assets is or is above a meter with a value among these rows of an epoch, and no
-    /// known meter there lacks one.
-    pub fn have_values<'a>(
-        &self,
-        assets: impl Iterator<Item = &'a AssetId>,
-        epoch: Epoch,
-        rows: impl Iterator<Item = Row>,
-    ) -> bool {
-        self.missing_meters_in(assets, epoch, rows, u64::MAX, false)
-            .is_empty()
-    }
-
     /// Like [`Ledger::missing_meters`] for several members at a log entry, according to rows that may come
     /// from the archive. Without `names_partners`, a member is named in place of the other sides of its
     /// contracts.
-    #[doc(hidden)]
     pub fn missing_meters_in<'a>(
         &self,
         members: impl Iterator<Item = &'a AssetId>,
@@ -79,7 +66,6 @@ impl Ledger {
     ///
     /// Such a gap on the other side of a non-firm contract counts too. That side is named if the contract is
     /// the member's own. Otherwise the member is, so that the contract stays private.
-    #[doc(hidden)]
     pub fn missing_meters(&self, member: &AssetId, epoch: Epoch) -> Vec<AssetId> {
         self.lacking(std::iter::once(member), epoch, true, |asset| {
             let has_value = self.journal_of(asset, epoch).is_some_and(|(book, journal)| {
@@ -91,7 +77,6 @@ impl Ledger {
     }
 
     /// Whether the asset is known to have had a meter value of its own. Only rules 5 keep track of that.
-    #[doc(hidden)]
     pub fn has_reported(&self, asset: &AssetId) -> bool {
         let last = Epoch::new(EPOCHS - 1).unwrap_or_default();
         let handle = self.assets.handle(asset.as_str());
@@ -99,7 +84,6 @@ impl Ledger {
     }
 
     /// Whether nothing has been booked to an asset in an epoch yet, while an asset below it awaits its seal.
-    #[doc(hidden)]
     pub fn awaits_seal_below(&self, asset: &AssetId, epoch: Epoch) -> bool {
         if !self.has_unsealed(epoch) {
             return false;

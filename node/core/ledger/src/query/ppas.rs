@@ -9,7 +9,6 @@ use crate::state::ledger::Ledger;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-#[doc(hidden)]
 impl Ledger {
     /// The PPA that has a version with this id.
     pub fn ppa(&self, id: &ContractId) -> Option<Ppa<'_>> {

@@ -124,11 +124,6 @@ impl Ledger {
         Some(self.as_version(id, self.ppa(id)?.as_of(epoch)))
     }
 
-    /// A PPA's zero-based number in creation order.
-    pub fn contract_age(&self, id: &ContractId) -> Option<u32> {
-        Some(self.contracts.named(id)?.age)
-    }
-
     /// The energy that all versions of a PPA booked in an epoch, in watt-hours.
     pub fn contract_booked(&self, id: &ContractId, epoch: Epoch) -> i128 {
         let Ok(number) = self.contracts.known(id) else {

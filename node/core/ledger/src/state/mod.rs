@@ -10,7 +10,7 @@ pub(crate) mod first_values;
 pub mod journal;
 pub mod ledger;
 pub mod markets;
-pub mod nonce;
+pub(crate) mod nonce;
 pub mod records;
 pub(crate) mod replacements;
 pub(crate) mod resident;

@@ -6,7 +6,6 @@ use crate::model::record::{Document, Record, Run, Signatures};
 
 /// The log index and time at which a record was added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Recorded {
     /// The log index.
     pub index: u64,

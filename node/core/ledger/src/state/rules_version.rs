@@ -112,7 +112,6 @@ pub struct Order {
 
 impl Order {
     /// Whether all purchases come before the sales, whatever their priorities.
-    #[doc(hidden)]
     pub fn has_sales_last(self) -> bool {
         self.rules != Rules::One
     }

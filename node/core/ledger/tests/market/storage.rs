@@ -100,7 +100,10 @@ fn epochs_that_are_never_sealed_are_archived_by_age() {
         keep_seals: usize::MAX,
         keep_statements: usize::MAX,
     };
-    assert_eq!(cluster.ledger.due_for_archive(&policy), [[1, 2, 3].map(epoch)]);
+    assert_eq!(
+        cluster.ledger.due_for_archive(&policy.into()),
+        [[1, 2, 3].map(epoch)]
+    );
     assert_eq!(
         cluster.ledger.fill_epochs(&id("s"), 8..20),
         [8, 9].map(epoch).into()

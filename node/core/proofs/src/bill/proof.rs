@@ -294,19 +294,6 @@ impl Proof {
         corrected.unwrap_or(self)
     }
 
-    /// A warning if the `earlier` bill carried corrections for a period that this one doesn't compare.
-    pub fn unfollowed_corrections(&self, earlier: &Proof) -> Option<String> {
-        let period = &earlier.corrected()?.period;
-        if period.range() == self.period.range() {
-            return None;
-        }
-        Some(format!(
-            "the earlier bill also corrected epochs {0} to {1}, and this one lacks any later change in them or in older periods; \
-             `gridseal bill` with --from {0} --to {1} and the same --since bills those epochs' changes",
-            period.first, period.last
-        ))
-    }
-
     /// Sets the caveats, and the format that the proof then needs.
     #[doc(hidden)]
     pub fn with_caveats(mut self, caveats: Caveats) -> Proof {

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use billing::money::decimal;
-use formatting::counted;
+use formatting::{counted, decimal};
 use ledger::Envelope;
 use ledger::crypto::jws::base64url;
 use ledger::query::trust::Trust;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use billing::money::decimal;
+use formatting::decimal;
 use ledger::Genesis;
 use ledger::query::trust::Trust;
 

@@ -472,7 +472,7 @@ pub(crate) fn decode(epoch: Epoch, bounds: Bounds, files: &[Content]) -> io::Res
     };
     let seals = seals.map_err(|_| io::Error::other("reading the seals panicked"))?;
     let rows = rows?.into_iter().flatten();
-    ArchivedEpoch::restore_with(bounds, epoch, rows, seals?.into_iter(), &rest, files[1].leaves())
+    ArchivedEpoch::restore(bounds, epoch, rows, seals?.into_iter(), &rest, files[1].leaves())
         .map_err(io::Error::other)
 }
 

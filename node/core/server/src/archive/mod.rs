@@ -223,7 +223,7 @@ impl Archive {
     /// Plans the archiving that an entry has made due. Call it after every entry, because batches differ
     /// between nodes.
     pub(crate) fn plan(&self, ledger: &mut Ledger) {
-        if ledger.plan_archive_under(&self.retention.policy(&self.limits)) {
+        if ledger.plan_archive(&self.retention.policy(&self.limits)) {
             self.planned.store(true, Ordering::Release);
         }
     }

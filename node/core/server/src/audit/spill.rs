@@ -109,7 +109,7 @@ impl Spill {
         }
 
         let rest = &bytes[bytes.len() - from.remaining()..];
-        let archived = ArchivedEpoch::restore_with(
+        let archived = ArchivedEpoch::restore(
             ledger.bounds(),
             epoch,
             rows.into_iter(),

@@ -1,5 +1,5 @@
-//! Chooses a new run's decimals and the prefix of its invoices' numbers. A recorded run keeps its own, and its
-//! version.
+//! Chooses a new run's decimals and the prefix of its invoices' numbers. A recorded run keeps its own, and
+//! its version.
 
 use std::collections::BTreeSet;
 

@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
 
-use billing::money::decimal;
+use formatting::decimal;
 use meters::EPOCH_SECONDS;
 use serde_json::{Value, json};
 use tokio::process::Command;

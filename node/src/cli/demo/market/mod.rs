@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use billing::money::{CENT, decimal};
+use billing::money::CENT;
+use formatting::decimal;
 use futures::future::join_all;
 use protocol::request::{asset, balancing, market};
 use tokio::time::{sleep, timeout};

@@ -12,7 +12,6 @@ use crate::state::ledger::Ledger;
 
 /// The existing commitments on the proposer's side of a proposal. Energies are maximum watt-hours per epoch.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Disclosure {
     /// The energy of the competing contracts that are firm or have the same or a better priority.
     pub ahead: i128,

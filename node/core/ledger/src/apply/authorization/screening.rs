@@ -12,7 +12,6 @@ use crate::state::ledger::Ledger;
 impl Ledger {
     /// If the envelope's nonce is in use: the outcome that it would get, and whether applying it would extend
     /// the nonce's lifetime.
-    #[doc(hidden)]
     pub fn outcome_of_retry(&self, envelope: &Envelope) -> Option<(Outcome, bool)> {
         let known = self.nonces.entries().get(&envelope.id())?;
         Some(if known.action == envelope.action_digest() {
@@ -23,7 +22,6 @@ impl Ledger {
     }
 
     /// Refuses an action that a key with roles may neither take nor consent to.
-    #[doc(hidden)]
     pub fn check_permission(&self, key: &PublicKey, action: &Action) -> Result<(), Refusal> {
         match self.check_role(key, action) {
             Ok(()) => self.check_without_asset(key, action),

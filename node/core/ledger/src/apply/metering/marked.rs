@@ -109,7 +109,6 @@ impl Ledger {
 
     /// Refuses a reading that would book into an epoch with marked totals of its direction. It needs no
     /// archived epoch.
-    #[doc(hidden)]
     pub fn check_against_totals(&self, meter: &AssetId, time: Timestamp, reading: Wh) -> Result<(), Refusal> {
         let Some(previous) = self
             .last_reading(meter)

@@ -185,7 +185,7 @@ impl Terms {
     }
 
     /// The name of a negative quantity, if any.
-    pub fn negative(&self) -> Option<&'static str> {
+    pub(crate) fn negative(&self) -> Option<&'static str> {
         let negative = |figure: Option<Wh>| figure.is_some_and(|f| f.get() < 0);
         if negative(Some(self.energy)) {
             Some("energy")

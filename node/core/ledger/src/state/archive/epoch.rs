@@ -17,7 +17,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// All leaves of some blocks, by the blocks' indexes.
-#[doc(hidden)]
 pub type BlockLeaves = BTreeMap<u64, Arc<[Digest]>>;
 
 /// An epoch's book outside of the ledger.
@@ -127,7 +126,6 @@ impl ArchivedEpoch {
     }
 
     /// The fields of [`ArchivedEpoch::seals`], without copying them.
-    #[doc(hidden)]
     pub fn borrowed_seals(&self) -> impl Iterator<Item = (u32, &SealRecord, Option<&Frontier>)> {
         let sealed = self
             .book
@@ -143,7 +141,6 @@ impl ArchivedEpoch {
     }
 
     /// The blocks whose leaves don't follow from this epoch's seals, with all their leaves.
-    #[doc(hidden)]
     pub fn shared_blocks(&self) -> impl Iterator<Item = (u64, &Arc<[Digest]>)> {
         let cleared = BTreeSet::from_iter(self.clearings().map(|record| record.index));
         self.blocks
@@ -159,13 +156,11 @@ impl ArchivedEpoch {
     }
 
     /// Like [`ArchivedEpoch::rest`] without any leaves, for a caller that stores them once for many epochs.
-    #[doc(hidden)]
     pub fn rest_without_leaves(&self) -> Vec<u8> {
         self.rest_after(u64::MAX)
     }
 
     /// Like [`ArchivedEpoch::rest`], with only the leaves of the blocks after this one.
-    #[doc(hidden)]
     pub fn rest_after(&self, block: u64) -> Vec<u8> {
         let mut out = Encoder::new();
         self.book.approvals.encode(&mut out);
@@ -184,23 +179,11 @@ impl ArchivedEpoch {
     }
 
     /// Restores an epoch from the contents of its files. Metered statements come with their labels, which are
-    /// renumbered.
+    /// renumbered. `omitted` has the leaves of the blocks that `rest` leaves out.
     ///
     /// # Errors
     /// [`SnapshotError`] if the data is inconsistent or exceeds the ledger's bounds.
     pub fn restore(
-        bounds: Bounds,
-        epoch: Epoch,
-        rows: impl Iterator<Item = (Row, Option<Label>)>,
-        seals: impl Iterator<Item = SealRow>,
-        rest: &[u8],
-    ) -> Result<ArchivedEpoch, SnapshotError> {
-        ArchivedEpoch::restore_with(bounds, epoch, rows, seals, rest, &BlockLeaves::new())
-    }
-
-    /// Like [`ArchivedEpoch::restore`], with the leaves that `rest` omits.
-    #[doc(hidden)]
-    pub fn restore_with(
         bounds: Bounds,
         epoch: Epoch,
         rows: impl Iterator<Item = (Row, Option<Label>)>,

@@ -63,7 +63,6 @@ impl Extent {
 
     /// The extent of an epoch in a compact group. It omits the leaves, which would be hashed again for each
     /// epoch of their block.
-    #[doc(hidden)]
     pub fn compact(archived: &ArchivedEpoch) -> Extent {
         Extent::with_rest(archived, &archived.rest_without_leaves())
     }
@@ -91,7 +90,6 @@ canonical_struct!(GroupPart { slices, extent });
 impl GroupPart {
     /// Whether the group with these files is compact. A group has several epochs, so no other slice is a
     /// whole file.
-    #[doc(hidden)]
     pub fn is_compact(&self, files: &[ArchiveFile]) -> bool {
         let first = files.first().zip(self.slices.first());
         first.is_some_and(|(file, slice)| slice.bytes == file.bytes)

@@ -25,7 +25,6 @@ mod group;
 
 pub use crate::state::archive_row::{Row, SealRow};
 pub use epoch::ArchivedEpoch;
-#[doc(hidden)]
 pub use epoch::BlockLeaves;
 pub use file::ArchiveFile;
 pub(crate) use group::Groups;
@@ -53,16 +52,17 @@ pub struct EvictionPolicy {
     pub keep_statements: usize,
 }
 
-/// An [`EvictionPolicy`] with the settings that came after its fields were fixed.
+/// Selects the epochs that a node archives: those to evict, except days that await corrections.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct ArchivePolicy {
+    /// The age and the memory limits that make an epoch due.
     pub eviction: EvictionPolicy,
     /// Small days stay in memory while their values may be corrected, until they have more seals than this
     /// together.
     pub correctable_seals: usize,
 }
 
+/// The policy that keeps no days for corrections.
 impl From<EvictionPolicy> for ArchivePolicy {
     fn from(eviction: EvictionPolicy) -> ArchivePolicy {
         ArchivePolicy {

@@ -50,7 +50,6 @@ impl CheckedEpochs {
 
 impl Ledger {
     /// What a restart would forget; `None` if there is nothing.
-    #[doc(hidden)]
     pub fn checked_epochs(&self) -> Option<CheckedEpochs> {
         let progress = &self.seal_progress;
         if progress.unaffected.is_empty() && progress.checked.is_empty() {
@@ -66,7 +65,6 @@ impl Ledger {
     }
 
     /// Takes over the epochs if they are of exactly this state, and returns whether they are.
-    #[doc(hidden)]
     pub fn adopt_checked_epochs(&mut self, known: &CheckedEpochs) -> bool {
         let fits = (known.cluster, known.state) == (self.cluster, self.state);
         if fits {

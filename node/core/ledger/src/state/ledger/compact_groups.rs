@@ -27,14 +27,12 @@ fn estimated_bytes(size: MemoryUsage) -> usize {
 
 impl Ledger {
     /// Whether the log has switched on compact tables.
-    #[doc(hidden)]
     pub fn has_compact_archive(&self) -> bool {
         self.compact_since.is_some()
     }
 
     /// Whether a group of these epochs is compact. That doesn't depend on when a node asks, because archivers
     /// lag.
-    #[doc(hidden)]
     pub fn is_compact_group(&self, epochs: &[ArchivedEpoch]) -> bool {
         let Some(since) = self.compact_since else {
             return false;
@@ -49,7 +47,6 @@ impl Ledger {
     ///
     /// This is a forecast that only affects the archive's size. It assumes that each of an epoch's own assets
     /// gets a new seal.
-    #[doc(hidden)]
     pub fn may_share_block(&self, earlier: &[Epoch], next: Epoch, policy: &EvictionPolicy) -> bool {
         let Some(&first) = earlier.first() else {
             return false;

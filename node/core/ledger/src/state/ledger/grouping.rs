@@ -97,13 +97,7 @@ impl Ledger {
     /// Plans the archiving tasks that are due, and returns whether there were any. Call it after every entry
     /// and after restoring; it returns at once unless a block was made or certified, an epoch has begun, a
     /// large one has grown, or other windows may await corrections.
-    pub fn plan_archive(&mut self, policy: &EvictionPolicy) -> bool {
-        self.plan_archive_under(&(*policy).into())
-    }
-
-    /// [`Ledger::plan_archive`] with all settings.
-    #[doc(hidden)]
-    pub fn plan_archive_under(&mut self, policy: &ArchivePolicy) -> bool {
+    pub fn plan_archive(&mut self, policy: &ArchivePolicy) -> bool {
         let Some(reference_epoch) = self.reference_epoch() else {
             return false;
         };
@@ -123,7 +117,7 @@ impl Ledger {
             return false;
         }
 
-        let due = self.due_for_archive_under(policy);
+        let due = self.due_for_archive(policy);
         for epoch in due.iter().flatten() {
             self.epochs.mark_planned(*epoch);
         }
@@ -141,13 +135,7 @@ impl Ledger {
     }
 
     /// The groups and single epochs that are due and not planned yet.
-    pub fn due_for_archive(&self, policy: &EvictionPolicy) -> Vec<Vec<Epoch>> {
-        self.due_for_archive_under(&(*policy).into())
-    }
-
-    /// [`Ledger::due_for_archive`] with all settings.
-    #[doc(hidden)]
-    pub fn due_for_archive_under(&self, policy: &ArchivePolicy) -> Vec<Vec<Epoch>> {
+    pub fn due_for_archive(&self, policy: &ArchivePolicy) -> Vec<Vec<Epoch>> {
         let Some(reference) = self.reference_epoch() else {
             return Vec::new();
         };
@@ -300,7 +288,6 @@ impl Ledger {
 
     /// Shares the data of all epochs that [`ArchiveTask::Epoch`] would name in turn. They are not scanned
     /// yet.
-    #[doc(hidden)]
     pub fn released_epochs(&self) -> impl Iterator<Item = ArchivedEpoch> {
         self.evictable_released()
             .map(|(epoch, book)| ArchivedEpoch::new(epoch, Arc::clone(book)))

@@ -56,7 +56,6 @@ impl Ledger {
 
     /// The number of assets, contracts, statements and orders that sealing an epoch in memory may have to
     /// visit.
-    #[doc(hidden)]
     pub fn sealing_size(&self, epoch: Epoch) -> usize {
         let book = self.epochs.get(&epoch);
         let booked = book.map_or(0, |book| book.statements.len() + book.cleared_weight);

@@ -51,7 +51,6 @@ impl Ledger {
     }
 
     /// Whether energy that contracts delivered backs fills in an epoch that is in memory or cached.
-    #[doc(hidden)]
     pub fn contracts_back_fills(&self, epoch: Epoch) -> bool {
         self.rules_of(epoch) >= Rules::Five
     }

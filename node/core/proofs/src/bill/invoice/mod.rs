@@ -14,7 +14,7 @@ mod version_1;
 use std::collections::BTreeMap;
 
 use billing::Stored as _;
-use billing::money::decimal;
+use formatting::decimal;
 use ledger::crypto::jws::{base64url, base64url_decode};
 use serde::{Deserialize, Serialize};
 

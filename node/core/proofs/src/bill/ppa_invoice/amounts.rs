@@ -2,7 +2,8 @@
 //! rate, as a reader would do it.
 
 use billing::Month;
-use billing::money::{WHOLE, decimal, scale};
+use billing::money::{WHOLE, scale};
+use formatting::decimal;
 use jiff::civil::Date;
 
 use super::supply::{Line, Part};

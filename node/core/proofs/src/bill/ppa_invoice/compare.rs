@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use billing::money::{CENT, decimal};
-use formatting::short_decimal;
+use billing::money::CENT;
+use formatting::{decimal, short_decimal};
 
 use super::supply::{Part, Sum, Supply};
 use crate::bill::check::Invalid;

@@ -1,7 +1,6 @@
 //! An invoice's amounts for a bookkeeping program. As in a bill, figures are exact decimal strings.
 
-use billing::money::decimal;
-use formatting::short_decimal;
+use formatting::{decimal, short_decimal};
 use serde_json::{Value, json};
 
 use super::amounts::{Amounts, Item, Subject};

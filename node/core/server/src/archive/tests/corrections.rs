@@ -108,8 +108,8 @@ async fn the_indexes_of_the_epochs_in_memory_stay_right_in_a_random_history() {
             ..EAGER
         };
         assert_eq!(
-            ledger.due_for_archive(&policy),
-            restored.due_for_archive(&policy),
+            ledger.due_for_archive(&policy.into()),
+            restored.due_for_archive(&policy.into()),
             "step {step}"
         );
         assert!(restored.next_archive_task().is_none(), "step {step}");

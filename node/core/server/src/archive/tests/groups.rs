@@ -199,7 +199,7 @@ async fn older_epochs_are_archived_before_a_large_epoch_is_sealed() {
         .await;
     let policy = node.archive.limits.policy();
     let restored = Ledger::restore(&node.archive.ledger.read().snapshot()).expect("its own snapshot");
-    assert_eq!(restored.due_for_archive(&policy), [[epoch(1)]]);
+    assert_eq!(restored.due_for_archive(&policy.into()), [[epoch(1)]]);
 }
 
 #[tokio::test]
@@ -221,7 +221,7 @@ async fn the_size_limit_ends_a_group_and_large_epochs_are_not_grouped() {
         keep_seals: usize::MAX,
         keep_statements: 100_000,
     };
-    let due = node.archive.ledger.read().due_for_archive(&policy);
+    let due = node.archive.ledger.read().due_for_archive(&policy.into());
     assert_eq!(due, [vec![epoch(1), epoch(2)], vec![epoch(3)]]);
 }
 

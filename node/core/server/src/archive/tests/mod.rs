@@ -432,7 +432,7 @@ fn archive_of(
     directory: &std::path::Path,
 ) -> (Archive, mpsc::UnboundedReceiver<crate::runtime::feed::ApplyEvent>) {
     // This policy archives each epoch separately instead of in groups.
-    ledger.plan_archive(&EAGER);
+    ledger.plan_archive(&EAGER.into());
     let cluster = ledger.cluster();
     let (fed, feed) = mpsc::unbounded_channel();
     let archive = Archive::new(

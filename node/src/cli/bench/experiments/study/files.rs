@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use billing::money::decimal;
+use formatting::decimal;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use rand_xoshiro::SplitMix64;

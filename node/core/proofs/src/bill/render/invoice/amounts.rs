@@ -3,8 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use billing::money::decimal;
-use formatting::short_decimal;
+use formatting::{decimal, short_decimal};
 
 use super::headed;
 use crate::bill::details::Days;

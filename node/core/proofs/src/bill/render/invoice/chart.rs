@@ -1,6 +1,6 @@
 //! The energy that was bought and sold on each day, as bars.
 
-use billing::money::decimal;
+use formatting::decimal;
 
 use crate::bill::details::Days;
 use crate::bill::render::frame::{Frame, HEIGHT, LEFT, TOP, WIDTH};

@@ -102,7 +102,7 @@ fn apply_and_archive(both: &mut Both, at: Timestamp, action: Action) {
         }];
         both.apply(Body::Attestations { attestations }).expect("no alarm");
     }
-    both.ledger.plan_archive(&Archiving::default().policy());
+    both.ledger.plan_archive(&Archiving::default().policy().into());
     if let Some(ArchiveTask::Group(epochs)) = both.ledger.next_archive_task() {
         let mut epochs: Vec<_> = epochs.into_iter().map(ArchivedEpoch::scan).collect();
         epochs.iter_mut().for_each(|one| both.ledger.add_leaves(one));

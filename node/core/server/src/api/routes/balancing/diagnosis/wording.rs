@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use billing::money::decimal;
+use formatting::decimal;
 use ledger::{AssetId, ContractId, Role};
 use proofs::epoch_text;
 use protocol::id_text::{command_line, quoted_id, shell_option};
