@@ -9,7 +9,6 @@ mod content;
 mod table;
 #[cfg(test)]
 mod tests;
-mod version_1;
 
 use std::collections::BTreeMap;
 

@@ -3,8 +3,8 @@
 
 use billing::{Correction, Invoice};
 
-use super::content::{amount_row, item, month_name, percent};
-use super::{Letterhead, kwh, money};
+use super::{amount_row, item, month_name, percent};
+use crate::bill::invoice::{Letterhead, kwh, money};
 
 pub(super) fn rows(invoice: &Invoice, letterhead: &Letterhead) -> Vec<Vec<String>> {
     let mut rows: Vec<_> = invoice

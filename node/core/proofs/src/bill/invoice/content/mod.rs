@@ -1,12 +1,14 @@
 //! The content of an invoice, in reading order.
 
+mod version_1;
+
 use std::collections::BTreeMap;
 
 use billing::{Entry, Invoice, Item, Line, Month, Vat};
 use formatting::short_decimal;
 use jiff::civil::Date;
 
-use super::{Letterhead, amount, kwh, version_1};
+use super::{Letterhead, amount, kwh};
 use crate::bill::render::layout::{Block, row, table};
 use crate::bill::render::words::day_range;
 
@@ -28,7 +30,7 @@ fn days(first: &str, last: &str) -> String {
     day_range(first, last, "%B")
 }
 
-pub(super) fn percent(millionths: i64) -> String {
+fn percent(millionths: i64) -> String {
     format!("{} %", short_decimal(millionths, 4, 0))
 }
 
@@ -103,7 +105,7 @@ fn items(invoice: &Invoice, letterhead: &Letterhead) -> Block {
 }
 
 /// A row of the items that has only a text and an amount.
-pub(super) fn amount_row(text: &str, amount: &str) -> Vec<String> {
+fn amount_row(text: &str, amount: &str) -> Vec<String> {
     row([text, "", "", "", amount])
 }
 
@@ -172,7 +174,7 @@ fn vat_rows(entries: &[Entry], decimals: u32) -> impl Iterator<Item = Vec<String
 }
 
 /// A line's cells: its text, energy, price, VAT rate and net amount.
-pub(super) fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
+fn item(line: &Line, letterhead: &Letterhead, decimals: u32) -> [String; 5] {
     let id = line.partner.as_deref().unwrap_or_default();
     let partner = letterhead.partners.get(id).map_or(id, String::as_str);
     let text = match line.item {
