@@ -67,10 +67,11 @@ pub(super) struct Biller {
 /// cents per epoch.
 fn terms() -> Terms {
     let mut terms = Terms::new("EUR".to_owned(), Calendar::default(), EPOCHS.start);
-    let mut tariff = Tariff::default();
-    tariff.monthly_fee = Schedule::fixed(450_000_000);
-    tariff.vat = Schedule::fixed(190_000);
-    terms.tariffs = vec![tariff];
+    terms.tariffs = vec![Tariff {
+        monthly_fee: Schedule::fixed(450_000_000),
+        vat: Schedule::fixed(190_000),
+        ..Tariff::default()
+    }];
 
     for id in MEMBERS {
         let mut member = Member::new(id.to_owned(), 0, EPOCHS, vec![Meter::new(id.to_owned(), EPOCHS)]);
