@@ -71,7 +71,7 @@ struct NoFile {
 
 fn refuse_file(file: &str) -> Result<String, String> {
     let name = program::name();
-    let file = program::quoted(file);
+    let file = formatting::shell_word(file);
     Err(format!(
         "this command draws its faults from --seed; to run a scenario, use `{name} scenario {file}`"
     ))
@@ -489,7 +489,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
         "\nwritten to {}; `{} scenario {}` fails until the bug is mended",
         out.display(),
         program::name(),
-        program::quoted(&out.display().to_string())
+        formatting::shell_word(&out.display().to_string())
     );
     Ok(run.ok && minimized.unmet(&run).is_empty())
 }

@@ -31,6 +31,7 @@ mod run;
 mod schedule;
 mod stored;
 mod terms;
+mod version_1;
 
 pub use billed::Billed;
 pub use calendar::{ALWAYS, Calendar, Month, Span};
@@ -41,7 +42,7 @@ pub use invoice::{
 pub use invoicing::Invoicing;
 pub use money::PriceRule;
 pub use month_run::MonthRun;
-pub use proof::{Certificate, Head, PROOF_FORMAT, Proof};
+pub use proof::{Certificate, Head, Proof};
 pub use quantities::{MemberQuantities, Quantities};
 pub use run::{Run, RunResult};
 pub use schedule::{Rate, Schedule, Series, SeriesSet, When};

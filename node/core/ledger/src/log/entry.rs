@@ -20,7 +20,6 @@ pub const JUMP_VERSION: u8 = 3;
 /// The entry version of [`Body::EmptyBlock`], which is valid under all rules.
 pub const EMPTY_BLOCK_VERSION: u8 = 7;
 /// The entry version of [`Body::CompactArchive`], which is valid under all rules.
-#[doc(hidden)]
 pub const COMPACT_ARCHIVE_VERSION: u8 = 9;
 
 /// A log entry: the leader's timestamp and a body.
@@ -87,9 +86,9 @@ canonical_enum!(Body {
 impl Body {
     /// The first entry of a cluster: its genesis, with the rules that the genesis names.
     pub fn founding(genesis: Genesis) -> Body {
-        match genesis.rules() {
-            None | Some(1) => Body::Genesis { genesis },
-            Some(rules) => Body::GenesisWithRules { genesis, rules },
+        match genesis.founding_rules() {
+            1 => Body::Genesis { genesis },
+            rules => Body::GenesisWithRules { genesis, rules },
         }
     }
 }

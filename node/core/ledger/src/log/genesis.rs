@@ -59,7 +59,7 @@ impl Genesis {
     /// Returns the genesis of a cluster that is to be founded under these rules.
     ///
     /// They are written into the salt, of which 20 random bytes remain. So the cluster's id covers them, and
-    /// the layout of a genesis stays the one that released verifiers read.
+    /// every stored genesis has the same layout.
     #[must_use]
     pub fn with_rules(mut self, rules: u32) -> Genesis {
         self.salt[..8].copy_from_slice(RULES_TAG);
@@ -72,6 +72,11 @@ impl Genesis {
     pub fn rules(&self) -> Option<u32> {
         let number = self.salt.strip_prefix(RULES_TAG)?.first_chunk()?;
         Some(u32::from_be_bytes(*number))
+    }
+
+    /// The rules under which this genesis founds a cluster. One that names none means rules 1.
+    pub fn founding_rules(&self) -> u32 {
+        self.rules().unwrap_or(1)
     }
 
     /// Marks the cluster as jointly founded under these rules. The last 12 bytes of the salt are unchanged.

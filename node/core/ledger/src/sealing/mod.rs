@@ -1,5 +1,7 @@
-//! Sealing, by version of the rules: [`v1`] serves contracts asset by asset, [`v2`] allocates an epoch as a
-//! whole.
+//! Sealing. [`current`] allocates an epoch as a whole, and serves rules 2 and all later ones. [`rules_1`]
+//! serves contracts asset by asset, for the epochs that were first sealed under those rules.
 
-pub mod v1;
-pub(crate) mod v2;
+pub(crate) mod current;
+mod preconditions;
+mod queue;
+pub mod rules_1;

@@ -12,7 +12,7 @@ use crate::model::asset::AssetId;
 use crate::model::flow::{Flow, marked};
 use crate::model::settlement::Settlement;
 use crate::model::statement::{LABELS_OF_READINGS, Label};
-use crate::sealing::v2::postings::Subject;
+use crate::sealing::current::postings::Subject;
 use crate::state::ledger::{ApplyContext, Ledger};
 use std::collections::BTreeSet;
 
@@ -109,7 +109,6 @@ impl Ledger {
 
     /// Refuses a reading that would book into an epoch with marked totals of its direction. It needs no
     /// archived epoch.
-    #[doc(hidden)]
     pub fn check_against_totals(&self, meter: &AssetId, time: Timestamp, reading: Wh) -> Result<(), Refusal> {
         let Some(previous) = self
             .last_reading(meter)

@@ -1,14 +1,13 @@
-//! How each rules version picks an asset's upstreams and a meter's side. Sealing is in [`super::v1`] and
-//! [`super::v2`].
+//! How each rules version picks an asset's upstreams and a meter's side. Sealing is in [`super::rules_1`] and
+//! [`super::current`].
 
 use ledger::model::statement::MeterSide;
 
 use super::asset_numbers::{AssetNum, ROOT_NUM};
 
 /// A version of the rules.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rules {
-    #[default]
     One,
     Two,
     Three,
