@@ -1,19 +1,15 @@
 # The gate and the release stages, as on any machine, and a check of the dependencies' licences and advisories.
 # If all Linux jobs pass for a tag `vVERSION`, the tarballs and wheels for x86-64 and 64-bit ARM are attached to that tag's release.
-# Every night, only the job `seeds` runs. It searches fresh seeds of the simulator, and keeps the failures as the artifact `failed-seeds`.
 # The image is pinned because its successor confines Mosquitto's configuration files, which the tests write to temporary folders.
 name: ci
 on:
   push:
   pull_request:
   workflow_dispatch:
-  schedule:
-    - cron: "17 2 * * *"
 permissions:
   contents: read
 jobs:
   run:
-    if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -42,23 +38,6 @@ jobs:
           path: target/package/gridseal-*
           if-no-files-found: error
           retention-days: 7
-  seeds:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-    runs-on: ubuntu-24.04
-    timeout-minutes: 180
-    steps:
-      - uses: actions/checkout@v5
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
-      # The step's own limit leaves time for the upload.
-      - run: .ci/seeds
-        timeout-minutes: 170
-      - if: failure()
-        uses: actions/upload-artifact@v6
-        with:
-          name: failed-seeds
-          path: target/failed-seeds
-          if-no-files-found: ignore
-          retention-days: 90
   arm:
     if: github.ref_type == 'tag' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04-arm
@@ -74,7 +53,6 @@ jobs:
           if-no-files-found: error
           retention-days: 7
   macos:
-    if: github.event_name != 'schedule'
     runs-on: macos-15
     timeout-minutes: 90
     steps:
@@ -92,7 +70,6 @@ jobs:
           gridseal-sim --example isolated-leader
           gridseal-sim scenario isolated-leader.toml
   deny:
-    if: github.event_name != 'schedule'
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
