@@ -219,10 +219,7 @@ impl Cluster {
             self.plan.rules.map(|rules| format!("--rules={rules}")),
         );
         let mut arguments = vec!["keys", "init", "--data", &data];
-        // Older builds (GRIDSEAL_BINARY) lack the option, and always begin with rules 1.
-        if rules.is_some() && gridseal(&["keys", "init", "--help"]).stdout.contains("--rules") {
-            arguments.extend(rules.as_deref());
-        }
+        arguments.extend(rules.as_deref());
         let Output { code, stderr, .. } = self.cli(&arguments);
         assert_eq!(code, 0, "keys init: {stderr}");
     }
