@@ -1,4 +1,6 @@
-//! Backward compatibility: the data of earlier builds opens, and their clients get the same responses.
+//! The two promises: the data of every release opens, and programs that follow the user docs keep working.
+//!
+//! # Stored data
 //!
 //! Each directory in `recordings` is a fixture, named after a release, a build, or after the feature that its
 //! format added:
@@ -33,8 +35,6 @@
 //! - `simulator.tar.gz`: a scenario whose program calls `/sim/site` and `/sim/exchange`, and the responses.
 //!   Made by `simulator.sh`.
 //! - `backing.tar.gz`: a node and bills with imbalance that only rules 4 charge. Made once, by `backing.sh`.
-//! - `client.txt`: a recorded client. [`recording`] describes the format.
-//! - `differences.txt`: intended differences from the recorded responses, with reasons.
 //!
 //! Before changing the stored format, extend [`generate`] to cover what no fixture has yet, and add a fixture
 //! of the current format:
@@ -43,17 +43,22 @@
 //! tests/compat/record.sh NAME
 //! ```
 //!
-//! If there is a `client.txt`, its requests are recorded again: add new ones without responses. It needs only
-//! the requests that are new or get other responses than in the earlier recordings. GRIDSEAL_BINARY selects
-//! the binary of another build. `.ci/upgrade` tests what this can't: two builds in one cluster.
+//! GRIDSEAL_BINARY selects the binary of another build. `.ci/upgrade` tests what this can't: two builds in
+//! one cluster.
 //!
-//! The simulator's flags and scenario words are in `sim/tests/compat`, and the Python calls in
-//! `node/clients/python/tests/test_compat.py`.
+//! # Programs
+//!
+//! There is one baseline of what the user docs show, which is recorded again at each release:
+//!
+//! - [`clients`] replays the requests and commands in `baseline`. `record.sh X.Y.Z` records their responses.
+//! - [`rust_client`] is a program that uses the documented Rust items.
+//! - `sim/tests/compat` has the simulator's flags and scenario words.
+//! - `node/clients/python/tests/test_compat.py` has the Python calls.
 
 mod adopted;
 mod cleared;
+mod clients;
 mod community;
-mod decoding;
 mod differences;
 mod documents;
 mod forward;
@@ -63,6 +68,7 @@ mod market;
 mod parties;
 mod recording;
 mod resend;
+mod rust_client;
 mod send;
 mod shape;
 mod simulator;
@@ -74,11 +80,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
-
-use crate::common::cluster::SOON;
-use crate::common::{Cluster, Plan, eventually};
-use differences::Differences;
-use recording::Recording;
 
 const RECORDINGS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compat/recordings");
 
@@ -157,36 +158,6 @@ fn what_was_stored_opens_whole_and_goes_on() {
     });
 }
 
-/// A new cluster under rules 1, as recorded clients expect it. It archives nothing: some answers say what is
-/// archived, which depends on timing.
-fn node_for_clients() -> Cluster {
-    let cluster = Plan::nodes(1)
-        .rules(1)
-        .options("[archive]\nafter_epochs = 100_000_000\n")
-        .start();
-    cluster.wait_until_rules_are_known();
-    eventually("the host is measured", SOON, || {
-        cluster.status(1)?["host"]["disk_free_bytes"].as_u64()
-    });
-    cluster
-}
-
-#[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux's memory figures")]
-fn recorded_clients_get_the_answers_they_know() {
-    for file in fixtures("client.txt") {
-        let recording = Recording::read(&file);
-        let allowed = Differences::read(&file.with_file_name("differences.txt"));
-        let cluster = node_for_clients();
-        let mut found = Vec::new();
-        for step in &recording.steps {
-            let today = send::send(&cluster, step);
-            found.extend(differences::between(step, &today));
-        }
-        allowed.judge(&found);
-    }
-}
-
 /// Creates and returns the directory of the fixture that KEEP names.
 fn new_fixture() -> PathBuf {
     let name = std::env::var("KEEP").expect("KEEP=NAME names the directory in tests/compat/recordings");
@@ -202,16 +173,7 @@ fn keep_data() {
 }
 
 #[test]
-#[ignore = "writes a fixture; see this file's header"]
-fn keep_client() {
-    let path = new_fixture().join("client.txt");
-    if !path.exists() {
-        return;
-    }
-    let mut recording = Recording::read(&path);
-    let cluster = node_for_clients();
-    for step in &mut recording.steps {
-        step.answer = send::send(&cluster, step);
-    }
-    recording.write(&path);
+#[ignore = "writes the baseline; see this file's header"]
+fn keep_clients() {
+    clients::record();
 }

@@ -29,7 +29,7 @@ use serde_json::Value;
 pub(crate) struct Step {
     /// Comments and empty lines before it.
     before: String,
-    /// What the list of differences calls it.
+    /// What a report of differences calls it.
     pub(crate) name: String,
     /// `$`, `STREAM`, `WRITE`, `READ`, `EVENTS` or an HTTP method.
     pub(crate) method: String,

@@ -121,6 +121,8 @@ fn text_of(field: &str, text: &str) -> Option<&'static str> {
     };
     match (field, text.len()) {
         ("auditId", _) => Some("<id>"),
+        // Each forwarder draws an id of its own.
+        ("label", _) if text.starts_with("measured#1 forwarder ") => Some("<forwarder>"),
         ("invoice" | "proof", _) if text.starts_with(['<', '{']) => Some("<file>"),
         (_, 64) if is_hex => Some("<digest>"),
         (_, 32) if is_hex => Some("<nonce>"),
