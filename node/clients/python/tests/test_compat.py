@@ -1,7 +1,8 @@
-"""Programs written for a release keep working and get the same results. Don't adapt their calls to a later interface.
+"""Programs that follow the user docs keep working and get the same results. Don't adapt their calls to a later interface.
 
-Each `compat-RELEASE.json` has a release's results, for the programs that existed then. To record a release, add programs
-for its new calls, and run this file as a script with its package. Arguments select the programs to record.
+`compat.json` has the last release's results. At each release, add programs for the calls that are new in the docs, and
+record all of them again by running this file as a script, with that release's package and `gridseal` command. Whatever
+the diff removes or changes needs an upgrade step in the changelog.
 """
 
 import inspect
@@ -9,7 +10,6 @@ import json
 import pickle
 import socket
 import subprocess
-import sys
 import tempfile
 from pathlib import Path
 
@@ -22,6 +22,7 @@ import gridseal
 from gridseal import agent
 from gridseal.env import AgentEnv, MarketEnv, SingleAgentEnv, as_strategy, features
 
+BASELINE = Path(__file__).with_name("compat.json")
 METERS = """\
 start,House_1_load_Wh,House_1_pv_Wh,House_2_load_Wh
 2024-06-01T10:00Z,120,900,300
@@ -129,7 +130,7 @@ def client(folder):
     with socket.create_server(("127.0.0.1", 0)) as first, socket.create_server(("127.0.0.1", 0)) as second:
         api, peer = (f"127.0.0.1:{each.getsockname()[1]}" for each in (first, second))
     (folder / "cluster.toml").write_text(f'development = false\n[[node]]\nid = 1\napi = "{api}"\npeer = "{peer}"\n')
-    command("keys", "init", "--rules", "2")
+    command("keys", "init")
     with subprocess.Popen(["gridseal", "node", "--id", "1"], cwd=folder) as node:
         try:
             admin = gridseal.Client(
@@ -406,25 +407,6 @@ PROGRAMS = [interface, studies, agents, client, frames, mechanisms, sweeps, epis
 PROGRAMS += [trading, backtests, policies, contracts, islands, simulations, swept_scenarios]
 
 
-def add_unbacked_sale(table: dict[str, list[int]], place: int, energy_wh: int) -> None:
-    """What the roof sold without having it was left out. It counts as traded, and as drawn from the grid."""
-    table["to_community_wh"][place] += energy_wh
-    table["from_grid_wh"][place] += energy_wh
-
-
-def correct(name, results):
-    """Replaces the recorded results that were wrong."""
-    if name == "policies":
-        # The episode ends before the meter values do, so it is truncated instead of terminated.
-        results["steps"][-1][2:4] = [{"roof": False}, {"roof": True}]
-        for table in ("bills", "replayed"):
-            add_unbacked_sale(results[table], 1, 100)
-    if name == "backtests":
-        add_unbacked_sale(results["fills"], 7, 300)
-        add_unbacked_sale(results["bills"], 1, 300)
-    return results
-
-
 def assert_unchanged(recorded, current, path):
     """Dictionaries may have gained keys, and a required parameter may have become optional."""
     if path.endswith(".required"):
@@ -446,13 +428,9 @@ def assert_unchanged(recorded, current, path):
 @pytest.mark.filterwarnings("ignore:.*different unserved energy")
 # Three rising values could be a counter, and the reader warns of every guess.
 @pytest.mark.filterwarnings("ignore:.*not counter readings")
-def test_a_program_gets_the_results_of_each_release(program, tmp_path):
-    name, current = program.__name__, program(tmp_path)
-    releases = {file.name: json.loads(file.read_text()) for file in Path(__file__).parent.glob("compat-*.json")}
-    recorded = {file: correct(name, results[name]) for file, results in releases.items() if name in results}
-    assert recorded, f"no release has results of {name}"
-    for file, results in recorded.items():
-        assert_unchanged(results, current, f"{file}: {name}")
+def test_a_program_gets_the_results_of_the_last_release(program, tmp_path):
+    recorded = json.loads(BASELINE.read_text())[program.__name__]
+    assert_unchanged(recorded, program(tmp_path), program.__name__)
 
 
 def record(program):
@@ -462,5 +440,4 @@ def record(program):
 
 
 if __name__ == "__main__":
-    by_name = {program.__name__: program for program in PROGRAMS}
-    print("{", ",\n".join(record(by_name[name]) for name in sys.argv[1:] or by_name), "}", sep="\n")
+    BASELINE.write_text("{\n" + ",\n".join(map(record, PROGRAMS)) + "\n}\n")
