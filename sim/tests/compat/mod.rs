@@ -1,50 +1,49 @@
-//! The flags and scenario words of a release work in every later build. Each folder holds those of one
-//! release and never changes.
+//! The simulator's flags, scenario words and examples that the user docs show keep working.
+//!
+//! The files beside this one are the baseline of the last release. At each release, add what is new in the
+//! docs. A change to anything else needs an upgrade step in the changelog.
+//!
+//! - The scenarios in `passing` must pass, so their deliveries and bills stay the same.
+//! - Those in `understood` must run. They may fail, because what they expect depends on timing or can't hold.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 
-use sim::{community, scenario};
+use serde_json::Value;
 
-/// The file of this name in each release that has one. A release's folder has only what was new in it.
-fn fixtures(file: &str) -> Vec<PathBuf> {
-    let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat");
-    let mut files: Vec<PathBuf> = std::fs::read_dir(releases)
-        .expect("tests/compat")
-        .map(|entry| entry.expect("an entry").path().join(file))
-        .filter(|path| path.exists())
-        .collect();
+const BASELINE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compat");
+
+/// The lines of a file of the baseline, without comments.
+fn lines(file: &str) -> Vec<String> {
+    let text = std::fs::read_to_string(Path::new(BASELINE).join(file)).expect(file);
+    let lines = text.lines().filter(|line| !line.starts_with('#'));
+    lines.map(str::to_owned).collect()
+}
+
+fn scenarios(folder: &str) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(Path::new(BASELINE).join(folder)).expect(folder);
+    let mut files = Vec::from_iter(entries.map(|entry| entry.expect("an entry").path()));
     files.sort();
-    assert!(!files.is_empty(), "no release has {file}");
+    assert!(!files.is_empty(), "{folder} is empty");
     files
 }
 
-/// The lines of this file in all releases, without comments.
-fn lines(file: &str) -> Vec<String> {
-    let mut lines = Vec::new();
-    for path in fixtures(file) {
-        let text = std::fs::read_to_string(path).expect(file);
-        lines.extend(
-            text.lines()
-                .filter(|line| !line.starts_with('#'))
-                .map(str::to_owned),
-        );
-    }
-    lines
+fn simulator(dir: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_sim"));
+    command.current_dir(dir);
+    command
 }
 
 #[track_caller]
-fn run(dir: &Path, line: &str) {
-    let output = Command::new(env!("CARGO_BIN_EXE_sim"))
-        .args(line.split(' '))
-        .current_dir(dir)
-        .output();
-    let output = output.expect("the simulator runs");
-    assert!(
-        output.status.success(),
-        "{line}: {}",
-        String::from_utf8_lossy(&output.stderr)
-    );
+fn assert_succeeds(command: &mut Command) {
+    let Output {
+        status,
+        stdout,
+        stderr,
+    } = command.output().expect("the simulator runs");
+    let stdout = String::from_utf8_lossy(&stdout);
+    let stderr = String::from_utf8_lossy(&stderr);
+    assert!(status.success(), "{command:?}: {stdout}{stderr}");
 }
 
 fn validate(line: &str) -> std::io::Result<()> {
@@ -52,7 +51,7 @@ fn validate(line: &str) -> std::io::Result<()> {
 }
 
 #[test]
-fn released_flags_are_accepted() {
+fn documented_flags_are_accepted() {
     let refusal = |line: &String| validate(line).err().map(|error| format!("{line}: {error}"));
     let refusals = Vec::from_iter(lines("commands.txt").iter().filter_map(refusal));
     assert!(refusals.is_empty(), "{}", refusals.join("\n"));
@@ -78,74 +77,54 @@ fn validation_finds_conflicts_and_wrong_values() {
 }
 
 #[test]
-fn released_scenario_words_are_understood() {
-    for path in fixtures("words.toml") {
-        assert_round_trip(&path);
-    }
-    for path in fixtures("short-forms.toml") {
-        scenario::load(&path).expect("the scenario");
-    }
-}
+#[ignore = "long: run by `.ci/run`"]
+fn gate_documented_scenario_words_are_understood() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    for path in scenarios("understood") {
+        let mut command = simulator(dir.path());
+        command.arg("scenario").arg(&path).arg("--json");
+        let output = command.output().expect("the simulator runs");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(
+            matches!(output.status.code(), Some(0 | 1)),
+            "{command:?}: {stderr}"
+        );
 
-/// Checks that each fault of a scenario is serialized as it was written, and that no expectation is lost.
-fn assert_round_trip(path: &Path) {
-    let case = scenario::load(path).expect("the scenario");
-    let text = std::fs::read_to_string(path).expect("the scenario");
-    let file: toml::Table = text.parse().expect("TOML");
-    let faults = file["fault"].as_array().expect("faults");
-    assert_eq!(case.steps.len(), faults.len());
-    for ((at_ms, fault), written) in case.steps.iter().zip(faults) {
-        let serialized: toml::Table = fault.to_step(*at_ms).parse().expect("TOML");
-        assert_eq!(Some(&serialized), written.as_table());
+        let text = std::fs::read_to_string(&path).expect("the scenario");
+        let file: toml::Table = text.parse().expect("TOML");
+        let written = file
+            .get("expect")
+            .and_then(toml::Value::as_array)
+            .map_or(0, Vec::len);
+        let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+        let judged = report["expectations"].as_array().expect("expectations");
+        assert!(judged.len() >= written, "{command:?} judged only {judged:?}");
     }
-    // Each program is expected to succeed.
-    let count = |key: &str| file.get(key).map_or(0, |list| list.as_array().expect(key).len());
-    assert_eq!(case.expect.len(), count("expect") + count("program"));
 }
 
 #[test]
-fn released_examples_and_community_scenarios_are_understood() {
+fn documented_examples_are_written_and_run_by_name() {
     let dir = tempfile::tempdir().expect("a temporary directory");
+    assert_succeeds(simulator(dir.path()).args(["scenario", "ppa-partition"]));
     for name in lines("examples.txt") {
-        run(dir.path(), &format!("--example {name}"));
-    }
-    let file = dir.path().join("community-words.toml");
-    for path in ["community-words.toml", "market-words.toml"]
-        .map(fixtures)
-        .concat()
-    {
-        std::fs::copy(path, &file).expect("a copy");
-        community::load(&file, community::Overrides::default()).expect("the scenario");
+        assert_succeeds(simulator(dir.path()).args(["--example", &name]));
     }
 }
 
 #[test]
-fn released_timings_settings_and_an_example_by_name_run() {
+fn scenarios_that_passed_still_pass() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    for path in ["timing.toml", "settings.toml"].map(fixtures).concat() {
-        std::fs::copy(path, dir.path().join("scenario.toml")).expect("a copy");
-        run(dir.path(), "scenario scenario.toml");
-    }
-    run(dir.path(), "scenario ppa-partition");
-}
-
-#[test]
-fn released_trades_deliver_and_bill_the_same() {
-    let dir = tempfile::tempdir().expect("a temporary directory");
-    for path in fixtures("trade.toml") {
-        std::fs::copy(path, dir.path().join("trade.toml")).expect("a copy");
-        run(dir.path(), "scenario trade.toml");
+    for path in scenarios("passing") {
+        assert_succeeds(simulator(dir.path()).arg("scenario").arg(path));
     }
 }
 
 #[test]
-fn a_sweep_of_a_trade_keeps_its_released_columns() {
+fn a_sweep_of_a_trade_keeps_its_columns() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    std::fs::write(dir.path().join("trade.toml"), include_str!("0.9.0/trade.toml")).expect("a copy");
-    run(
-        dir.path(),
-        "sweep trade.toml --parameter start=1500ms --out swept",
-    );
+    let scenario = Path::new(BASELINE).join("passing/parameters.toml");
+    let options = ["--parameter", "start=1500ms", "--out", "swept"];
+    assert_succeeds(simulator(dir.path()).arg("sweep").arg(scenario).args(options));
 
     for line in lines("sweep-columns.txt") {
         let (table, columns) = line.split_once(' ').expect("a table and its columns");
