@@ -24,7 +24,7 @@ use crate::manifest;
 
 const DIR: &str = "peers";
 
-/// A peer has a different disk than at first contact. Releases up to 0.4.0 parse this message.
+/// A peer has a different disk than at first contact.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "node {peer} has disk {disk:032x}, but had {pinned:032x}: a node that lost its disk must be removed and come back under a new id"

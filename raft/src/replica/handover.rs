@@ -219,7 +219,6 @@ impl Replica {
                     "can't win an election, because it can't get the votes of nodes {lacking:?}"
                 ))
             }
-            // An older build doesn't report its links, and must still be able to take over during an upgrade.
             Ok(_) => Ok(()),
         }
     }
@@ -227,13 +226,9 @@ impl Replica {
     /// Checks that `node` has two-way links with a majority, and that this node still lacks them.
     async fn check_two_way_links(&self, status: &Status, node: u64) -> Result<(), String> {
         let survey = self.survey();
-        let mut answer = survey
+        let answer = survey
             .ask(node, Query::TwoWayMajority(status.voters.clone()))
             .await;
-        if matches!(answer, Ok(None)) {
-            // This older query is slower, because it waits for the broken links too.
-            answer = survey.ask(node, Query::TwoWayLinks).await;
-        }
         let reached = match answer {
             Ok(Some(report)) if is_quorum(&status.voters, &report.reached) => report.reached,
             _ => return Err("reports no two-way links with a majority".into()),

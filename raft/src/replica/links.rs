@@ -70,8 +70,7 @@ impl Replica {
     }
 
     /// A neighbour that has two-way links with more voters than this node, or that is a step towards such a
-    /// voter. Leadership that only moves to such a node can't move in a cycle. Beside a member of release
-    /// 0.5.0, it must have all of this node's links and more.
+    /// voter. Leadership that only moves to such a node can't move in a cycle.
     pub fn better_connected_voter(&self) -> BoxFuture<'_, Option<u64>> {
         Box::pin(async move {
             let known = self.survey().nearby_links().await?;

@@ -9,16 +9,14 @@
 //! # Leadership never moves in a cycle
 //!
 //! A node's [`Rank`] depends only on the links and on which nodes are fit, not on who asks, and every
-//! handover raises it. That includes the handovers of releases up to 0.5.0, which choose a node with all of
-//! the leader's links and more. A leader that can't compute its own rank, because a neighbour runs such a
-//! release, follows their rule.
+//! handover raises it. A leader that can't compute its own rank, because a report is missing, keeps leading.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::transport::{Links, is_quorum};
 
 /// How well placed a node is to lead. The fields are compared in their order.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     /// The largest number of `signers` among this node and its own signers.
     best_nearby: usize,
@@ -81,7 +79,9 @@ pub(super) fn best(leader: u64, voters: &[BTreeSet<u64>], known: &BTreeMap<u64, 
 
     // Missing reports can only make a rank too low. That is harmless for a successor, but not for the leader.
     let topology = Topology { voters, known };
-    let is_ranked = topology.has_exact_rank(leader);
+    if !topology.has_exact_rank(leader) {
+        return Vec::new();
+    }
     let own_rank = topology.rank(leader);
 
     let mut better = BTreeMap::<Rank, Vec<u64>>::new();
@@ -90,18 +90,9 @@ pub(super) fn best(leader: u64, voters: &[BTreeSet<u64>], known: &BTreeMap<u64, 
             continue;
         }
 
-        if is_ranked {
-            // The next step may never come, so this one must not lose signers.
-            let rank = topology.rank(node);
-            if rank > own_rank && rank.signers >= own_rank.signers {
-                better.entry(rank).or_default().push(node);
-            }
-        } else if links.two_way.is_superset(&own.two_way) && links.two_way != own.two_way {
-            // This is the rule of releases up to 0.5.0, which compares only the links.
-            let rank = Rank {
-                members: links.two_way.len(),
-                ..Rank::default()
-            };
+        // The next step may never come, so this one must not lose signers.
+        let rank = topology.rank(node);
+        if rank > own_rank && rank.signers >= own_rank.signers {
             better.entry(rank).or_default().push(node);
         }
     }
@@ -126,8 +117,6 @@ mod tests {
         voters: BTreeSet<u64>,
         /// A member whose disk hangs.
         unfit: Option<u64>,
-        /// The members from this one on run release 0.5.0.
-        first_old: u64,
     }
 
     /// Every graph of two-way links.
@@ -153,34 +142,25 @@ mod tests {
             self.unfit != Some(node) && is_quorum(std::slice::from_ref(&self.voters), &self.fit(node))
         }
 
-        /// What a survey tells `leader`. An old member reports only to a neighbour, and passes on no
-        /// question.
+        /// What a survey tells `leader`.
         fn survey(&self, leader: u64) -> BTreeMap<u64, Links> {
-            let is_new = |node: &u64| *node < self.first_old;
             let near = &self.stars[&leader];
-            let further = near.iter().filter(|node| is_new(node));
-            let further = further.flat_map(|node| &self.stars[node]);
+            let further = near.iter().flat_map(|node| &self.stars[node]);
             let links = |&node: &u64| {
                 let links = Links {
                     two_way: self.stars[&node].clone(),
-                    fit: is_new(&node).then(|| self.fit(node)),
+                    fit: Some(self.fit(node)),
                     can_lead: self.unfit != Some(node),
                 };
                 (node, links)
             };
-            let reporting = BTreeSet::from_iter(near.iter().chain(further.filter(|node| is_new(node))));
+            let reporting = BTreeSet::from_iter(near.iter().chain(further));
             reporting.into_iter().map(links).collect()
         }
 
         /// Every node that `leader` may choose.
         fn successors(&self, leader: u64) -> Vec<u64> {
-            if leader < self.first_old {
-                return best(leader, std::slice::from_ref(&self.voters), &self.survey(leader));
-            }
-            let own = &self.stars[&leader];
-            let has_more = |node: &u64| self.stars[node].is_superset(own) && self.stars[node] != *own;
-            let voters = self.voters.iter().copied();
-            Vec::from_iter(voters.filter(|node| self.unfit != Some(*node)).filter(has_more))
+            best(leader, std::slice::from_ref(&self.voters), &self.survey(leader))
         }
 
         /// The nodes at which leadership may be after this many handovers from any voter.
@@ -210,7 +190,6 @@ mod tests {
                     stars,
                     voters: (1..=voters).collect(),
                     unfit,
-                    first_old: u64::MAX,
                 };
                 let has_quorum = |node| model.unfit != Some(node) && model.fit(node).len() >= quorum;
                 // Every graph occurs under every naming, so one leader stands for all.
@@ -227,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn leadership_never_moves_in_a_cycle_whichever_members_run_the_old_rule() {
+    fn leadership_never_moves_in_a_cycle() {
         // The last combination has a learner.
         for (members, voters) in [(3, 3), (4, 4), (5, 5), (5, 4)] {
             for stars in graphs(members) {
@@ -235,28 +214,28 @@ mod tests {
                     stars,
                     voters: (1..=voters).collect(),
                     unfit: None,
-                    first_old: 0,
                 };
-                for first_old in 2..=members + 1 {
-                    for unfit in [None, Some(1), Some(members)] {
-                        (model.first_old, model.unfit) = (first_old, unfit);
-                        // Only a cycle allows as many handovers as there are voters.
-                        assert_eq!(model.after(model.voters.len()), BTreeSet::new(), "{model:?}");
-                    }
+                for unfit in [None, Some(1), Some(members)] {
+                    model.unfit = unfit;
+                    // Only a cycle allows as many handovers as there are voters.
+                    assert_eq!(model.after(model.voters.len()), BTreeSet::new(), "{model:?}");
                 }
             }
         }
     }
 
     #[test]
-    fn a_leader_with_an_old_neighbour_still_hands_over_to_a_node_with_all_its_links_and_more() {
-        let stars = [(1, vec![1, 3]), (2, vec![2, 3]), (3, vec![1, 2, 3])];
+    fn a_leader_that_lacks_a_neighbours_report_keeps_leading() {
+        let stars = [(1, vec![1, 2, 3]), (2, vec![1, 2]), (3, vec![1, 3, 4, 5]), (4, vec![3, 4]), (5, vec![3, 5])];
         let model = Model {
             stars: stars.map(|(node, star)| (node, BTreeSet::from_iter(star))).into(),
-            voters: [1, 2, 3].into(),
+            voters: (1..=5).collect(),
             unfit: None,
-            first_old: 3,
         };
         assert_eq!(model.successors(1), [3]);
+
+        let mut known = model.survey(1);
+        known.remove(&2);
+        assert!(best(1, &[model.voters], &known).is_empty());
     }
 }

@@ -101,8 +101,7 @@ pub(crate) struct Links {
     dials: Arc<AtomicU64>,
     /// The connections below this number deliver nothing any more.
     forgotten_below: Arc<AtomicU64>,
-    /// Whether a request for a standing connection ends its connection, as it does at a node of release
-    /// 0.9.0.
+    /// Whether a request for a standing connection ends its connection.
     lacks_call_backs: Arc<AtomicBool>,
     /// The latency of each chunk.
     delay: Duration,
@@ -145,7 +144,7 @@ impl Links {
         self.resetting.lock().insert(from.to_owned());
     }
 
-    /// Links between members that behave like release 0.9.0. They must not use TLS.
+    /// Links on which no standing connection comes about. They must not use TLS.
     pub(crate) fn without_call_backs() -> Links {
         let links = Links::default();
         links.lacks_call_backs.store(true, Ordering::Relaxed);

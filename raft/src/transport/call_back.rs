@@ -21,8 +21,7 @@ use super::handshake::hello::{self, CallBack, Lane, Ticket};
 use super::{Context, wire, within};
 use crate::config::Timing;
 
-/// The control lane's request that turns its connection into a standing one. Releases up to 0.9.0 don't know
-/// it.
+/// The control lane's request that turns its connection into a standing one.
 pub(super) const STANDING: u8 = 8;
 /// The maximum number of call-backs that may be under way between two nodes, in each direction.
 pub(super) const MAX_WAITING: usize = 64;

@@ -20,7 +20,6 @@
 //!           lane u8 · cluster [32] · from u64 · to u64 · disk u128 · HMAC [32]
 //! welcome   0 · version u16 · disk u128 · HMAC [32]   or   1 · reason (UTF-8), and then a code frame
 //! code      0 other; 1 no common version; 2 lost disk · pinned disk u128; 3 superseded · HMAC [8]; 4 removed
-//!           (not sent by releases up to 0.4.0)
 //! append    vote · optional prev log id · optional committed log id · count u32 ·
 //!           count × (entry head · payload length u32 · payload)
 //!   answer  0 · optional matching log id   or   1 · conflicting log id   or   2 · higher vote
@@ -39,8 +38,7 @@
 //! ```
 //!
 //! The version fields keep their position in all future hellos. The listener picks the newest version that
-//! both sides support, so consecutive builds interoperate. Release 0.3.0 refuses the fetch lane, which is
-//! used only after a snapshot was refused.
+//! both sides support, so consecutive builds interoperate.
 //!
 //! Frames have a CRC because TCP's checksum is weak, and an entry corrupted in transit would be synced,
 //! checksummed and applied in its corrupt form.

@@ -4,7 +4,7 @@
 //! forwarding. A peer asks others only simpler queries than the one it answers, so the nesting ends.
 //!
 //! Here a node can *dial* another if it gets a connection, directly or by a call-back. The two directions of
-//! a link therefore differ only while a standing connection is missing, as beside a node of release 0.9.0.
+//! a link therefore differ only while a standing connection is missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -28,8 +28,7 @@ use crate::types::{TypeConfig, Vote};
 
 /// The control lane's request kind for a [`Query`].
 pub(super) const SURVEY: u8 = 6;
-/// Its request kind for the [`Links`] of a member, which the peer asks unless it is that member. Releases up
-/// to 0.5.0 don't know it.
+/// Its request kind for the [`Links`] of a member, which the peer asks unless it is that member.
 pub(super) const LINKS: u8 = 7;
 
 /// Selects the members that a peer lists in [`Report::reached`].
@@ -41,9 +40,10 @@ pub(crate) enum Query {
     DialBack,
     /// Those that it can ask for a vote, until they are a majority of each of these sets.
     Majority(Vec<BTreeSet<u64>>),
-    /// Those that it can dial and that can dial it.
+    /// Those that it can dial and that can dial it. Release 0.12.0 asks this after an unanswered query, and
+    /// the variants' positions are part of the wire format.
     TwoWayLinks,
-    /// Like `Majority`, of those that can also dial it. Releases up to 0.5.0 don't know it.
+    /// Like `Majority`, of those that can also dial it.
     TwoWayMajority(Vec<BTreeSet<u64>>),
 }
 
@@ -65,7 +65,7 @@ pub(crate) struct Links {
     pub(crate) two_way: BTreeSet<u64>,
     /// Those among them that could lead. The others have a hung disk or an alarm, are in quarantine, or have
     /// just given way, so their signatures can't be counted on either.
-    /// `None` if the member's build doesn't report them.
+    /// Every member reports them; the `Option` is part of the wire format.
     pub(crate) fit: Option<BTreeSet<u64>>,
     pub(crate) can_lead: bool,
 }
@@ -159,8 +159,7 @@ impl Survey<'_> {
         others.map(|(node, addr)| (*node, addr.0.clone())).collect()
     }
 
-    /// Sends a request to a member. `None` if it accepts the connection and closes it without a response, as
-    /// a build does that doesn't know the request.
+    /// Sends a request to a member. `None` if it accepts the connection and closes it without a response.
     ///
     /// Some requests make the peer query further nodes. Each such level adds a dial and a response to the
     /// `steps` of the timeout.
@@ -183,7 +182,7 @@ impl Survey<'_> {
         }
     }
 
-    /// Queries a member. `None` if its build doesn't know the query.
+    /// Queries a member. `None` if it closes the connection without a response.
     pub(crate) async fn ask(self, peer: u64, query: Query) -> io::Result<Option<Report>> {
         let steps = match query {
             Query::State => 1,
@@ -197,7 +196,7 @@ impl Survey<'_> {
             .transpose()
     }
 
-    /// Asks `peer` for the links of `node`. `None` if the build of either doesn't know the request, or if
+    /// Asks `peer` for the links of `node`. `None` if either closes the connection without a response, or if
     /// `peer` can't reach `node`.
     async fn ask_links(self, peer: u64, node: u64) -> io::Result<Option<Links>> {
         let steps = if peer == node { 5 } else { 7 };
@@ -239,11 +238,11 @@ impl Survey<'_> {
     }
 
     /// The links of this node, of the members that it reaches, and of those that its neighbours reach. `None`
-    /// if it reaches a member whose build has no surveys, because nobody can tell who is linked to that
+    /// if a member closes the connection without a response, because nobody can tell who is linked to that
     /// member.
     pub(crate) async fn nearby_links(self) -> Option<BTreeMap<u64, Links>> {
         let me = self.context.identity.node;
-        let ask = |peer| async move { Some((peer, self.ask_own_links(peer).await.ok()?)) };
+        let ask = |peer| async move { Some((peer, self.ask_links(peer, peer).await.ok()?)) };
         let (own, reached) = join(self.own_links(), join_all(self.peers().into_keys().map(ask))).await;
 
         let mut known = BTreeMap::new();
@@ -270,21 +269,6 @@ impl Survey<'_> {
 
         known.insert(me, own);
         Some(known)
-    }
-
-    /// Asks a peer for its own links, with the older query if it doesn't know [`LINKS`]. `None` if it knows
-    /// neither.
-    async fn ask_own_links(self, peer: u64) -> io::Result<Option<Links>> {
-        if let Some(links) = self.ask_links(peer, peer).await? {
-            return Ok(Some(links));
-        }
-
-        let report = self.ask(peer, Query::TwoWayLinks).await?;
-        Ok(report.map(|report| Links {
-            two_way: report.reached,
-            fit: None,
-            can_lead: report.can_lead,
-        }))
     }
 
     /// Queries all other members, and returns the responses of those that were reached.
@@ -341,8 +325,7 @@ impl Survey<'_> {
             return false;
         };
 
-        // A build without surveys sends no report. It has accepted the connection, but doesn't show that it
-        // can dial back.
+        // A peer that sends no report has accepted the connection, but doesn't show that it can dial back.
         let me = self.context.identity.node;
         match needed {
             Needed::Outbound => report.is_none_or(|report| report.can_vote),

@@ -71,8 +71,8 @@ pub(super) fn decode_append(frame: Bytes) -> Result<AppendEntriesRequest<TypeCon
     let mut reader = Reader::new(frame);
     let vote = reader.vote()?;
     let prev_log_id = reader.opt_log_id()?;
-    // Ignore a commit id from a later leader than the sender. Releases up to 0.4.0 may send one if they are
-    // deposed while building the request, and this log may hold different entries up to that index.
+    // Ignore a commit id from a later leader than the sender. Only a faulty peer sends one, and this log
+    // may hold different entries up to that index.
     let leader_commit = reader
         .opt_log_id()?
         .filter(|commit| commit.leader_id <= vote.leader_id);

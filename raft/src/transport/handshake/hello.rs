@@ -25,8 +25,6 @@ pub(super) const SUPPORTED: RangeInclusive<u16> = 4..=4;
 const TLS_VERSION: u16 = 5;
 /// The size of the disk id and the MAC at the end of a hello, in bytes.
 const PROOF_BYTES: usize = 16 + 32;
-/// The first protocol version whose hello carries a range of versions.
-const FIRST_RANGE: u16 = 4;
 /// The refusal sent to a peer without the secret.
 const WRONG_SECRET: &str = "wrong peers' secret: the two nodes have different ones";
 /// The maximum frame size before a peer is identified, in bytes.
@@ -135,10 +133,9 @@ impl CallBack {
     pub(super) fn read(frame: Bytes) -> Option<CallBack> {
         let mut reader = Reader::new(frame);
         let magic = reader.take(MAGIC.len(), "magic").ok()?;
-        let oldest_version = reader.u16("version").ok()?;
-        reader.u16("version").ok()?;
+        read_versions(&mut reader).ok()?;
         let lane = reader.u8("lane").ok()?;
-        if magic[..] != MAGIC[..] || oldest_version < FIRST_RANGE || lane != CALL_BACK {
+        if magic[..] != MAGIC[..] || lane != CALL_BACK {
             return None;
         }
 
@@ -150,8 +147,8 @@ impl CallBack {
     }
 }
 
-/// A hello that offers TLS, and plain text too unless TLS is `required`. Older builds ignore what follows the
-/// MAC.
+/// A hello that offers TLS, and plain text too unless TLS is `required`. A node without TLS ignores what
+/// follows the MAC.
 pub(super) fn tls_hello(hello: &[u8], required: bool, hints: &[KeyHint], client_hello: &[u8]) -> Bytes {
     let mut out = BytesMut::with_capacity(HELLO_BYTES);
     out.put_slice(MAGIC);
@@ -188,8 +185,8 @@ impl TlsOffer {
     pub(super) fn read(hello: Bytes) -> Option<TlsOffer> {
         let mut reader = Reader::new(hello);
         let magic = reader.take(MAGIC.len(), "magic").ok()?;
-        let versions = reader.u16("version").ok()?..=reader.u16("version").ok()?;
-        if magic[..] != MAGIC[..] || *versions.start() < FIRST_RANGE || !versions.contains(&TLS_VERSION) {
+        let versions = read_versions(&mut reader).ok()?;
+        if magic[..] != MAGIC[..] || !versions.contains(&TLS_VERSION) {
             return None;
         }
 
@@ -264,13 +261,9 @@ fn describe_versions(range: &RangeInclusive<u16>) -> String {
     }
 }
 
-/// Reads the protocol versions that the sender of a hello supports. The oldest hellos name only one.
+/// Reads the protocol versions that the sender of a hello supports.
 fn read_versions(reader: &mut Reader) -> Result<RangeInclusive<u16>, Malformed> {
     let oldest = reader.u16("version")?;
-    if oldest < FIRST_RANGE {
-        return Ok(oldest..=oldest);
-    }
-
     let newest = reader.u16("version")?;
     Ok(oldest..=newest)
 }
@@ -419,7 +412,9 @@ mod tests {
             Bytes::from(hello)
         };
         assert_eq!(refused(with(0, b'g')), "not a peer");
-        assert_eq!(refused(with(7, 3)), "peer protocol 3; this node speaks 4");
+        let mut older = good.to_vec();
+        older[6..10].copy_from_slice(&[0, 2, 0, 3]);
+        assert_eq!(refused(older.into()), "peer protocol 2 to 3; this node speaks 4");
         assert_eq!(refused(with(10, 9)), "unknown lane 9");
         // Changing the lane, the sender, the disk id or the MAC itself invalidates the MAC.
         for at in [10, 50, 74, good.len() - 1] {

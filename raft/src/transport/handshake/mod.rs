@@ -60,7 +60,7 @@ pub(super) async fn initiate(
             let answer = frames.ask([offer]).await?;
             let Some(hints) = hello::read_tls_welcome(answer.clone()) else {
                 if tls.is_required() {
-                    return Err(not_encrypted(context, target, &mut frames, &answer).await);
+                    return Err(not_encrypted(target, &mut frames, &answer).await);
                 }
 
                 // The peer has taken the offer as a plain hello, so the handshake ends here.
@@ -130,9 +130,9 @@ impl Encrypted {
 
 /// The error for a response in plain text where TLS is required. Anybody may have sent it, so it has no other
 /// effect.
-async fn not_encrypted(context: &Context, target: u64, frames: &mut Frames, answer: &[u8]) -> io::Error {
+async fn not_encrypted(target: u64, frames: &mut Frames, answer: &[u8]) -> io::Error {
     if let [REFUSED, reason @ ..] = answer {
-        let Refusal { code, reason } = Refusal::receive(frames, reason, context.identity.node).await;
+        let Refusal { code, reason } = Refusal::receive(frames, reason).await;
         if code != Code::NoCommonVersion {
             return denied(format!("refused: {reason}"));
         }
@@ -182,7 +182,7 @@ async fn check_welcome(
         }
         Ok(REFUSED) => {
             let us = &context.identity;
-            let Refusal { code, reason } = Refusal::receive(frames, &reader.rest(), us.node).await;
+            let Refusal { code, reason } = Refusal::receive(frames, &reader.rest()).await;
 
             // The code for a removal has no MAC, so it counts only inside TLS.
             if frames.peer_key.is_some() && code == Code::Removed {

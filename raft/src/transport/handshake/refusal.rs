@@ -1,8 +1,5 @@
 //! A refused handshake on the wire: a frame with the reason for people, then a frame with a code for the peer
 //! to act on.
-//!
-//! Releases up to 0.4.0 send and read only the first frame, and recognise four reasons by their wording. That
-//! wording must not change while such peers are supported; [`Code::of_legacy_reason`] defines it.
 
 use std::io;
 
@@ -64,21 +61,6 @@ impl Code {
             4 => Code::Removed,
             _ => Code::Other,
         })
-    }
-
-    /// Translates the reason with which a release up to 0.4.0 refuses `node`.
-    fn of_legacy_reason(reason: &str, node: u64) -> Option<Code> {
-        if let Some((_, digits)) = reason.split_once("; MAC ") {
-            let mac = u64::from_str_radix(digits, 16).ok()?.to_be_bytes();
-            Some(Code::Superseded { mac })
-        } else if let Some((_, rest)) = reason.split_once(", but had ") {
-            let known = u128::from_str_radix(rest.get(..32)?, 16).ok()?;
-            Some(Code::LostDisk { known })
-        } else if reason.starts_with("peer protocol") {
-            Some(Code::NoCommonVersion)
-        } else {
-            (reason == format!("node {node} was removed from the cluster")).then_some(Code::Removed)
-        }
     }
 }
 
@@ -144,14 +126,11 @@ impl Refusal {
         frames.flush().await
     }
 
-    /// Reads the code that follows the `reason` with which `node` was refused. An older peer closes the
-    /// connection instead.
-    pub(super) async fn receive(frames: &mut Frames, reason: &[u8], node: u64) -> Refusal {
+    /// Reads the code that follows the `reason` of a refusal. If that frame is lost, the refusal is only
+    /// logged.
+    pub(super) async fn receive(frames: &mut Frames, reason: &[u8]) -> Refusal {
         let reason = String::from_utf8_lossy(reason).into_owned();
-        let code = match frames.next().await {
-            Ok(frame) => Code::decode(frame).ok(),
-            Err(_) => Code::of_legacy_reason(&reason, node),
-        };
+        let code = frames.next().await.ok().and_then(|frame| Code::decode(frame).ok());
         Refusal {
             code: code.unwrap_or(Code::Other),
             reason,
@@ -161,89 +140,53 @@ impl Refusal {
 
 #[cfg(test)]
 mod tests {
-    use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
-
     use super::*;
-    use crate::tls::Distrust;
 
     fn connection() -> (Frames, Frames) {
         let (near, far) = tokio::io::duplex(1024);
         (Frames::new(Box::new(near), 512), Frames::new(Box::new(far), 512))
     }
 
-    /// The reasons with which release 0.4.0 refuses node 1.
-    fn released() -> [(Code, String); 5] {
-        let disk = format!(
-            "node 1 has disk {:032x}, but had {:032x}: a node that lost its disk must be removed and come back under a new id",
-            5, 6
-        );
-        let mac = std::array::from_fn(|at| at as u8);
-        let generation = "the cluster was recovered: node 2 is in generation 1, and node 1 can't rejoin with its data from generation 0; MAC 0001020304050607";
-        [
-            (Code::LostDisk { known: 6 }, disk),
-            (Code::Superseded { mac }, generation.into()),
-            (Code::Removed, "node 1 was removed from the cluster".into()),
-            (
-                Code::NoCommonVersion,
-                "peer protocol 5; this node speaks 4".into(),
-            ),
-            (Code::Other, "node 3 was removed from the cluster".into()),
-        ]
-    }
+    const CODES: [Code; 5] = [
+        Code::Other,
+        Code::NoCommonVersion,
+        Code::LostDisk { known: 6 },
+        Code::Superseded { mac: [7; 8] },
+        Code::Removed,
+    ];
 
     #[tokio::test]
     async fn the_code_decides_whatever_the_reason_says() {
-        for (code, _) in released() {
-            for (_, reason) in released() {
-                let (sent, (mut near, mut far)) = (Refusal { code, reason }, connection());
-                sent.send(&mut far).await.expect("an open connection");
-                let first = near.next().await.expect("a frame");
-                assert_eq!(first, [&[1], sent.reason.as_bytes()].concat(), "what 0.4.0 reads");
-                assert_eq!(Refusal::receive(&mut near, &first[1..], 1).await, sent);
-            }
+        for code in CODES {
+            let reason = "node 1 was removed from the cluster".to_owned();
+            let sent = Refusal { code, reason };
+            let (mut near, mut far) = connection();
+            sent.send(&mut far).await.expect("an open connection");
+
+            let first = near.next().await.expect("a frame");
+            assert_eq!(first, [&[1], sent.reason.as_bytes()].concat());
+            assert_eq!(Refusal::receive(&mut near, &first[1..]).await, sent);
         }
     }
 
     #[tokio::test]
-    async fn a_refusal_of_release_0_4_0_is_understood_without_a_code() {
-        for (code, reason) in released() {
-            let (mut near, _) = connection();
-            assert_eq!(Refusal::receive(&mut near, reason.as_bytes(), 1).await.code, code);
-        }
+    async fn a_refusal_whose_code_is_lost_has_no_effect() {
+        let (mut near, _) = connection();
+        let reason = "node 1 was removed from the cluster";
+        let received = Refusal::receive(&mut near, reason.as_bytes()).await;
+        assert_eq!(received, Refusal::other(reason));
     }
 
     #[test]
-    fn the_reasons_that_release_0_4_0_parses_keep_their_wording() {
-        let [disk, generation, removed, ..] = released().map(|(code, reason)| Refusal { code, reason });
-        let wrong = WrongDisk {
-            peer: 1,
-            disk: 5,
-            pinned: 6,
-        };
-        assert_eq!(Refusal::of_disk(&io::Error::other(wrong)), disk);
-        assert_eq!(
-            Refusal::of_generation((1, 0), (2, 1), std::array::from_fn(|at| at as u8)),
-            generation
-        );
-        assert_eq!(Distrust::Removed.describe(1, &[0; 32], 2), removed.reason);
-    }
-
-    #[test]
-    fn a_damaged_refusal_never_panics_or_turns_into_another_kind() {
+    fn an_unknown_code_is_only_logged_and_a_truncated_one_is_malformed() {
         assert_eq!(
             Code::decode(Bytes::from_static(&[200, 1])).ok(),
             Some(Code::Other)
         );
-        let mut random = rand_xoshiro::SplitMix64::seed_from_u64(1);
-        let mut below = |bound: usize| random.next_u32() as usize % bound;
-        for (code, reason) in released().iter().take(4).cycle().take(4_000) {
-            let frame = code.encode();
-            assert!(Code::decode(frame.slice(..below(frame.len()))).is_err());
-            let mut text = reason.clone().into_bytes();
-            text[below(reason.len())] = below(256) as u8;
-            text.truncate(below(2 * reason.len()));
-            let read = Code::of_legacy_reason(&String::from_utf8_lossy(&text), 1);
-            assert!(read.is_none_or(|read| read.encode()[0] == frame[0]));
+        for frame in CODES.map(Code::encode) {
+            for len in 0..frame.len() {
+                assert!(Code::decode(frame.slice(..len)).is_err());
+            }
         }
     }
 }
