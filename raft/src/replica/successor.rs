@@ -226,7 +226,13 @@ mod tests {
 
     #[test]
     fn a_leader_that_lacks_a_neighbours_report_keeps_leading() {
-        let stars = [(1, vec![1, 2, 3]), (2, vec![1, 2]), (3, vec![1, 3, 4, 5]), (4, vec![3, 4]), (5, vec![3, 5])];
+        let stars = [
+            (1, vec![1, 2, 3]),
+            (2, vec![1, 2]),
+            (3, vec![1, 3, 4, 5]),
+            (4, vec![3, 4]),
+            (5, vec![3, 5]),
+        ];
         let model = Model {
             stars: stars.map(|(node, star)| (node, BTreeSet::from_iter(star))).into(),
             voters: (1..=5).collect(),

@@ -8,6 +8,7 @@ mod links;
 mod problems;
 mod quarantine;
 mod stalemate;
+mod too_old;
 mod unknown_keys;
 
 use std::collections::BTreeSet;

@@ -4,7 +4,7 @@
 
 use protocol::response::node::status::{PresentedKey, SealSettings, Status};
 
-use super::unknown_keys;
+use super::{too_old, unknown_keys};
 use crate::cli::Failure;
 
 /// A clock further than this from the majority's is wrong.
@@ -50,7 +50,7 @@ pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off:
         .filter(|status| !is_removed(status.node))
         .collect();
     let reference = reference(&members);
-    let mut problems = Vec::new();
+    let mut problems = too_old::problems(&members);
     for status in &members {
         problems.extend(hung_disk(status));
         problems.extend(reference.and_then(|reference| key(status, reference)));

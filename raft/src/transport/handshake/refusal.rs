@@ -130,7 +130,11 @@ impl Refusal {
     /// logged.
     pub(super) async fn receive(frames: &mut Frames, reason: &[u8]) -> Refusal {
         let reason = String::from_utf8_lossy(reason).into_owned();
-        let code = frames.next().await.ok().and_then(|frame| Code::decode(frame).ok());
+        let code = frames
+            .next()
+            .await
+            .ok()
+            .and_then(|frame| Code::decode(frame).ok());
         Refusal {
             code: code.unwrap_or(Code::Other),
             reason,

@@ -125,7 +125,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         409,
         "member_too_old",
-        "the members in `nodes` run a build that can't read this action (batches of assets or contracts, roles, proposals); upgrade them, or send a batch as single items",
+        "the members in `nodes` run a build that can't read this action; upgrade them",
     ),
     (
         413,

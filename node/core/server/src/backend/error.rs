@@ -92,10 +92,7 @@ pub enum RequestError {
     #[error(transparent)]
     ChangeRefused(ChangeRefusal),
     /// Some members run a build that can't read the action's log entry. The request had no effect.
-    #[error(
-        "nodes {nodes:?} run an older build that can't read this action; upgrade them. A batch can instead be sent one by one \
-         with asset.upsert and contract.add"
-    )]
+    #[error("nodes {nodes:?} run an older build that can't read this action; upgrade them")]
     MemberTooOld {
         /// The ids of the affected members.
         nodes: Vec<NodeId>,
@@ -103,8 +100,7 @@ pub enum RequestError {
     /// Members that may run an older build don't respond; another node may know their build. The request had
     /// no effect.
     #[error(
-        "nodes {nodes:?} don't respond and may run an older build that can't read this action; start them once, or remove them. \
-         A batch can instead be sent one by one with asset.upsert and contract.add"
+        "nodes {nodes:?} don't respond and may run an older build that can't read this action; start them once, or remove them"
     )]
     MemberVersionUnknown {
         /// The ids of the affected members.

@@ -80,9 +80,8 @@ pub struct Health {
     pub lag_ms: Option<i64>,
     /// This node's clock minus the time that a majority's clocks have reached, in milliseconds.
     pub skew_ms: Option<i64>,
-    /// The members that keep the ledger's time from jumping: they run an older build, or were never seen to
-    /// run a newer one.
-    pub jump_blocked_by: Vec<NodeId>,
+    /// The members that last answered with an unsupported release.
+    pub(crate) too_old: Vec<NodeId>,
 }
 
 /// What has stopped replication, sealing or certification, as far as a node knows.
@@ -109,17 +108,6 @@ pub struct Registry {
     pub addresses: BTreeMap<NodeId, String>,
     /// Nodes that were removed.
     pub removed: BTreeSet<NodeId>,
-    /// The rules in force, which the members' builds support.
-    pub(crate) rules: u32,
-    /// Whether the log has a replacement of a contract, which the members' builds then support.
-    pub(crate) has_replacements: bool,
-    /// Whether the log has switched on compact archive tables, which the members' builds then support.
-    pub(crate) has_compact_archive: bool,
-    /// Whether the log has a grant, an endorsement, a proposal or a sealing policy, which the members' builds
-    /// then support.
-    pub(crate) has_access_entries: bool,
-    /// The newest rules that each node has announced.
-    pub(crate) announced_rules: BTreeMap<NodeId, u32>,
     /// The keys of which a node needs one to seal automatically; `None` before the genesis, and if a sealing
     /// policy lets it use its own.
     pub(crate) sealing_keys: Option<BTreeSet<PublicKey>>,
@@ -128,23 +116,13 @@ pub struct Registry {
 impl Registry {
     pub(crate) fn of(ledger: &Ledger) -> Registry {
         let access = ledger.access();
-        let has_access_entries = !access.grants().is_empty()
-            || access.endorsement_count() > 0
-            || access.agreements().next().is_some()
-            || access.policy().is_some();
         let needs_sealing_key = ledger.genesis().is_some() && access.policy().is_none();
-        let nodes = ledger.node_keys().keys();
 
         Registry {
             keys: ledger.node_keys().clone(),
             revoked: ledger.revoked_keys().clone(),
             addresses: ledger.members().joined.clone(),
             removed: ledger.members().removed.clone(),
-            rules: ledger.rules(),
-            has_replacements: ledger.has_replacements(),
-            has_compact_archive: ledger.has_compact_archive(),
-            has_access_entries,
-            announced_rules: nodes.map(|node| (*node, ledger.known_rules(*node))).collect(),
             sealing_keys: needs_sealing_key.then(|| access.gateways().clone()),
         }
     }

@@ -1,9 +1,7 @@
-//! On the leader, proposes the [entry](Body::CompactArchive) that switches on compact tables, once all
-//! members are known to read them.
+//! On the leader, proposes the [entry](Body::CompactArchive) that switches on compact tables.
 
 use std::time::Duration;
 
-use ledger::log::entry::COMPACT_ARCHIVE_VERSION;
 use ledger::{Body, Entry, Timestamp};
 use raft::Role;
 
@@ -27,16 +25,15 @@ pub(crate) async fn run(gateway: Gateway) {
         };
 
         let leads = replica.status().role == Role::Leader && !gateway.alarms().raised();
-        if has_begun && leads && gateway.prober().is_read_by_all(COMPACT_ARCHIVE_VERSION) {
+        // A member that is too old would halt at this entry before an operator could learn of it.
+        if has_begun && leads && gateway.prober().too_old().is_empty() {
             let entry = Entry {
                 at: Timestamp::ZERO,
                 body: Body::CompactArchive {},
             };
             // After an unknown outcome the entry may be logged twice, which the ledger ignores.
             match replica.propose(vec![entry.encode().into()]).await {
-                Ok(_) => tracing::info!(
-                    "switched on compact archive tables, which releases up to 0.9.0 can't read"
-                ),
+                Ok(_) => tracing::info!("switched on compact archive tables"),
                 Err(error) => {
                     tracing::debug!(%error, "switching on compact archive tables failed; will retry")
                 }

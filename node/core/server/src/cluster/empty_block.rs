@@ -3,9 +3,8 @@
 
 use std::time::Duration;
 
-use ledger::log::entry::EMPTY_BLOCK_VERSION;
 use ledger::query::trust::Trust;
-use ledger::{Body, Entry, Ledger, NodeId, Timestamp};
+use ledger::{Body, Entry, Ledger, Timestamp};
 use raft::Role;
 
 use crate::gateway::Gateway;
@@ -24,10 +23,6 @@ enum Obstacle {
         "the new voters lack an endorsement; if they are the right ones, the admins run `gridseal member endorse`"
     )]
     Unendorsed,
-    #[error(
-        "nodes {0:?} may run a build that can't read an empty block; upgrade, start or remove them, or seal something new"
-    )]
-    Unreadable(Vec<NodeId>),
 }
 
 /// Runs for the life of the node.
@@ -64,7 +59,7 @@ async fn verdict(gateway: &Gateway, seen: &mut Option<u64>) -> Option<Result<(),
     }
     let ledger = gateway.read_ledger().await;
     *seen = Some(ledger.head().filter(|_| ledger.needs_empty_block())?.header.index);
-    (*seen == before).then(|| check_voters(&ledger).and_then(|()| check_builds(gateway)))
+    (*seen == before).then(|| check_voters(&ledger))
 }
 
 fn check_voters(ledger: &Ledger) -> Result<(), Obstacle> {
@@ -79,14 +74,5 @@ fn check_voters(ledger: &Ledger) -> Result<(), Obstacle> {
         Ok(())
     } else {
         Err(Obstacle::Unendorsed)
-    }
-}
-
-fn check_builds(gateway: &Gateway) -> Result<(), Obstacle> {
-    let older = gateway.prober().blockers(EMPTY_BLOCK_VERSION);
-    if older.is_empty() {
-        Ok(())
-    } else {
-        Err(Obstacle::Unreadable(older))
     }
 }

@@ -31,9 +31,6 @@ pub(crate) async fn run(gateway: Gateway) {
             state.and_then(|state| Some((state, ledger.genesis()?.clone(), ledger.links(), chosen(&ledger))))
         };
         match changed {
-            // Skip this round if a member may be unable to read the entry. It may never return, so don't wait
-            // for it in the gateway.
-            Some(((action, _), ..)) if gateway.prober().check_readable(&action).is_err() => {}
             Some(((action, _), genesis, links, chosen))
                 if helps(&action, &key, &genesis, &links, &chosen) =>
             {

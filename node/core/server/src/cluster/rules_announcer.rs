@@ -1,7 +1,5 @@
 //! Announces in the log, under the node's key, the newest rules that this build supports, and logs once when
 //! all voters support newer rules than those in force.
-//!
-//! Every peer can decode the announcement: older builds use another version of the peer protocol.
 
 use std::time::Duration;
 

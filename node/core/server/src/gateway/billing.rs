@@ -1,8 +1,7 @@
 //! Makes the proof of a bill, and has the voters confirm it.
 //!
 //! Seals show what happened, but neither a contract's terms nor that no other seal exists. So each voter
-//! assembles the same bill from its own ledger and signs its reference. Builds without bills answer
-//! `Malformed`, and the bill may then stay unconfirmed.
+//! assembles the same bill from its own ledger and signs its reference.
 //!
 //! Caveats can only be found for the ledger's present state. So the node that makes the bill sends its own
 //! along, and a voter refuses if it finds one that they lack.

@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::batcher::{call_leader, propose_result};
 use super::offer::{NotProposed, Offer};
-use super::peer_protocol::{self, Request, Response};
+use super::peer_protocol::{self, Request};
 use super::{Deadlines, Gateway, membership_check};
 use crate::backend::{Backend as _, Receipt, RequestError, late_signature};
 use crate::keys::identity::sign_envelope;
@@ -327,17 +327,8 @@ impl Gateway {
             return self.inner.peers.change_members(envelope).await;
         }
 
-        let request = peer_protocol::encode(&Request::ChangeMembers(bytes.clone()));
-        let called = call_leader(replica, leader, request).await;
-        if called.as_deref().ok().and_then(peer_protocol::decode) != Some(Response::Malformed) {
-            return propose_result(called);
-        }
-
-        // The leader runs an older build, which has no check, so check here and send the envelope like any
-        // other.
-        self.barrier().await.map_err(|_| NotProposed::NoLeader)?;
-        membership_check::check_as_follower(replica, &self.inner.ledger, envelope).await?;
-        self.offer(vec![bytes], Vec::new()).await
+        let request = peer_protocol::encode(&Request::ChangeMembers(bytes));
+        propose_result(call_leader(replica, leader, request).await)
     }
 }
 

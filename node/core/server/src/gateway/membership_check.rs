@@ -6,13 +6,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures::future::join_all;
 use ledger::{Action, Body, Entry, Envelope, Ledger, NodeId, Timestamp};
 use parking_lot::RwLock;
 use raft::{Replica, Status};
 
 use super::offer::NotProposed;
-use super::peer_prober;
 use crate::backend::{ChangeRefusal, late_signature};
 use crate::base::config::check_address;
 use crate::runtime::status;
@@ -89,25 +87,6 @@ pub(super) async fn check_as_leader(
         return Err(NotProposed::Busy);
     }
     verdict(&responding).map_err(NotProposed::Refused)
-}
-
-/// Runs the check on an up-to-date follower, using the members that respond to it, for a leader whose build
-/// has no check.
-pub(super) async fn check_as_follower(
-    replica: &Replica,
-    ledger: &RwLock<Ledger>,
-    envelope: &Envelope,
-) -> Result<(), NotProposed> {
-    if !is_change(&envelope.action) {
-        return Ok(());
-    }
-
-    let Status { id, addrs, .. } = replica.status();
-    let answers = addrs.into_keys().map(|node| async move {
-        (node == id || peer_prober::probe(replica, node).await.is_ok()).then_some(node)
-    });
-    let responding = join_all(answers).await.into_iter().flatten().collect();
-    check(&status::read(ledger), envelope, &responding).map_err(NotProposed::Refused)
 }
 
 /// Checks that a change is safe with these responding members. Retries and unauthorized envelopes are left to
@@ -262,7 +241,7 @@ mod tests {
             of(&[register(4, 4, Some("no port"))]),
             Err(ChangeRefusal::BadAddress { node: 4 })
         );
-        // An older build has registered a key for a node that doesn't exist.
+        // An old log may have registered a key for a node that doesn't exist.
         assert_eq!(
             of(&[register(7, 9, None), Action::PromoteNode { node: 7 }]),
             unknown(7)

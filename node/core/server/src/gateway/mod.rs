@@ -150,8 +150,6 @@ pub(crate) struct Inner {
     pub(crate) replica: Replica,
     pub(crate) ledger: Arc<RwLock<Ledger>>,
     pub(crate) view: ReadView,
-    /// When a member last failed to understand a request of [`visible_index`].
-    pub(crate) older_build_seen: Mutex<Option<Instant>>,
     pub(crate) status_cell: StatusCell,
     pub(crate) events: Events,
     pub(crate) parent: OnceLock<ParentChannel>,

@@ -58,7 +58,7 @@ type Answer = oneshot::Receiver<Result<(), NotProposed>>;
 /// The leader's handling of an envelope from a peer.
 enum Intake {
     Propose,
-    /// An admin action that needs the leader's check. Older builds forward those like anything else.
+    /// An admin action that needs the leader's check. A faulty peer may forward one like anything else.
     Check(Box<Envelope>),
     /// Drop the envelope, because it would load archived epochs that it may not.
     LeaveOut,
@@ -165,7 +165,7 @@ impl PeerService {
         }
         for envelope in changes {
             responses.push(match self.change_members(&envelope).await {
-                // The sender runs an older build, which can't decode the reason.
+                // A reason is only an answer to `Request::ChangeMembers`.
                 Err(NotProposed::Refused(_)) => Response::Busy,
                 outcome => respond(outcome),
             });
@@ -279,6 +279,7 @@ impl PeerService {
             } => self.propose(from, envelopes, attestations).await,
             Request::ChangeMembers(bytes) => match self.intake(&bytes).await {
                 Some(Intake::Check(envelope)) => respond(self.change_members(&envelope).await),
+                Some(Intake::Defer) => Response::Busy,
                 _ => Response::Malformed,
             },
             Request::ReadPoint => self.read_point().await,
@@ -480,6 +481,7 @@ mod tests {
     async fn a_forwarded_batch_is_not_proposed_while_the_members_builds_are_unknown() {
         let (offers, mut offered) = mpsc::channel(1);
         let peers = peers(offers, with_archive());
+        peers.prober.assume_common_version(2);
         let batch = envelope(&key().0, 7, 2_000, Action::UpsertAssets { assets: Vec::new() });
         let answer = peers.propose(2, vec![batch.to_bytes().into()], Vec::new());
         assert_eq!(answer.now_or_never(), Some(Response::Busy));

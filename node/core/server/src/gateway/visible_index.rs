@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use ledger::NodeId;
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
 use super::Gateway;
 use super::peer_protocol::{self, Progress, Request, Response};
@@ -20,8 +20,6 @@ use super::peer_protocol::{self, Progress, Request, Response};
 const POLL: Duration = Duration::from_millis(10);
 /// How long a member may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(1);
-/// An older build logs a warning for each of these requests, so it is asked only this often.
-const OLDER_BUILD_PAUSE: Duration = Duration::from_secs(60);
 
 impl Gateway {
     /// Waits until this node has applied all that clients may have seen of the entries up to `read_index`.
@@ -57,17 +55,8 @@ impl Gateway {
         Some(self.ask_progress(node).await?.applied)
     }
 
-    fn has_met_older_build(&self) -> bool {
-        let older_build_seen = *self.inner.older_build_seen.lock();
-        older_build_seen.is_some_and(|seen| seen.elapsed() < OLDER_BUILD_PAUSE)
-    }
-
     /// The highest index that any member has applied, if that can be found out.
     async fn visible_index(&self) -> Option<u64> {
-        if self.has_met_older_build() {
-            return None;
-        }
-
         // If the term and the membership are stable, all unapplied entries come from the current leader, and
         // only these members have them.
         let status = self.replica().status();
@@ -89,10 +78,6 @@ impl Gateway {
         let request = peer_protocol::encode(&Request::Progress);
         match peer_protocol::decode(&self.replica().call(node, request, TIMEOUT).await.ok()?)? {
             Response::Progress(progress) => Some(progress),
-            Response::Malformed => {
-                *self.inner.older_build_seen.lock() = Some(Instant::now());
-                None
-            }
             _ => None,
         }
     }

@@ -151,7 +151,6 @@ fn new_gateway(
         replica: replica.clone(),
         ledger: Arc::clone(&state.ledger),
         view: peers.view.clone(),
-        older_build_seen: Default::default(),
         status_cell: state.status_cell.clone(),
         events: state.events.clone(),
         parent: OnceLock::new(),
@@ -216,11 +215,6 @@ fn spawn_gateway_tasks(
     let genesis = &setup.config.genesis;
     let replica = gateway.replica();
 
-    let is_recovered = gateway.lineage().number() > 0;
-    prober.note_genesis(genesis, is_recovered);
-    if setup.is_founder() && replica.started_empty() {
-        prober.note_founding();
-    }
     let probing = Arc::clone(&prober).run(replica.clone(), Arc::clone(&setup.seams.disk));
     supervisor.spawn("peer prober", probing);
 

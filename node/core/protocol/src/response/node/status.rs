@@ -229,6 +229,11 @@ pub struct Member {
     pub round_trip_ms: Option<u64>,
     /// How far its clock is ahead of this node's, in milliseconds; null without a recent response.
     pub clock_ahead_ms: Option<i64>,
+    /// Whether it last answered with a release that is too old to be a member of this cluster.
+    // Nodes of release 0.12.0 don't send it.
+    #[serde(default)]
+    #[schemars(!default)]
+    pub too_old: bool,
 }
 
 /// When a node seals epochs by itself.
@@ -251,7 +256,7 @@ pub struct TimeStatus {
     /// How far this node's clock is ahead, in milliseconds.
     #[serde(deserialize_with = "Option::deserialize")]
     pub skew_ms: Option<i64>,
-    /// The nodes that keep the ledger's time from jumping ahead.
+    /// Always empty: no node keeps the ledger's time from jumping ahead.
     pub jump_blocked_by: Vec<NodeId>,
 }
 

@@ -55,7 +55,8 @@ impl Gateway {
         if !was_low && low.is_none() {
             return;
         }
-        for peer in self.prober().members_with_limits() {
+        let members = self.replica().status().addrs.into_keys();
+        for peer in members.filter(|member| *member != node) {
             let replica = self.replica().clone();
             let report = peer_protocol::encode(&Request::Shortage(low));
             // A lost report is followed by the next one, or the last one expires.

@@ -159,7 +159,7 @@ impl Batcher {
                 // It has become the leader.
                 None if may_lead => {
                     let now = status::read(&self.ledger).now();
-                    let stamper = Stamper::new(self.prober.policy(now), now, Instant::now());
+                    let stamper = Stamper::new(self.prober.policy(now), now);
                     flights.extend(self.propose_first_entry(&stamper));
                     leading = Some(stamper);
                     tried_at = Instant::now();
@@ -191,7 +191,7 @@ impl Batcher {
             let ledger = status::read(&self.ledger);
             (ledger.now(), ledger.next_gate())
         };
-        stamper.update(self.prober.policy(now), now, Instant::now());
+        *stamper = Stamper::new(self.prober.policy(now), now);
         next_gate
     }
 
@@ -296,7 +296,7 @@ impl Batcher {
                 tracing::info!(from = %stamper.stamp(), to = %at, "advancing the ledger's time to the majority's clocks");
                 (at, Body::Jump {})
             }
-            TimePolicy::Follow(_) | TimePolicy::Creep(_) => (stamper.stamp(), Body::Tick {}),
+            TimePolicy::Follow(_) => (stamper.stamp(), Body::Tick {}),
             TimePolicy::Wait => return None,
         };
         Some(self.propose_entries(vec![Entry { at, body }.encode().into()], Vec::new()))

@@ -12,16 +12,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use ledger::log::action::{REPLACEMENT_VERSION, SAFEGUARDS_VERSION};
-use ledger::log::entry::{JUMP_VERSION, NEWEST};
-use ledger::{Action, Genesis, Ledger, NodeId, SealPolicy, Timestamp};
+use ledger::log::entry::NEWEST;
+use ledger::{Action, Ledger, NodeId, SealPolicy, Timestamp};
 use parking_lot::{Mutex, RwLock};
 use raft::{CallError, Disk, Rejection, Replica, Status};
 use tokio::sync::Notify;
 use tokio::time::{Instant, MissedTickBehavior};
 
+use self::member_versions::MemberVersions;
 pub(crate) use self::member_versions::copy_seen_version;
-use self::member_versions::{COMMON_VERSION, MemberVersions};
 use super::cadence;
 use super::peer_protocol::{self, Report, Request, Response};
 use super::timestamp::{Clocks, TimePolicy, majority_time, millis};
@@ -69,7 +68,7 @@ struct State {
 
 struct Answer {
     received: Instant,
-    /// The member's report; `None` if its build sends none.
+    /// The member's report; `None` if it is too old to send one.
     report: Option<Report>,
 }
 
@@ -123,20 +122,6 @@ impl PeerProber {
         })
     }
 
-    /// Takes note of the entry versions that the cluster's founding implies.
-    pub(crate) fn note_genesis(&self, genesis: &Genesis, is_recovered: bool) {
-        self.state.lock().versions.note_genesis(genesis, is_recovered);
-    }
-
-    /// Assumes that all founders read price changes, so that one which hasn't started yet doesn't hold them
-    /// back.
-    ///
-    /// Newer versions still wait for every member. Nothing depends on them, and one of them is written
-    /// unasked.
-    pub(crate) fn note_founding(&self) {
-        self.state.lock().versions.note_seen(REPLACEMENT_VERSION);
-    }
-
     /// Probes until the replica is gone.
     pub(crate) async fn run(self: Arc<Self>, replica: Replica, disk: Arc<dyn Disk>) {
         // These run side by side, because a slow disk must not let the readings of the members' clocks
@@ -176,8 +161,7 @@ impl PeerProber {
     /// While a member is unreachable, asks the others what they have seen, before a request needs it. After a
     /// recovery only one node knows, and that one may fail next.
     async fn follow_seen_versions(&self, replica: &Replica) -> Infallible {
-        // A member that has answered isn't asked again, because release 0.8.0 logs a warning for each such
-        // request.
+        // A member that has answered isn't asked again, because the outage may last long.
         let mut informants = BTreeSet::new();
         while self.seen_version() < NEWEST {
             tokio::time::sleep(EVERY).await;
@@ -237,7 +221,6 @@ impl PeerProber {
                 }
             }
 
-            self.note_ledger();
             self.probed.notify_waiters();
             self.notice_removal(refusals_as_removed(replica));
         }
@@ -288,11 +271,6 @@ impl PeerProber {
         }
     }
 
-    fn note_ledger(&self) {
-        let registry = self.registry();
-        self.state.lock().versions.note_ledger(&registry);
-    }
-
     /// Detects this node's removal from the reports of most responding members, since a node that was offline
     /// never receives that entry. With TLS, members report it in the handshake; `refusals` counts those.
     fn notice_removal(&self, refusals: usize) {
@@ -320,18 +298,12 @@ impl PeerProber {
             clock_ms: self.clock.now().get(),
             entry_version: NEWEST,
             asker_removed: in_ledger && !state.members.contains(&asker),
-            all_upgraded: state.versions.all_upgraded(),
+            all_upgraded: true,
         }
     }
 
     /// Checks that every member can decode a log entry with this action.
     pub(crate) fn check_readable(&self, action: &Action) -> Result<(), RequestError> {
-        if self.state.lock().versions.check(action).is_ok() {
-            return Ok(());
-        }
-
-        // An entry since the last probe may imply the version.
-        self.note_ledger();
         self.state.lock().versions.check(action)
     }
 
@@ -343,8 +315,8 @@ impl PeerProber {
         deadline: Instant,
     ) -> Result<(), RequestError> {
         // Ordinary writes return here, so that they don't contend for the lock inside `probed`.
-        if action.version() <= COMMON_VERSION {
-            return self.check_readable(action);
+        if self.check_readable(action).is_ok() {
+            return Ok(());
         }
 
         let probes_done = deadline.min(Instant::now() + PROBE_TIMEOUT);
@@ -399,13 +371,9 @@ impl PeerProber {
             }
         };
 
-        // Any time will do here, because it only matters whether enough members have one.
-        let answers = |node| (node == self.node || state.fresh(node).is_some()).then_some(own);
         Clocks {
             own,
             majority: majority_time(&state.configs, clock),
-            majority_answers: majority_time(&state.configs, answers).is_some(),
-            may_jump: state.versions.blockers(JUMP_VERSION).next().is_none(),
         }
     }
 
@@ -428,29 +396,15 @@ impl PeerProber {
         self.policy(self.status_cell.get().now).serves()
     }
 
-    /// The other members whose builds are known to understand [`Request::Shortage`].
-    pub(super) fn members_with_limits(&self) -> Vec<NodeId> {
-        let is_new = |answer: &Answer| {
-            answer
-                .report
-                .is_some_and(|report| report.entry_version > SAFEGUARDS_VERSION)
-        };
-        let state = self.state.lock();
-        state
-            .answers
-            .iter()
-            .filter_map(|(node, answer)| is_new(answer).then_some(*node))
-            .collect()
+    /// The members that last answered with an unsupported release.
+    pub(crate) fn too_old(&self) -> Vec<NodeId> {
+        self.state.lock().versions.too_old()
     }
 
-    /// Whether entries of this version may be written.
-    pub(crate) fn is_read_by_all(&self, version: u8) -> bool {
-        self.state.lock().versions.check_version(version).is_ok()
-    }
-
-    /// The members that hold back entries of this version.
-    pub(crate) fn blockers(&self, version: u8) -> Vec<NodeId> {
-        self.state.lock().versions.blockers(version).collect()
+    /// Makes entries of any newer version wait for the members, as those of a future version will.
+    #[cfg(test)]
+    pub(crate) fn assume_common_version(&self, version: u8) {
+        self.state.lock().versions.common = version;
     }
 
     pub(crate) fn is_unreachable(&self, node: NodeId) -> bool {
@@ -500,7 +454,7 @@ impl PeerProber {
                 _ => None,
             },
             skew_ms: clocks.majority.map(|time| minus(clocks.own, time)),
-            jump_blocked_by: state.versions.blockers(JUMP_VERSION).collect(),
+            too_old: state.versions.too_old(),
             ..Health::default()
         }
     }
@@ -513,8 +467,8 @@ fn refusals_as_removed(replica: &Replica) -> usize {
     by_peer.values().filter(|why| **why == Rejection::Removed).count()
 }
 
-/// Asks a member for its report; `None` from a build without reports.
-pub(super) async fn probe(replica: &Replica, node: NodeId) -> Result<Option<Report>, CallError> {
+/// Asks a member for its report; `None` if it answers with anything else.
+async fn probe(replica: &Replica, node: NodeId) -> Result<Option<Report>, CallError> {
     let answer = replica
         .call(node, peer_protocol::encode(&Request::PROBE), PROBE_TIMEOUT)
         .await?;
@@ -526,7 +480,6 @@ pub(super) async fn probe(replica: &Replica, node: NodeId) -> Result<Option<Repo
 
 #[cfg(test)]
 mod tests {
-    use ledger::log::action::RULES_5_VERSION;
     use raft::PeerAddr;
 
     use super::*;
@@ -558,7 +511,7 @@ mod tests {
             clock_ms,
             entry_version: NEWEST,
             asker_removed,
-            all_upgraded: false,
+            all_upgraded: true,
         })
     }
 
@@ -570,6 +523,7 @@ mod tests {
                 contracts: Vec::new(),
             },
         );
+        prober.assume_common_version(2);
         let checked = || prober.await_readable(&batch, Instant::now() + VALID);
         let unknown = |nodes: &[NodeId]| Err(RequestError::MemberVersionUnknown { nodes: nodes.into() });
         assert_eq!(checked().await, unknown(&[2, 3]));
@@ -578,17 +532,11 @@ mod tests {
             checked().await,
             Err(RequestError::MemberTooOld { nodes: vec![2] })
         );
-        assert_eq!(prober.check_readable(&Action::AdoptRules { rules: 2 }), Ok(()));
         prober.note(2, Ok(report(DAY, false)));
         assert_eq!(checked().await, unknown(&[3]));
         // Node 2 has seen node 3, which is down now.
-        let vouching = report(DAY, false).map(|report| Report {
-            all_upgraded: true,
-            ..report
-        });
-        prober.note(2, Ok(vouching));
+        prober.state.lock().versions.note_seen(NEWEST);
         assert_eq!(checked().await, Ok(()));
-        assert!(prober.report(2).all_upgraded);
         // A member's own response overrides what others report about it.
         prober.note(3, Ok(None));
         assert_eq!(
@@ -598,59 +546,29 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_the_first_replacement_needs_every_member() {
-        let replacement = ledger::model::contract::ppa::Replacement {
-            contract: "sun".parse().expect("an id"),
-            new_id: "sun@2".parse().expect("an id"),
-            price: ledger::MicroCurrency::ZERO,
-            energy: ledger::Wh::ZERO,
-            valid_from: None,
-            drop_later: false,
-        };
-        let action = Action::ReplaceContract { replacement };
-        let (first, restarted, nodes) = (prober(), prober(), || vec![3]);
-        first.note(2, Ok(report(DAY, false)));
-        assert_eq!(
-            first.check_readable(&action),
-            Err(RequestError::MemberVersionUnknown { nodes: nodes() })
-        );
-        first.note(
-            3,
-            Ok(report(DAY, false).map(|report| Report {
-                entry_version: RULES_5_VERSION,
-                ..report
-            })),
-        );
-        assert_eq!(
-            first.check_readable(&action),
-            Err(RequestError::MemberTooOld { nodes: nodes() })
-        );
-        first.note(3, Ok(report(DAY, false)));
-        assert_eq!(first.check_readable(&action), Ok(()));
+    async fn a_member_that_is_too_old_is_reported_also_after_it_has_halted() {
+        let prober = prober();
+        let older = report(DAY, false).map(|report| Report {
+            entry_version: 8,
+            ..report
+        });
+        prober.note(2, Ok(report(DAY, false)));
+        prober.note(3, Ok(older));
+        assert_eq!(prober.health().too_old, [3]);
 
-        let mut cluster = loggen::cluster::Cluster::with_rules(3);
-        cluster.act(action.clone());
-        *restarted.ledger.write() = Ledger::restore(&cluster.ledger.snapshot()).expect("its own snapshot");
-        assert_eq!(restarted.check_readable(&action), Ok(()));
+        tokio::time::advance(2 * VALID).await;
+        assert_eq!(prober.health().too_old, [3]);
+        prober.note(3, Ok(report(DAY, false)));
+        assert!(prober.health().too_old.is_empty());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn time_jumps_only_once_no_member_runs_an_older_build() {
+    async fn time_jumps_only_while_a_majoritys_clocks_are_known() {
         let (prober, at) = (prober(), |ms| Timestamp::ZERO.plus(ms));
         assert_eq!(prober.policy(at(0)), TimePolicy::Wait);
         prober.note(2, Ok(None));
-        assert_eq!(prober.policy(at(0)), TimePolicy::Creep(at(9 * DAY)));
+        assert_eq!(prober.policy(at(0)), TimePolicy::Wait);
         prober.note(2, Ok(report(DAY, false)));
-        assert_eq!(
-            prober.policy(at(0)),
-            TimePolicy::Creep(at(DAY)),
-            "node 3 is unknown"
-        );
-        prober.note(3, Ok(None));
-        assert!(!prober.report(2).all_upgraded);
-        assert_eq!(prober.health().jump_blocked_by, [3]);
-        prober.note(3, Ok(report(DAY, false)));
-        assert!(prober.report(2).all_upgraded);
         tokio::time::advance(VALID).await;
         assert_eq!(prober.policy(at(0)), TimePolicy::Jump(at(DAY + 5_000)));
         tokio::time::advance(EVERY).await;

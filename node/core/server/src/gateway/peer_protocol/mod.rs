@@ -24,19 +24,17 @@ pub(crate) enum Request {
     /// Requests a read point: an index that, once applied, reflects every write acknowledged before this
     /// request.
     ReadPoint,
-    /// Check and propose this `ledger::Envelope` with an admin action. Builds without a check of it answer
-    /// `Malformed`.
+    /// Check and propose this `ledger::Envelope` with an admin action.
     ChangeMembers(Bytes),
-    /// Asks any voter to assemble this bill and sign its reference. Builds without bills answer `Malformed`.
+    /// Asks any voter to assemble this bill and sign its reference.
     ConfirmBill(Query),
-    /// Asks any member for its [`Progress`]. Older builds answer `Malformed`.
+    /// Asks any member for its [`Progress`].
     Progress,
-    /// [`Request::ConfirmBill`] for a bill with caveats. Older builds answer `Malformed`.
+    /// [`Request::ConfirmBill`] for a bill with caveats.
     ConfirmBillWith(Query, Caveats),
     /// Asks any voter to compute this billing run and sign its header.
     ConfirmRun(crate::community::Query),
-    /// Tells any member what the sender is low on, if anything. It is answered like a probe, and not sent to
-    /// older builds.
+    /// Tells any member what the sender is low on, if anything. It is answered like a probe.
     Shortage(Option<crate::runtime::host::Resource>),
     /// Asks the leader to log a checkpoint, unless there is one at this index or later. Sent only under
     /// rules 4.
@@ -44,19 +42,16 @@ pub(crate) enum Request {
     /// Asks any member for the signatures that it has under the checkpoint at this index. Sent only under
     /// rules 4.
     CheckpointSignatures(u64),
-    /// Asks any member whether its rules require certified snapshots. Older builds answer `Malformed`.
+    /// Asks any member whether its rules require certified snapshots.
     RequiresCertificates,
-    /// Asks any member for the newest entry version that it has seen all members read. Older builds answer
-    /// `Malformed`.
+    /// Asks any member for the newest entry version that it has seen all members read.
     SeenVersion,
-    /// Asks a member that only dials out for its `cluster.status`. Older builds have no link with such a
-    /// member.
+    /// Asks a member that only dials out for its `cluster.status`.
     Status,
 }
 
 impl Request {
-    /// Asks any member for its [`Report`]. It is an empty proposal because builds without reports answer that
-    /// with `Busy`, while they would log a warning for every request of an unknown kind.
+    /// Asks any member for its [`Report`]. On the wire, a probe is an empty proposal.
     pub(crate) const PROBE: Request = Request::Propose {
         envelopes: Vec::new(),
         attestations: Vec::new(),
@@ -72,7 +67,7 @@ pub(crate) struct Report {
     pub(crate) entry_version: u8,
     /// Whether the node that asks was removed from the cluster.
     pub(crate) asker_removed: bool,
-    /// Whether the member has seen that all members read entries of version 3.
+    /// Whether all members read entries of version 3. It is always true, and only release 0.12.0 reads it.
     pub(crate) all_upgraded: bool,
 }
 

@@ -68,7 +68,6 @@ async fn recorded_invoices_outlast_corrections_and_restarts() {
                 .await
                 .expect("an answer");
         }
-        reached("a probe", || gateway.health().jump_blocked_by.is_empty()).await;
         let layout = example::apply(&gateway.ledger().read(), &example::terms());
         archive(&one, layout.into_iter().chain(sealed_values(EPOCHS))).await;
 

@@ -4,7 +4,7 @@ use ledger::log::entry::NEWEST;
 use ledger::model::contract::ppa::Replacement;
 use ledger::{Action, AssetId, MicroCurrency, Wh};
 
-use super::three_nodes::{Three, act, key, on_local_set, reached, settle, stop, within};
+use super::three_nodes::{Three, act, key, on_local_set, settle, stop, within};
 use crate::gateway::{Backend as _, sign_envelope};
 
 /// An action of each entry version, oldest first.
@@ -54,17 +54,16 @@ async fn a_restarted_majority_logs_an_action_of_each_entry_version() {
         ];
         act(&all[0], settle("roof", 6, 5)).await;
         for node in [1, 2] {
-            let record = three
-                .dir
-                .path()
-                .join(format!("node-{node}/upgraded/entries-{NEWEST}"));
-            reached("the record of the versions", || record.exists()).await;
+            three.has_met_all(node).await;
         }
         stop(all).await;
         // Like a node that joined after node 3 had failed, node 1 has never seen it.
         std::fs::remove_dir_all(three.dir.path().join("node-1/upgraded")).expect("the record");
 
         let nodes = [three.start(1, None).await, three.start(2, None).await];
+        for node in &nodes {
+            node.gateway().prober().assume_common_version(2);
+        }
         let mut last = act(&nodes[0], settle("roof", 6, 5)).await;
         for (version, action) in (1..).zip(actions()) {
             assert_eq!(action.version(), version);

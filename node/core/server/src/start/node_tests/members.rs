@@ -26,11 +26,11 @@ async fn two_of(three: &Three) -> (Node, Node, Envelope) {
 }
 
 #[tokio::test]
-async fn the_leader_checks_a_removal_that_an_older_build_forwards() {
+async fn the_leader_checks_a_removal_that_a_faulty_peer_forwards_as_a_proposal() {
     on_local_set(async {
         let three = Three::with_steady_leader();
         let (leader, follower, removal) = two_of(&three).await;
-        // Encode the request as older releases do: version 1, `Propose`, one envelope, no attestations.
+        // Encode the request by hand: version 1, `Propose`, one envelope, no attestations.
         let supervisor = (0u8, vec![Bytes::from(removal.to_bytes())], Vec::<Bytes>::new());
         let request = postcard::to_extend(&supervisor, vec![1]).expect("bytes");
         let to = leader.gateway().status().node;

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
+use ledger::log::entry::NEWEST;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::{
@@ -190,24 +191,13 @@ impl Three {
         started.await.expect("the replica starts")
     }
 
-    /// Starts nodes 1 and 2 in a cluster that an earlier release has founded, so that they know nothing of
-    /// node 3's build.
-    pub(super) async fn start_two_of_an_earlier_founding(&self) -> [Node; 2] {
-        let founders = [self.start(1, None).await, self.start(2, None).await];
-        act(&founders[0], settle("other", 6, 5)).await;
-        let records = [1, 2].map(|id| self.dir.path().join(format!("node-{id}/upgraded")));
-        for record in &records {
-            reached("the founders' mark", || record.join("entries-8").exists()).await;
-            assert!(!record.join("entries-9").exists());
-        }
-        stop(founders).await;
-
-        for record in records {
-            std::fs::remove_dir_all(record).expect("the record");
-        }
-        let nodes = [self.start(1, None).await, self.start(2, None).await];
-        act(&nodes[0], settle("other", 6, 5)).await;
-        nodes
+    /// Waits until a node has recorded that all members read the newest entry version.
+    pub(super) async fn has_met_all(&self, id: u8) {
+        let record = self
+            .dir
+            .path()
+            .join(format!("node-{id}/upgraded/entries-{NEWEST}"));
+        reached("the record of the versions", || record.exists()).await;
     }
 
     pub(super) async fn start(&self, id: u8, falsify: Option<ByzantineConfig>) -> Node {

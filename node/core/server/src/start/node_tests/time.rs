@@ -25,7 +25,7 @@ async fn start_all(three: &Three) -> [Node; 3] {
         within("a start", node.gateway().wait_ready())
             .await
             .expect("the node runs");
-        reached("a survey", || node.gateway().health().jump_blocked_by.is_empty()).await;
+        reached("a survey", || node.gateway().health().clocks_ahead_ms.len() == 2).await;
     }
     nodes
 }
@@ -105,7 +105,7 @@ async fn after_a_three_day_outage_the_ledger_time_catches_up_at_once_and_retries
 #[tokio::test]
 async fn an_idle_leader_advances_the_time() {
     on_local_set(async {
-        // Node 3 never starts, which rules out time jumps, so only ticks can advance the time.
+        // The steps are too small for a jump, so only ticks can advance the time.
         let three = Three::new("");
         let nodes = [three.start(1, None).await, three.start(2, None).await];
         let mut now = act(&nodes[0], upsert("pv", None, None)).await.now;
@@ -181,19 +181,16 @@ async fn a_leaders_wrong_clock_does_not_move_the_ledger_time_and_is_reported_as_
 }
 
 #[tokio::test]
-async fn time_does_not_jump_while_a_member_may_run_an_older_build() {
+async fn time_jumps_although_a_member_has_never_run() {
     on_local_set(async {
         let three = Three::new("");
-        let [one, two] = three.start_two_of_an_earlier_founding().await;
-        keyed(&one).await;
+        let nodes = [three.start(1, None).await, three.start(2, None).await];
+        keyed(&nodes[0]).await;
+
         three.shift_clocks(&ALL, DAY);
-        reached("lag", || one.gateway().health().lag_ms > Some(DAY / 2)).await;
-        assert!(is_about(act(&one, settle("pv", 7, 5)).await.now, 0));
-        assert_eq!(one.gateway().health().jump_blocked_by, [3]);
-        let last = three.start(3, None).await;
-        reached("a jump", || is_about(one.gateway().glance().now, DAY)).await;
-        assert!(keyed(&last).await.duplicate);
-        stop([one, two, last]).await;
+        reached("a jump", || is_about(nodes[0].gateway().glance().now, DAY)).await;
+        assert!(keyed(&nodes[1]).await.duplicate);
+        stop(nodes).await;
     })
     .await;
 }

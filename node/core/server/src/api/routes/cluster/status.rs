@@ -109,7 +109,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         time: Some(TimeStatus {
             lag_ms: health.lag_ms,
             skew_ms: health.skew_ms,
-            jump_blocked_by: health.jump_blocked_by.clone(),
+            jump_blocked_by: Vec::new(),
         }),
     }
 }
@@ -129,6 +129,7 @@ fn member(health: &Health, node: NodeId, key: &PublicKey) -> Member {
         unreachable,
         round_trip_ms: round_trip.map(|time| time.as_micros().div_ceil(1000) as u64),
         clock_ahead_ms: health.clocks_ahead_ms.get(&node).copied(),
+        too_old: health.too_old.contains(&node),
     }
 }
 

@@ -1,0 +1,58 @@
+//! Finds the members whose release is too old for the cluster.
+//!
+//! Such a member's own status may be undecodable, or it may have halted, so this goes by the others' reports.
+
+use std::collections::BTreeSet;
+
+use protocol::response::node::status::Status;
+
+use super::problems::Problem;
+use crate::cli::Failure;
+
+/// One problem for each member that any of these nodes reports as too old.
+pub(super) fn problems(statuses: &[&Status]) -> Vec<Problem> {
+    let members = statuses.iter().flat_map(|status| status.members.iter().flatten());
+    let too_old = members.filter(|member| member.too_old);
+    let nodes: BTreeSet<u64> = too_old.map(|member| member.node).collect();
+
+    let what = "runs a release older than 0.12.0, and stops at the first log entry that it can't read";
+    let remedy = "install this release on it and start it again; it keeps its data";
+    nodes
+        .into_iter()
+        .map(|node| Problem::new(node, Failure::Refused, what, remedy))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use crate::cli::status::problems::find;
+    use crate::cli::support::leader::example_status;
+
+    #[test]
+    fn a_member_that_several_nodes_report_is_named_once_with_exit_code_1() {
+        let status = |node: u64, too_old: bool| {
+            let member =
+                json!({"node": 3, "key": "k3", "peer": null, "unreachable": null, "too_old": too_old});
+            example_status(&json!({"node": node, "members": [member], "missing": ["a leader"]}))
+        };
+        assert!(super::problems(&[&status(1, false), &status(2, false)]).is_empty());
+
+        let statuses = [&status(1, true), &status(2, true), &status(4, false)];
+        assert_eq!(super::problems(&statuses).len(), 1);
+
+        let problems = find(&statuses, &[], &[], &[]);
+        let first = &problems[0];
+        assert_eq!((first.node, first.failure.code()), (3, 1));
+        assert!(first.text.starts_with("Node 3 runs a release older than 0.12.0"));
+        assert!(first.text.contains("install this release"));
+    }
+
+    #[test]
+    fn a_node_of_release_0_12_0_reports_nobody() {
+        let member = json!({"node": 3, "key": "k3", "peer": null, "unreachable": null});
+        let status = example_status(&json!({"members": [member]}));
+        assert!(super::problems(&[&status]).is_empty());
+    }
+}
