@@ -394,7 +394,7 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
         );
         assert_eq!(old["seal"], settled[&("pv", "balancing.proof")]["seal"]);
         eventually("it is thawed for that", SOON, || {
-            metric(&cluster, id, "archive_thaws").filter(|thaws| *thaws > 0)
+            metric(&cluster, id, "archive_epoch_thaws_total").filter(|thaws| *thaws > 0)
         });
     }
     archived(&cluster, &[1, 2, 3], 17);
@@ -454,7 +454,7 @@ fn archived_epochs_are_read_proved_corrected_restarted_and_handed_on() {
         cluster.ok(1, "balancing.journal", &of)
     );
     assert_eq!(std::fs::read(&damaged).expect("the file"), content);
-    assert_eq!(metric(&cluster, 4, "archive_mended_files"), Some(1));
+    assert_eq!(metric(&cluster, 4, "archive_repaired_files_total"), Some(1));
     let log = cluster.log(4);
     assert!(log.contains(&name) && log.contains("corrupt"), "{log}");
 
@@ -516,7 +516,7 @@ fn late_values_are_taken_for_so_many_archived_epochs_at_once() {
     assert_eq!((refused.status, refused.code()), (413, "too_many_archived"));
     assert_eq!(refused.body["error"]["needed"], epochs);
     assert_eq!(refused.body["error"]["limit"], MAX_ARCHIVED);
-    assert_eq!(metric(&cluster, 1, "archive_thaws"), Some(0), "nothing was done");
+    assert_eq!(metric(&cluster, 1, "archive_epoch_thaws_total"), Some(0), "nothing was done");
     let accepted = cluster.ok(
         1,
         "balancing.addSettlements",

@@ -298,8 +298,8 @@ impl Cluster {
             let metric = |name: &str| {
                 metric_value(&text, name).ok_or_else(|| Failure::Broken(format!("/metrics has no {name}")))
             };
-            all.syncs += metric("gridseal_disk_syncs ")?;
-            all.bytes += metric("gridseal_disk_written_bytes ")?;
+            all.syncs += metric("gridseal_disk_fsyncs_total ")?;
+            all.bytes += metric("gridseal_disk_write_bytes_total ")?;
         }
         Ok(all)
     }

@@ -31,21 +31,6 @@ const BUCKETS: [f64; 14] = [
 
 type Number = Gauge<u64, AtomicU64>;
 
-/// A count that the node keeps itself. It is exported as a counter, and as the gauge under whose name it was
-/// first released.
-#[derive(Default)]
-struct Total {
-    counter: Counter,
-    gauge: Number,
-}
-
-impl Total {
-    fn set(&self, count: u64) {
-        self.counter.inner().fetch_max(count, Ordering::Relaxed);
-        self.gauge.set(count);
-    }
-}
-
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct Request {
     action: &'static str,
@@ -130,8 +115,8 @@ struct Gauges {
     actor_seals: Counter,
     actor_clearings: Counter,
     actor_mismatch: Number,
-    syncs: Total,
-    written: Total,
+    syncs: Counter,
+    written: Counter,
     blocks: Number,
     seals: Number,
     clearings: Number,
@@ -140,18 +125,17 @@ struct Gauges {
     held_assets: Number,
     held_epochs: Number,
     seal_overdue: Number,
-    now: Number,
     key_registered: Number,
     lag: Gauge<f64, AtomicU64>,
     skew: Gauge<f64, AtomicU64>,
     time: Gauge<f64, AtomicU64>,
     archived_epochs: Number,
     archived_bytes: Number,
-    archive_loads: Total,
-    archive_thaws: Total,
-    archive_waits: Total,
+    archive_loads: Counter,
+    archive_thaws: Counter,
+    archive_waits: Counter,
     archive_damaged: Number,
-    archive_mended: Total,
+    archive_mended: Counter,
 }
 
 impl Default for Metrics {
@@ -257,11 +241,6 @@ impl Metrics {
                 "Archive files that are corrupt or missing and not yet repaired from another node",
                 &gauges.archive_damaged,
             ),
-            (
-                "ledger_now_milliseconds",
-                "Deprecated in favour of gridseal_ledger_time_seconds",
-                &gauges.now,
-            ),
         ] {
             registry.register(name, help, gauge.clone());
         }
@@ -278,48 +257,35 @@ impl Metrics {
             let help = format!("{what} that the actors recomputed and found equal to the ledger's");
             registry.register(name, help, counter.clone());
         }
-        // OpenMetrics names a counter without its `_total`, so a counter can't take its gauge's name.
-        for (name, old_name, help, total) in [
-            (
-                "disk_fsyncs",
-                "disk_syncs",
-                "Syncs of files and directories",
-                &gauges.syncs,
-            ),
+        for (name, help, counter) in [
+            ("disk_fsyncs", "Syncs of files and directories", &gauges.syncs),
             (
                 "disk_write_bytes",
-                "disk_written_bytes",
                 "Bytes written, in blocks of 4 KiB",
                 &gauges.written,
             ),
             (
                 "archive_epoch_loads",
-                "archive_loads",
                 "Epochs read from archive files",
                 &gauges.archive_loads,
             ),
             (
                 "archive_epoch_thaws",
-                "archive_thaws",
                 "Archived epochs loaded back into memory for late values",
                 &gauges.archive_thaws,
             ),
             (
                 "archive_batch_waits",
-                "archive_waits",
                 "Batches of entries that waited for epochs to be archived",
                 &gauges.archive_waits,
             ),
             (
                 "archive_repaired_files",
-                "archive_mended_files",
                 "Archive files fetched again from another node",
                 &gauges.archive_mended,
             ),
         ] {
-            registry.register(name, help, total.counter.clone());
-            let help = format!("Deprecated in favour of gridseal_{name}_total");
-            registry.register(old_name, help, total.gauge.clone());
+            registry.register(name, help, counter.clone());
         }
         for (name, help, gauge) in [
             (
@@ -382,7 +348,14 @@ impl Metrics {
         gauges.alarms.set(status.alarms.len() as u64);
         gauges.pending.set(status.pending as u64);
         gauges.backlog.set(status.backlog);
+        let archive = backend.archive();
         for (counter, count) in [
+            (&gauges.syncs, status.disk.syncs),
+            (&gauges.written, status.disk.bytes),
+            (&gauges.archive_loads, archive.loads),
+            (&gauges.archive_thaws, archive.thaws),
+            (&gauges.archive_waits, archive.waits),
+            (&gauges.archive_mended, archive.mended),
             (&gauges.actor_seals, health.actors.seals),
             (&gauges.actor_clearings, health.actors.clearings),
         ] {
@@ -391,16 +364,9 @@ impl Metrics {
         gauges
             .actor_mismatch
             .set(health.actors.mismatch_at.is_some().into());
-        gauges.syncs.set(status.disk.syncs);
-        gauges.written.set(status.disk.bytes);
-        let archive = backend.archive();
         gauges.archived_epochs.set(archive.epochs);
         gauges.archived_bytes.set(archive.bytes);
-        gauges.archive_loads.set(archive.loads);
-        gauges.archive_thaws.set(archive.thaws);
-        gauges.archive_waits.set(archive.waits);
         gauges.archive_damaged.set(archive.damaged);
-        gauges.archive_mended.set(archive.mended);
         let registered = health.registry.keys.get(&status.node);
         gauges
             .key_registered
@@ -412,7 +378,6 @@ impl Metrics {
         gauges.skew.set(seconds(health.skew_ms));
         let LedgerStatus { applied, now, .. } = backend.glance();
         gauges.applied.set(applied);
-        gauges.now.set(now.get());
         gauges.time.set(Duration::from_millis(now.get()).as_secs_f64());
         let count = |ledger: &Ledger, before: Option<Chain>| before.unwrap_or_default().and(ledger);
         let chain = self.chain.count(backend.ledger(), count);
