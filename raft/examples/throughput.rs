@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use raft::{
-    Capture, Committed, Config, FileDisk, NoService, PeerAddr, Replica, RestoreError, Role, StateMachine,
-    TcpNetwork,
+    Capture, Committed, Config, FileDisk, NoService, PeerAddr, Replica, RestoreError, Role, StartOptions,
+    StateMachine, TcpNetwork,
 };
 use tokio::time::Instant;
 
@@ -65,6 +65,7 @@ async fn measure(
         let disk = Arc::new(FileDisk::new(path));
         replicas.push(
             Replica::start(
+                StartOptions::default(),
                 config,
                 disk,
                 Arc::new(TcpNetwork),

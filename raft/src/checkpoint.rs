@@ -104,7 +104,6 @@ impl Offer<'_> {
 
 /// The reason why an [`Offer`] is not accepted.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum VerifyError {
     /// The snapshot is forged or uncertified. The replica reports the sender and asks the other members for
     /// theirs.
@@ -132,8 +131,6 @@ pub trait SnapshotVerifier: Send + Sync + 'static {
 }
 
 /// The content of a snapshot that a [`Forger`] changes.
-#[doc(hidden)]
-#[non_exhaustive]
 pub struct Outgoing {
     /// The digest of its [`Position`], which is sent unchanged.
     pub position: [u8; 32],
@@ -146,7 +143,6 @@ pub struct Outgoing {
 }
 
 /// For tests and the simulator: changes what this node sends to its peers, but not what it stores.
-#[doc(hidden)]
 pub trait Forger: Send + Sync + 'static {
     /// Changes a snapshot.
     fn snapshot<'a>(&'a self, outgoing: &'a mut Outgoing) -> BoxFuture<'a, io::Result<()>>;

@@ -35,7 +35,6 @@ mod applier;
 mod attachments;
 mod checkpoint;
 mod codec;
-mod compat;
 mod config;
 mod disk;
 mod disk_pins;
@@ -54,7 +53,6 @@ mod service;
 mod snapshot;
 mod state_machine;
 mod status;
-#[doc(hidden)]
 pub mod tap;
 #[cfg(test)]
 mod testing;
@@ -66,8 +64,6 @@ mod wal;
 
 pub use attachments::{Attachment, AttachmentError, AttachmentGuard, AttachmentReader, Attachments};
 pub use checkpoint::{Forger, Offer, Outgoing, Position, SnapshotVerifier, VerifyError};
-#[doc(hidden)]
-pub use compat::*;
 pub use config::{Config, LogPolicy, Secret, SnapshotPolicy, Timing};
 pub use disk::{Disk, DiskFile, DiskLock, DiskWork, FileDisk, MonitoredDisk, rewrite_dir};
 pub use error::{
@@ -75,7 +71,6 @@ pub use error::{
 };
 pub use futures::future::BoxFuture;
 pub use group::{generation_of, group_id};
-#[doc(hidden)]
 pub use log_store::COMMITS;
 pub use manifest::require_file;
 pub use network::{BoxStream, Listener, Network, Stream, TcpNetwork};

@@ -13,7 +13,6 @@ pub trait Service: Send + Sync + 'static {
     fn serve(&self, from: u64, request: Bytes) -> BoxFuture<'_, Bytes>;
 
     /// Returns the function that describes this service's requests and responses in the log of messages.
-    #[doc(hidden)]
     fn call_labeller(&self) -> CallLabeller {
         |part, _| match part {
             CallPart::Request => Label::new(MessageKind::Query, ""),

@@ -146,7 +146,6 @@ pub trait StateMachine: Send + 'static {
     }
 
     /// For tests and the simulator. Called once, at startup.
-    #[doc(hidden)]
     fn forger(&self) -> Option<Arc<dyn Forger>> {
         None
     }

@@ -11,7 +11,7 @@ use common::{CLUSTER, Echo, Group, Journal, PAUSE, TIMEOUT, elect_quickly, wait}
 use futures::future::join_all;
 use raft::{
     CallError, Config, FileDisk, NoService, PeerAddr, ProposeError, ReadError, Replica, Role, StartError,
-    TcpNetwork,
+    StartOptions, TcpNetwork,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -368,6 +368,7 @@ async fn a_data_directory_is_locked_while_in_use_and_refused_to_other_nodes() {
     let start = |config: Config| {
         let disk = Arc::new(FileDisk::new(group.path(1)));
         Replica::start(
+            StartOptions::default(),
             config,
             disk,
             Arc::new(TcpNetwork),
@@ -382,6 +383,7 @@ async fn a_data_directory_is_locked_while_in_use_and_refused_to_other_nodes() {
     let start = |config: Config| {
         let disk = Arc::new(FileDisk::new(group.path(1)));
         Replica::start(
+            StartOptions::default(),
             config,
             disk,
             Arc::new(TcpNetwork),

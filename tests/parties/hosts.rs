@@ -286,7 +286,7 @@ fn a_node_joins_with_the_ca_of_its_flag_or_its_file_and_keeps_it() {
     for (name, id, flags) in [("mill", 2, &ca[..]), ("dairy", 3, &[])] {
         let party = with_card(dir.path(), name, id);
         let card = fs::read_to_string(dir.path().join(format!("{name}.card"))).expect("the card");
-        let card = Card::parse(&card).expect("valid");
+        let card = Card::parse(&card).expect("valid").card;
         let (number, key) = (id.to_string(), key_x(&card.node_key));
         coop.ok(&[
             &[

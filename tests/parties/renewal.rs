@@ -35,7 +35,7 @@ fn write_card_for(shop: &Party, file: &str, seeds: [u8; 2], age_days: u64, api: 
         .starts_with("https://")
         .then(|| HostCertificate::generate(api, created).expect("a certificate"));
     let addresses = (api, "127.0.0.1:1");
-    let text = Card::issue_with_certificate(
+    let text = Card::issue(
         "coop",
         addresses,
         created,
@@ -145,7 +145,7 @@ fn a_founding_card_never_silently_replaces_one_with_other_keys_or_another_host()
 /// Makes the founder's card again with the same addresses.
 fn remake_card(coop: &Party, file: &str, flags: &[&str]) {
     let old = fs::read_to_string(coop.dir.join("data/card.json")).expect("its card");
-    let old = Card::parse(&old).expect("valid");
+    let old = Card::parse(&old).expect("valid").card;
     let [api, peer] = [&old.api, &old.peer].map(|address| address.rsplit(':').next().expect("a port"));
     let command = format!("keys card --name coop --host 127.0.0.1 --api-port {api} --peer-port {peer}");
     let card = coop.ok(&[&Vec::from_iter(command.split(' '))[..], flags].concat());

@@ -63,8 +63,7 @@ impl FirstRules {
     /// # Errors
     /// As [`identity::init`].
     pub(super) fn init(&self, data: &Path, cluster: &Cluster, keeps_log: bool) -> Result<Genesis, Failure> {
-        let shape = |genesis: Genesis| genesis.with_rules(self.number()).keeping_log(keeps_log);
-        fixed_settings::found(data, cluster, shape).map_err(|error| match error {
+        fixed_settings::found(data, cluster, self.number(), keeps_log).map_err(|error| match error {
             IdentityError::Disagreement { .. } => {
                 Failure::Usage(format!("{error}. {}", alternatives(data, cluster)))
             }

@@ -20,7 +20,6 @@ type Part = (Attachment, Range<u64>, [u8; 32]);
 
 impl Attachments {
     /// Like [`Attachments::write`] for each file, with one sync of the directory.
-    #[doc(hidden)]
     pub async fn write_all(&self, files: Vec<(Attachment, Bytes)>) -> io::Result<Vec<AttachmentGuard>> {
         let store = self.clone();
         self.run_batch(async move { store.write_and_rename(files).await })
@@ -56,7 +55,6 @@ impl Attachments {
 
     /// Like [`Attachments::read_range`] for each part, but opens each file only once. Nothing is kept for a
     /// later call, which therefore notices any damage since this one.
-    #[doc(hidden)]
     pub async fn read_all(
         &self,
         parts: Vec<Part>,

@@ -5,7 +5,6 @@ use super::{Attachment, AttachmentError, Attachments, DIR, MISSING, UNREADABLE, 
 
 impl Attachments {
     /// The number of damaged or missing files that no member has supplied, although all were asked.
-    #[doc(hidden)]
     pub fn unrepaired(&self) -> u64 {
         let damaged = self.0.damaged.lock();
         damaged.values().filter(|damage| damage.tried.is_some()).count() as u64

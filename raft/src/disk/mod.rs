@@ -80,7 +80,6 @@ pub trait Disk: Send + Sync + 'static {
 
     /// Runs a series of operations on this disk. An implementation whose calls block may switch threads once
     /// for all of them. Dropping the returned future cancels the operations that haven't begun.
-    #[doc(hidden)]
     fn run_batch(&self, batch: BoxFuture<'static, ()>) -> BoxFuture<'_, ()> {
         batch
     }

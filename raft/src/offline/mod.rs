@@ -13,7 +13,6 @@ use bytes::Bytes;
 use openraft::EntryPayload as Kind;
 
 pub use self::copy::copy;
-#[doc(hidden)]
 pub use self::copy::damaged_attachments;
 use self::read_only::ReadOnly;
 use crate::attachments::{self, Attachment, Attachments};
@@ -115,7 +114,6 @@ impl Image {
     }
 
     /// The disk, read-only, for the files that the application keeps there.
-    #[doc(hidden)]
     pub fn disk(&self) -> &dyn Disk {
         &*self.disk
     }

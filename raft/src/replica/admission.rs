@@ -57,7 +57,7 @@ impl Replica {
         self.0.context.rejections.watch()
     }
 
-    /// Whether the node is still in the quarantine of [`Replica::start_in`].
+    /// Whether the node is still in the quarantine of [`StartOptions`](super::StartOptions).
     pub fn is_quarantined(&self) -> bool {
         self.0.context.stage() != Stage::Trusted
     }

@@ -67,7 +67,6 @@ impl Replica {
     /// Like [`Replica::transfer_leader`], to any voter that has two-way links with a majority. Such a
     /// successor has no reason to hand back, whatever links this node has. It refuses if it finds that a
     /// majority can dial this node.
-    #[doc(hidden)]
     pub fn transfer_to_diallable_voter(&self) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.leader_status()?;
@@ -82,7 +81,6 @@ impl Replica {
     ///
     /// # Errors
     /// As [`Replica::transfer_leader`].
-    #[doc(hidden)]
     pub fn give_way(&self) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.leader_status()?;
@@ -105,7 +103,6 @@ impl Replica {
 
     /// On a slow leader: like [`Replica::transfer_leader`], but the successor must be able to win without
     /// this node, whose vote may come too late.
-    #[doc(hidden)]
     pub fn give_way_to(&self, to: u64) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.leader_status()?;

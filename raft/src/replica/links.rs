@@ -7,7 +7,6 @@ use crate::transport::{Query, Survey};
 
 /// The state of the link between a node and a working leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LeaderLink {
     /// The leader's id.
     pub leader: u64,
@@ -34,7 +33,6 @@ impl Replica {
     }
 
     /// Whether this node can't dial the peer, but is linked to it by the connections that the peer opens.
-    #[doc(hidden)]
     pub fn only_dials_out(&self, peer: u64) -> bool {
         self.0.context.call_backs.only_dials_out(peer)
     }

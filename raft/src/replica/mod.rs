@@ -232,7 +232,6 @@ impl Replica {
 
     /// Adds or replaces an entry of [`Config::addresses`]. A node that only dials out can't learn from the
     /// log where its peers have moved, because it gets the log from them.
-    #[doc(hidden)]
     pub fn configure_address(&self, peer: u64, addr: String) {
         self.0.context.addresses.configure(peer, addr);
     }
@@ -315,7 +314,6 @@ impl Replica {
     ///
     /// # Errors
     /// The file is damaged, and no member has supplied it.
-    #[doc(hidden)]
     pub async fn repair_attachment(&self, digest: [u8; 32]) -> Result<(), AttachmentError> {
         let Some(attachment) = self.0.applier.attachment(digest) else {
             return Ok(());
@@ -343,7 +341,6 @@ impl Replica {
     }
 
     /// The term and the index of the last log entry, whether or not it is synced or committed.
-    #[doc(hidden)]
     pub fn last_entry(&self) -> Option<(u64, u64)> {
         let last = self.0.raft.data_metrics().borrow_watched().last_log?;
         Some((last.leader_id.term, last.index()))

@@ -10,9 +10,7 @@ use crate::status::Status;
 use crate::transport::{Candidacy, Query};
 
 /// The voters that a leader can't send its entries to. No voter is in both sets.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FailingVoters {
     /// The last attempt to connect to these has failed. Older connections, such as that of the heartbeats,
     /// may still work.
@@ -24,7 +22,6 @@ pub struct FailingVoters {
 
 impl Replica {
     /// On the leader with this status: the voters that it can't send its entries to.
-    #[doc(hidden)]
     pub fn failing_voters(&self, status: &Status) -> FailingVoters {
         let context = &self.0.context;
         let repeated = context.append_failures.repeated(status.term);
@@ -41,14 +38,12 @@ impl Replica {
     }
 
     /// Sets how this node may become the leader. It votes for others in any case.
-    #[doc(hidden)]
     pub fn set_candidacy(&self, candidacy: Candidacy) {
         self.0.context.pacing.set_candidacy(candidacy);
     }
 
     /// While this is set, a leader suspends and resumes its heartbeats as if no majority answered them. That
     /// lets the others elect a leader although this node can't ask them to.
-    #[doc(hidden)]
     pub fn interrupt_heartbeats(&self, interrupts: bool) {
         self.0.check_quorum.ignore_responses(interrupts);
     }

@@ -48,7 +48,9 @@ use crate::types::TypeConfig;
 /// Settings of a replica besides its [`Config`].
 #[derive(Default)]
 pub struct StartOptions {
-    /// The initial quarantine, if the disk is a copy; see [`Replica::start_in`].
+    /// The initial quarantine, if the disk is a copy that may have forgotten votes and entries. The replica
+    /// then takes no part in Raft until a leader confirms its leadership without it, or at least half of the
+    /// voters turn out to be copies.
     pub quarantine: Option<Quarantine>,
     /// Encrypts the connections to peers, and authenticates them by their keys.
     pub tls: Option<PeerTls>,
@@ -58,35 +60,6 @@ impl Replica {
     /// Opens the disk, restores the state machine from the newest snapshot, replays the entries known to be
     /// committed, starts listening, and joins in the protocol.
     pub fn start(
-        config: Config,
-        disk: Arc<dyn Disk>,
-        network: Arc<dyn Network>,
-        machine: Box<dyn StateMachine>,
-        service: Arc<dyn Service>,
-    ) -> BoxFuture<'static, Result<Replica, StartError>> {
-        Self::start_in(None, config, disk, network, machine, service)
-    }
-
-    /// [`Replica::start`], with a quarantine if the disk is a copy that may have forgotten votes and entries.
-    /// The replica then takes no part in Raft until a leader confirms its leadership without it, or at least
-    /// half of the voters turn out to be copies.
-    pub fn start_in(
-        quarantine: Option<Quarantine>,
-        config: Config,
-        disk: Arc<dyn Disk>,
-        network: Arc<dyn Network>,
-        machine: Box<dyn StateMachine>,
-        service: Arc<dyn Service>,
-    ) -> BoxFuture<'static, Result<Replica, StartError>> {
-        let options = StartOptions {
-            quarantine,
-            tls: None,
-        };
-        Self::start_with(options, config, disk, network, machine, service)
-    }
-
-    /// [`Replica::start`], with options.
-    pub fn start_with(
         options: StartOptions,
         config: Config,
         disk: Arc<dyn Disk>,

@@ -5,7 +5,6 @@ macro_rules! named_enum {
     ($(#[$doc:meta])* $enum:ident { $($(#[$variant_doc:meta])* $variant:ident = $name:literal,)* }) => {
         $(#[$doc])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        #[non_exhaustive]
         pub enum $enum {
             $($(#[$variant_doc])* $variant,)*
         }
@@ -89,7 +88,6 @@ named_enum! {
 
 /// Describes a message, without the content of any entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Label {
     /// What the message is.
     pub kind: MessageKind,

@@ -12,7 +12,7 @@ use super::replica_faults::{TIMEOUT, config, founded, join, leads, members, star
 use super::{Journal, Keep, Links, MemoryDisk, MemoryNetwork};
 use crate::network::Network;
 use crate::state_machine::{Capture, Committed, RestoreError, StateMachine};
-use crate::{Config, PeerAddr, Replica, Service};
+use crate::{Config, PeerAddr, Replica, Service, StartOptions};
 
 /// Starts a single-member group.
 async fn alone(config: Config, disk: &MemoryDisk, machine: &(impl StateMachine + Clone)) -> Replica {
@@ -559,7 +559,15 @@ async fn responses_that_arrive_out_of_order_reach_the_right_callers() {
     let (disk, journal) = (MemoryDisk::default(), Journal::default());
     let leader = alone_on(Arc::clone(&network), config(1), &disk, &journal).await;
     let (disk, machine) = (Arc::new(MemoryDisk::default()), Box::new(Journal::default()));
-    let other = Replica::start(config(2), disk, network, machine, Arc::new(DelayedEcho)).await;
+    let other = Replica::start(
+        StartOptions::default(),
+        config(2),
+        disk,
+        network,
+        machine,
+        Arc::new(DelayedEcho),
+    )
+    .await;
     let _other = other.expect("an empty disk");
     write(&[&leader], "before").await;
     let added = leader.add_learner(2, PeerAddr("node2".into())).await;

@@ -13,7 +13,7 @@ use super::{Failure, Journal, Keep, Links, MemoryDisk, MemoryNetwork};
 use crate::network::{BoxStream, Listener, Network};
 use crate::{
     ChangeError, Config, FatalError, FatalErrorKind, NoService, PeerAddr, ProposeError, Replica, Role,
-    StartError, StateMachine, WaitError,
+    StartError, StartOptions, StateMachine, WaitError,
 };
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
@@ -43,7 +43,15 @@ pub(super) async fn start_with(
     machine: &(impl StateMachine + Clone),
 ) -> Result<Replica, StartError> {
     let (disk, machine) = (Arc::new(disk.clone()), Box::new(machine.clone()));
-    Replica::start(config, disk, network, machine, Arc::new(NoService)).await
+    Replica::start(
+        StartOptions::default(),
+        config,
+        disk,
+        network,
+        machine,
+        Arc::new(NoService),
+    )
+    .await
 }
 
 pub(super) fn config(id: u64) -> Config {

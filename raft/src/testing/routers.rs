@@ -167,8 +167,11 @@ async fn a_home_joins_from_a_snapshot_and_later_leaves_its_quarantine() {
         config.addresses = [(1, "node1".to_owned())].into();
         let network = Arc::new(links.of("node2"));
         let machine = Box::new(Journal::default());
-        let starting = Replica::start_in(
-            quarantine,
+        let starting = Replica::start(
+            crate::StartOptions {
+                quarantine,
+                tls: None,
+            },
             config,
             Arc::new(disk),
             network,

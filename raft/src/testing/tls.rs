@@ -45,7 +45,7 @@ async fn start(id: u64, tls: Option<&PeerTls>, network: impl Network) -> Replica
     let mut config = config(id);
     config.addresses = (1..=3).map(|id| (id, format!("node{id}"))).collect();
     let (disk, machine) = (Arc::new(MemoryDisk::default()), Box::new(Journal::default()));
-    let starting = Replica::start_with(
+    let starting = Replica::start(
         options,
         config,
         disk,
@@ -199,7 +199,7 @@ async fn wrong_keys_are_refused_in_both_directions_logged_once_and_pin_no_disk()
         ..StartOptions::default()
     };
     let (disk, machine) = (Arc::new(MemoryDisk::default()), Box::new(Journal::default()));
-    let real = Replica::start_with(
+    let real = Replica::start(
         options,
         other_disk,
         disk,

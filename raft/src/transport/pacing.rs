@@ -18,9 +18,7 @@ use tokio::time::Instant;
 use crate::log_store::VoteWrite;
 
 /// How a node may become the leader.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Candidacy {
     /// By a handover or an election.
     #[default]

@@ -10,7 +10,7 @@ use local_cluster::free_address;
 use parking_lot::Mutex;
 use raft::{
     BoxFuture, Capture, Committed, Config, FileDisk, Payload, PeerAddr, Replica, RestoreError, Role, Service,
-    StateMachine, Status, TcpNetwork,
+    StartOptions, StateMachine, Status, TcpNetwork,
 };
 
 /// The timeout for every wait in a test.
@@ -183,6 +183,7 @@ impl Group {
         self.seed += 1;
         let journal = Journal::default();
         let replica = Replica::start(
+            StartOptions::default(),
             self.config(id, listen),
             Arc::new(FileDisk::new(self.path(id))),
             Arc::new(TcpNetwork),

@@ -93,7 +93,7 @@ fn record_message(recorder: &mut Recorder, now_ms: u64, fields: Fields) {
             message.delivery = Delivery::NoConnection;
             wires.give_up(messages, message);
         }
-        _ => {}
+        Some(Step::Opened) | None => {}
     }
 }
 

@@ -1,4 +1,4 @@
-//! Runs the production node (`start_node`) on the simulated disk, network and clock.
+//! Runs the production node (`start`) on the simulated disk, network and clock.
 //!
 //! - [`ClusterSetup`] derives the configuration, the genesis and the keys from the case and its seed.
 //! - Each node's process samples its own state into the [`ClusterView`].
@@ -23,7 +23,7 @@ use server::base::config::{Cluster, Retention};
 use server::base::seams::Seams;
 use server::byzantine::ByzantineConfig;
 use server::gateway::{Backend as _, Gateway};
-use server::start::{NodeConfig, NodeOptions, start_node};
+use server::start::{NodeConfig, NodeOptions, start};
 use tokio::time::{sleep, timeout};
 
 use crate::clients::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};
@@ -599,7 +599,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         clock: Arc::new(machine.clock),
         entropy: machine.entropy,
     };
-    let node = start_node(options, config, seams)
+    let node = start(options, config, seams)
         .await
         .map_err(|e| e.to_string())?;
     let gateway = node.gateway().clone();

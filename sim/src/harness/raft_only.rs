@@ -19,8 +19,7 @@ use checkers::wording::{counted, list, or_none};
 use parking_lot::Mutex;
 use raft::{
     Capture, Committed, Config, Disk, Network, NoService, Payload, PeerAddr, Replica, RestoreError, Role,
-    StateMachine, Status,
-};
+    StateMachine, Status, StartOptions};
 
 use crate::env::host::{Machine, Program, ip};
 use crate::env::network::PEER_PORT;
@@ -253,7 +252,7 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
         node: id,
         oracle: Arc::clone(&oracle),
     });
-    let replica = Replica::start(config, disk, network, recorder, Arc::new(NoService))
+    let replica = Replica::start(StartOptions::default(), config, disk, network, recorder, Arc::new(NoService))
         .await
         .map_err(|e| e.to_string())?;
 

@@ -4,11 +4,7 @@
 pub use gridseal_client::{
     ApiRequest, ApiResponse, Client, Error, RawResponse, missing_in_words, stream, trust_ca_file,
 };
-#[doc(hidden)]
 pub use gridseal_client::{new_nonce, simulated_nodes};
-
-#[doc(hidden)]
-pub use crate::compat::client_names::*;
 
 /// Connects to `host:port` or `https://host:port`.
 ///

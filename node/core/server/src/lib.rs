@@ -7,7 +7,7 @@
 //! The log is the only input, `Ledger::apply` the only mutation, and its events the only output.
 //! [`start::start`] wires a node to the [`base::seams`], in production and in the simulator alike.
 
-pub(crate) mod actors;
+mod actors;
 pub mod api;
 pub mod archive;
 pub mod audit;
@@ -17,21 +17,18 @@ mod checkpoint;
 pub mod client;
 pub mod cluster;
 mod community;
-mod compat;
 pub mod fault_injection;
 pub mod gateway;
 pub mod keys;
 mod leadership;
 mod limits;
-pub mod metrics;
+mod metrics;
 pub mod runtime;
 pub mod start;
-pub(crate) mod state_machine;
+mod state_machine;
 
 #[cfg(test)]
 mod testing;
 
-#[doc(hidden)]
-pub use compat::*;
 pub use fault_injection::byzantine;
 pub use proofs::bill;

@@ -141,11 +141,12 @@ impl Cluster {
         .map_err(broken)?;
         let cluster = File::read(&file)?;
         let data = temp.0.join("data");
-        identity::init_shaped(
+        identity::init(
             &data,
             &cluster,
             SystemClock.now(),
-            |genesis| genesis.with_rules(layout.rules).keeping_log(layout.keeps_log),
+            layout.rules,
+            layout.keeps_log,
             &mut os_entropy,
         )?;
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();

@@ -139,7 +139,7 @@ impl MakeCard {
             [&key(&node_path)?, &key(&admin_path)?],
             certificate.as_ref(),
         )?;
-        let signed = Card::parse_signed(&text).map_err(Failure::Usage)?;
+        let signed = Card::parse(&text).map_err(Failure::Usage)?;
         let renewal = (is_member && self.renew)
             .then(|| self.renewal(&signed))
             .transpose()?;
@@ -183,7 +183,7 @@ impl MakeCard {
                 && card.peer == peer
                 && [card.node_key, card.admin_key] == keys.map(identity::public)
         });
-        Card::issue_with_certificate(
+        Card::issue(
             &self.name,
             (api, peer),
             earlier.map_or_else(|| SystemClock.now(), |earlier| earlier.card.created),
@@ -197,7 +197,7 @@ impl MakeCard {
     /// Validates a trial card with dummy keys.
     fn check(&self, api: &str, peer: &str) -> Result<(), Failure> {
         let [node, admin] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
-        let trial = Card::parse(&self.issue(api, peer, [&node, &admin], None)?).map_err(Failure::Usage)?;
+        let trial = Card::parse(&self.issue(api, peer, [&node, &admin], None)?).map_err(Failure::Usage)?.card;
         let [first, second] = if self.is_certified() {
             ["--api-port", "--peer-port"]
         } else {

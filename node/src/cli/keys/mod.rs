@@ -176,11 +176,8 @@ impl Keys {
             Action::Init(init) => {
                 let (cluster, _) = cluster_file::of(&init.place)?;
                 let data = init.place.data;
-                let shape = |genesis: ledger::Genesis| {
-                    genesis.with_rules(init.rules.number()).keeping_log(init.keep_log)
-                };
                 let is_new = !identity::genesis_path(&data).exists();
-                let genesis = fixed_settings::found(&data, &cluster, shape)?;
+                let genesis = fixed_settings::found(&data, &cluster, init.rules.number(), init.keep_log)?;
                 if is_new && cluster.is_shipped() {
                     errln!("{}", as_called(NO_CLUSTER_FILE));
                 }

@@ -59,7 +59,7 @@ impl HostMonitor {
         match self
             .https
             .as_ref()
-            .map(|(https, files)| https.reload_for(files, self.api.as_deref()))
+            .map(|(https, files)| https.reload(files, self.api.as_deref()))
         {
             Some(Ok(())) => tracing::info!("reloaded the HTTPS certificate"),
             Some(Err(why)) => tracing::error!(

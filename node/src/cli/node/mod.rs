@@ -37,7 +37,7 @@ use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
 use server::keys::identity::host_certificate;
 use server::keys::identity::{Identity, gateway_key_path, load_lineage, node_dir};
-use server::start::{Home, NodeConfig, NodeOptions, StartError, start_node};
+use server::start::{Home, NodeConfig, NodeOptions, StartError, start};
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must
 /// raise its alarm.
@@ -390,7 +390,7 @@ async fn start(settings: Settings, seams: Seams, disk: &Path) -> Result<server::
             .map_err(unusable)?;
     }
 
-    let node = start_node(settings.options, settings.config, seams)
+    let node = start(settings.options, settings.config, seams)
         .await
         .map_err(|error| not_started(error, disk))?;
     disk_location::stamp(disk).map_err(unusable)?;

@@ -24,7 +24,7 @@ pub(in crate::cli) fn read(path: &Path) -> Result<SignedCard, Failure> {
     let mut text = String::new();
     let read = fs::File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_string(&mut text));
     read.map_err(at(path))?;
-    Card::parse_signed(&text).map_err(at(path))
+    Card::parse(&text).map_err(at(path))
 }
 
 pub(in crate::cli) fn has_expired(signed: &SignedCard) -> bool {

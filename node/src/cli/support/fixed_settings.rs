@@ -18,7 +18,8 @@ use server::keys::identity::{self, IdentityError, os_entropy};
 pub(in crate::cli) fn found(
     data: &Path,
     cluster: &Cluster,
-    shape: impl FnOnce(Genesis) -> Genesis,
+    rules: u32,
+    keeps_log: bool,
 ) -> Result<Genesis, IdentityError> {
     let is_new = !identity::genesis_path(data).exists();
     if is_new
@@ -34,7 +35,7 @@ pub(in crate::cli) fn found(
         });
     }
     let had_keys = identity::admin_key_path(data).exists();
-    let genesis = identity::init_shaped(data, cluster, SystemClock.now(), shape, &mut os_entropy)?;
+    let genesis = identity::init(data, cluster, SystemClock.now(), rules, keeps_log, &mut os_entropy)?;
     if !is_new {
         return Ok(genesis);
     }

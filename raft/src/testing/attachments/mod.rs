@@ -19,7 +19,9 @@ use tokio::time::timeout;
 use super::{Failure, Keep, MemoryDisk, MemoryNetwork};
 use crate::attachments::{Attachment, AttachmentReader, Attachments, Requester};
 use crate::state_machine::{Capture, Committed, Payload, RestoreError, StateMachine};
-use crate::{Config, FatalError, FatalErrorKind, NoService, PeerAddr, Replica, Role, StartError};
+use crate::{
+    Config, FatalError, FatalErrorKind, NoService, PeerAddr, Replica, Role, StartError, StartOptions,
+};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The number of payloads per file.
@@ -156,6 +158,7 @@ async fn start(
     config.snapshots.chunk_bytes = 64;
     let (disk, network) = (Arc::new(disk.clone()), Arc::new(network.clone()));
     Replica::start(
+        StartOptions::default(),
         config,
         disk,
         network,

@@ -13,7 +13,7 @@ use ledger::{AssetId, Epoch, NodeId, Revision};
 use server::backend::NodeStatus;
 use server::base::seams::Seams;
 use server::gateway::{Backend as _, Gateway};
-use server::start::{Home, NodeOptions, start_node};
+use server::start::{Home, NodeOptions, start};
 
 use super::certificates::{Certificates, Certified};
 use super::market::Market;
@@ -147,7 +147,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
         clock: Arc::new(machine.clock),
         entropy: machine.entropy,
     };
-    let node = start_node(options, config, seams)
+    let node = start(options, config, seams)
         .await
         .map_err(|error| error.to_string())?;
     site.borrow_mut().gateways.insert(id, node.gateway().clone());

@@ -11,9 +11,8 @@ use crate::log::genesis::Genesis;
 /// The layout version, which is an entry's first byte. Only entries that older builds can't read use a higher
 /// one.
 pub const VERSION: u8 = 1;
-/// The newest entry version that this build supports. Version 2 may be written at any time, because every
-/// node with peer protocol 4 reads it. Later versions may be written only to found a cluster, or once all
-/// members support them.
+/// The newest entry version that this build supports. Every supported release reads version 9. A later
+/// one may be written only to found a cluster, or once all members support it.
 pub const NEWEST: u8 = 9;
 /// The entry version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;

@@ -44,7 +44,6 @@ use bytes::Bytes;
 use ledger::Action;
 use tokio::time::Instant;
 
-pub use crate::backend;
 use crate::backend::Backend;
 use crate::base::config::Cluster;
 use crate::fault_injection::lost_response;
@@ -80,14 +79,12 @@ pub fn reads(name: &str) -> bool {
 }
 
 /// Whether `service.action` writes through the log.
-#[doc(hidden)]
 pub fn writes(name: &str) -> bool {
     routes::all().any(|route| route.name == name && route.access == Access::Write)
 }
 
 /// The action that a node would sign for a write. `None` if the request is invalid, or isn't exactly one
 /// action.
-#[doc(hidden)]
 pub fn requested_action(name: &str, content_type: &str, body: Bytes, epoch_ms: u64) -> Option<Action> {
     let write = signable::Write::find(name).filter(|write| write.can_be_signed())?;
     let parsed = write.parse(content_type, body, "any key", epoch_ms, &BTreeSet::new());

@@ -54,7 +54,6 @@ struct FoundSeal {
 
 /// What is watched in a range of epochs, and what was found. Assets are given by number.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Observations {
     window: Range<u64>,
     days: Days,

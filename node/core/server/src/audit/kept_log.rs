@@ -141,14 +141,6 @@ impl Contents {
         self.tail.push_back(record);
     }
 
-    /// The records after the full chunks, as one more chunk.
-    ///
-    /// # Errors
-    /// Compression failed.
-    pub fn pack_tail(&self) -> io::Result<Bytes> {
-        record::pack(&Vec::from_iter(self.tail.iter().cloned()))
-    }
-
     /// The tail in chunks of the usual size: the tail of a backup has the whole log since its snapshot.
     pub fn tail_chunks(&self) -> impl Iterator<Item = io::Result<Bytes>> {
         let mut rest = self.tail.iter();

@@ -84,7 +84,7 @@ impl Record {
 ///
 /// # Errors
 /// Compression failed.
-pub fn pack(records: &[Bytes]) -> io::Result<Bytes> {
+pub(crate) fn pack(records: &[Bytes]) -> io::Result<Bytes> {
     let mut out = GzEncoder::new(Vec::new(), Compression::new(3));
     records.iter().try_for_each(|record| out.write_all(record))?;
     Ok(out.finish()?.into())

@@ -90,19 +90,16 @@ impl Replay {
     }
 
     /// The ledger after the records so far.
-    #[doc(hidden)]
     pub fn ledger(&self) -> &Ledger {
         &self.ledger
     }
 
     /// The number of recoveries so far.
-    #[doc(hidden)]
     pub fn recoveries(&self) -> u32 {
         self.report.recoveries
     }
 
     /// Like [`Replay::apply`]. If the record is a valid entry of the ledger, returns it with its results.
-    #[doc(hidden)]
     pub fn step(&mut self, index: u64, record: &Record) -> Result<Option<(Entry, Applied)>, AuditError> {
         if self.ledger.applied().is_some_and(|applied| index <= applied) {
             return Err(mismatch(index, "is out of order"));
@@ -176,7 +173,6 @@ impl Replay {
     }
 
     /// Checks that the replay has certified these blocks.
-    #[doc(hidden)]
     pub fn check_claims(&self, claimed: &[(u64, Digest)]) -> Result<(), AuditError> {
         if self.ledger.genesis().is_none() {
             return Err(AuditError::Mismatch("the log has no genesis".to_owned()));

@@ -16,7 +16,6 @@ use crate::runtime::host::HostStatus;
 
 /// A node's view of members, keys and clocks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Health {
     /// Whether this node was removed from the cluster.
     pub removed: bool,
@@ -98,7 +97,6 @@ pub(crate) struct Stalls {
 
 /// The node data registered in a ledger.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Registry {
     /// The keys in force.
     pub keys: BTreeMap<NodeId, PublicKey>,

@@ -42,12 +42,8 @@ use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
 use crate::runtime::events::Events;
 use crate::runtime::status::{self, LedgerStatus};
 
-#[doc(hidden)]
-pub use crate::compat::backend_names::*;
-
 /// See [`Backend::grouping`].
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub struct Grouping {
     /// The key that signs for clients, under which the ledger remembers their earlier attempts.
     pub(crate) signer: PublicKey,
@@ -67,13 +63,11 @@ pub trait Backend: Send + Sync + 'static {
 
     /// What a request needs to seal several epochs with one action; `None` if this backend signs no such
     /// action.
-    #[doc(hidden)]
     fn grouping(&self) -> Option<Grouping> {
         None
     }
 
     /// Notes for the log and the metrics that a known key's request was refused with this code.
-    #[doc(hidden)]
     fn count_refusal(&self, _key: PublicKey, _code: &'static str) {}
 
     /// Waits until the local ledger reflects every write acknowledged by any node before the call.
@@ -130,14 +124,12 @@ pub trait Backend: Send + Sync + 'static {
     }
 
     /// Those of the assets' epochs in which their positions rest on estimated meter values.
-    #[doc(hidden)]
     fn estimated<'a>(&'a self, asked: &'a AssetEpochs) -> BoxFuture<'a, Result<AssetEpochs, RequestError>> {
         let found = estimates::of_resident(&self.ledger().read(), asked);
         Box::pin(std::future::ready(Ok(found)))
     }
 
     /// Reads the epochs for the diagnosis of a bill.
-    #[doc(hidden)]
     fn observe<'a>(&'a self, observations: &'a mut Observations) -> BoxFuture<'a, Result<(), RequestError>> {
         observations.add_all_resident(&self.ledger().read());
         Box::pin(std::future::ready(Ok(())))
@@ -145,7 +137,6 @@ pub trait Backend: Send + Sync + 'static {
 
     /// The meters' own statements in an archived epoch, in booking order. `None` if they are to be read from
     /// the ledger instead.
-    #[doc(hidden)]
     fn archived_values<'a>(
         &'a self,
         _epoch: Epoch,
@@ -156,7 +147,6 @@ pub trait Backend: Send + Sync + 'static {
 
     /// Starts or polls a community's billing run; the voters sign a final one. Without an archive and peers,
     /// it is computed at once from the ledger, and only this node signs.
-    #[doc(hidden)]
     fn billing_run(
         &self,
         query: community::Query,
@@ -221,7 +211,6 @@ pub trait Backend: Send + Sync + 'static {
 
     /// The members that only dial out, each with its `cluster.status` as JSON if it is another node and has
     /// answered.
-    #[doc(hidden)]
     fn dial_outs(&self) -> BoxFuture<'_, BTreeMap<NodeId, Option<Bytes>>> {
         Box::pin(std::future::ready(BTreeMap::new()))
     }

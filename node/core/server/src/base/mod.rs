@@ -3,10 +3,8 @@
 
 pub mod config;
 pub(crate) mod epoch_set;
-#[doc(hidden)]
 pub mod help;
 pub mod output;
-#[doc(hidden)]
 pub mod quantity;
 pub mod seams;
 

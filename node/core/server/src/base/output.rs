@@ -7,19 +7,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::RwLock;
 
-#[doc(hidden)]
-pub use crate::compat::output_names::*;
-
 /// What the long commands of an unoptimised build say, so that nobody takes its speed for the product's.
-#[doc(hidden)]
 pub const UNOPTIMISED: &str =
     "This build is unoptimised, and several times slower than that of `cargo install --locked --path .`";
 
 /// Standard output or standard error.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub enum Stream {
+    /// Standard output.
     Out,
+    /// Standard error.
     Error,
 }
 
@@ -30,7 +27,6 @@ static HAS_FAILED: AtomicBool = AtomicBool::new(false);
 
 /// Passes all further lines to a function instead of printing them, for a process that must not block. `None`
 /// ends that.
-#[doc(hidden)]
 pub fn divert(sink: Option<Sink>) {
     *SINK.write() = sink;
 }
@@ -72,7 +68,6 @@ pub fn print_line(args: Arguments<'_>) {
 }
 
 /// Records that a line of standard output is lost, and says so the first time.
-#[doc(hidden)]
 pub fn report_failure(error: &io::Error) {
     if HAS_FAILED.swap(true, Ordering::Relaxed) {
         return;
@@ -86,7 +81,6 @@ pub fn report_failure(error: &io::Error) {
 
 /// Whether [`outln!`](crate::outln!) has lost a line. The program must then exit with an error, or a full
 /// disk would look like an empty result.
-#[doc(hidden)]
 pub fn has_failed() -> bool {
     HAS_FAILED.load(Ordering::Relaxed)
 }

@@ -122,13 +122,11 @@ pub fn price(text: &str) -> Result<i64, QuantityError> {
 }
 
 /// A text isn't a share.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a percentage above 0 and up to 100, with at most four decimals, such as 60%")]
 pub struct ShareError;
 
 /// Reads a PPA's share, such as `60%`, as millionths.
-#[doc(hidden)]
 pub fn share(text: &str) -> Result<u32, ShareError> {
     let number = text.trim().strip_suffix('%').ok_or(ShareError)?;
     let number = number.trim_end().replace(',', ".");

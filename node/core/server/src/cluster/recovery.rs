@@ -53,13 +53,11 @@ pub fn group_id(genesis: &Genesis, lineage: &Lineage) -> [u8; 32] {
 }
 
 /// Whether the node with the directory `home` has ever run in this Raft group.
-#[doc(hidden)]
 pub async fn has_run(home: Arc<dyn Disk>, group: [u8; 32]) -> io::Result<bool> {
     Ok(RunRecord { home, group }.read().await?.is_some())
 }
 
 /// Copies all that a recovery needs from a node's disk, which may be in use.
-#[doc(hidden)]
 pub async fn back_up(from: Arc<dyn Disk>, to: Arc<dyn Disk>) -> io::Result<Image> {
     let image = raft::offline::copy(Arc::clone(&from), Arc::clone(&to)).await?;
     copy_seen_version(&*from, &*to).await?;
@@ -168,11 +166,6 @@ impl Source {
     /// The log up to the cut, if the cluster keeps it.
     pub fn kept_log(&self) -> Option<&Contents> {
         self.kept.as_ref()
-    }
-
-    /// The disk image from which the ledger was read.
-    pub fn image(&self) -> &Image {
-        &self.image
     }
 
     /// The last log index that is kept.

@@ -14,12 +14,8 @@ use ledger::{Action, Applied, Body, ClusterId, Entry, Event, Ledger, Wh};
 
 use crate::keys::identity::sign_envelope;
 
-#[doc(hidden)]
-pub use crate::compat::byzantine_names::*;
-
 /// The log target on which a node says that it has really misbehaved, so that the simulator can report one
 /// that never had occasion to.
-#[doc(hidden)]
 pub const MISBEHAVIOUR_TARGET: &str = "misbehaviour";
 
 pub(super) fn log_misbehaviour() {

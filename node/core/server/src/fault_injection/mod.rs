@@ -15,7 +15,6 @@ mod live;
 pub(crate) mod lost_response;
 mod network;
 mod parent_channel;
-#[doc(hidden)]
 pub mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,9 +30,6 @@ pub use disk::SlowDisk;
 pub use live::{LiveCommand, LiveState, LiveStatus};
 pub use network::CutNetwork;
 pub use parent_channel::{ParentChannel, ParentMessage, ParentRequest, json_line};
-
-#[doc(hidden)]
-pub use crate::compat::fault_injection_names::*;
 
 /// A fault of a node. `Cut`, `Deaf`, `Mute`, `Delay`, `Mend` and `Heal` also apply to a single link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]

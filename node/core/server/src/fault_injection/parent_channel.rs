@@ -41,7 +41,6 @@ pub enum ParentMessage {
     /// Sets the link delays.
     Delays(Delays),
     /// Names the nodes that were stopped or killed, and whose processes haven't exited yet.
-    #[doc(hidden)]
     Stopping(Vec<NodeId>),
 }
 

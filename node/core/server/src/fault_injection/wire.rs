@@ -30,12 +30,13 @@ pub struct FaultReport {
     pub nodes: BTreeMap<NodeId, BTreeSet<FaultKind>>,
     /// Blocked links, as (sender, receiver).
     pub links: BTreeSet<(NodeId, NodeId)>,
-    /// The delayed links. Older nodes can't delay any.
-    #[serde(default)]
+    /// The delayed links.
     pub delays: Delays,
     /// Whether any fault began or ended in the time for which the responding node counts recent elections.
-    #[serde(default)]
     pub recent_faults: bool,
     /// The responding node.
     pub here: NodeId,
+    /// The nodes that were told to stop, and whose processes haven't exited yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stopping: Vec<NodeId>,
 }

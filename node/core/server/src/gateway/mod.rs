@@ -78,7 +78,6 @@ use raft::{Disk, PeerTls, Replica};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 
-#[doc(hidden)]
 pub use self::peer_protocol::labels::request_id;
 use crate::audit::kept_log::KeptLog;
 pub use crate::backend::{Backend, NodeStatus, Receipt, RequestError};
@@ -117,9 +116,6 @@ use crate::runtime::notices::Notices;
 use crate::runtime::status::{self, StatusCell};
 use crate::runtime::supervisor::Supervisor;
 use crate::runtime::unendorsed::Unendorsed;
-
-#[doc(hidden)]
-pub use crate::compat::backend_names::*;
 
 /// The deadlines of the requests in one envelope. They differ only if the [`coalescer`] has merged several.
 #[derive(Clone, Copy, Debug)]
@@ -238,13 +234,11 @@ impl Gateway {
 
     /// Records the API address of a member that has joined or moved since this node started, so that
     /// `cluster.nodes` can query it.
-    #[doc(hidden)]
     pub fn report_member_api(&self, node: ledger::NodeId, api: String) {
         self.inner.joined_apis.lock().insert(node, api);
     }
 
     /// Makes this node dial another at an address that the cluster file has got since the start.
-    #[doc(hidden)]
     pub fn report_peer_address(&self, node: ledger::NodeId, peer: String) {
         self.replica().configure_address(node, peer);
     }
@@ -328,7 +322,6 @@ impl Gateway {
 }
 
 /// The conditions behind a node's notices and errors, so that the simulator needn't parse their text.
-#[doc(hidden)]
 impl Gateway {
     /// Whether the node doesn't vote yet, because it was started from a copy or has lost data.
     pub fn is_quarantined(&self) -> bool {

@@ -42,20 +42,12 @@ impl HttpsIdentity {
         self.0.lock().1.first().and_then(expiry)
     }
 
-    /// Reads both files again, for new connections.
+    /// Reads both files again, for new connections to a node that clients reach at `address`.
     ///
     /// # Errors
-    /// As [`HttpsIdentity::load`], or the new certificate is not valid now. The previous one then stays in
-    /// use.
-    pub fn reload(&self, files: &HttpsFiles) -> Result<(), String> {
-        self.reload_for(files, None)
-    }
-
-    /// Like [`HttpsIdentity::reload`], for a node that clients reach at `address`.
-    ///
-    /// # Errors
-    /// Also if the previous certificate names that host and the new one doesn't.
-    pub fn reload_for(&self, files: &HttpsFiles, address: Option<&str>) -> Result<(), String> {
+    /// As [`HttpsIdentity::load`], the new certificate is not valid now, or the previous one names that host
+    /// and the new one doesn't. The previous one then stays in use.
+    pub fn reload(&self, files: &HttpsFiles, address: Option<&str>) -> Result<(), String> {
         let (config, chain) = Self::load(files)?.0.lock().clone();
         let file = files.cert.display();
         let now = Duration::from_millis(SystemClock.now().get());

@@ -87,7 +87,7 @@ impl Chain {
 }
 
 /// A node's metrics.
-pub struct Metrics {
+pub(crate) struct Metrics {
     registry: Registry,
     requests: Family<Request, Counter>,
     latency: Family<Action, Histogram, Buckets>,
@@ -146,7 +146,7 @@ impl Default for Metrics {
 
 impl Metrics {
     /// Creates the metrics with all values at zero.
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let mut registry = Registry::with_prefix("gridseal");
         let requests = Family::<Request, Counter>::default();
         let latency = Family::<Action, Histogram, Buckets>::new_with_constructor(Buckets);
@@ -312,7 +312,7 @@ impl Metrics {
     }
 
     /// Records a completed request.
-    pub fn answered(&self, action: &'static str, status: u16, took: Duration) {
+    pub(crate) fn answered(&self, action: &'static str, status: u16, took: Duration) {
         self.requests.get_or_create(&Request { action, status }).inc();
         self.latency
             .get_or_create(&Action { action })
@@ -320,7 +320,7 @@ impl Metrics {
     }
 
     /// The current metrics in the OpenMetrics text format.
-    pub fn text(&self, backend: &dyn Backend, ready: bool) -> String {
+    pub(crate) fn text(&self, backend: &dyn Backend, ready: bool) -> String {
         let health = backend.health();
         self.update_gauges(backend, &health, ready);
         let site = self.site.lock();

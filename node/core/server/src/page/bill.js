@@ -41,8 +41,6 @@ async function diagnose(assetId, period, onProgress) {
     const causes = JSON.parse(await response.text()).flatMap(diagnosis => diagnosis.causes)
     return causes.sort((one, other) => other.warning - one.warning)
   } catch (error) {
-    // A proxy may pass the request to a node of an older release.
-    if (error.code === 'unknown_action') return []
     return [{ warning: true, message: `the PPAs weren’t checked for missing or estimated meter values. ${error.message}` }]
   }
 }

@@ -17,11 +17,8 @@ use ledger::crypto::jws::{base64url, base64url_decode, protected};
 use ledger::{ClusterId, Digest, Genesis, NodeId, PublicKey, Refusal, Signature, Timestamp};
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::compat::admin_command_names::*;
-
 /// The `typ` of an admin command.
-pub const TYP_ORDER: &str = "gridseal-order+jws";
+const TYP_ORDER: &str = "gridseal-order+jws";
 /// The maximum length of an admin command, in bytes.
 const MAX_ORDER: usize = 2 << 10;
 /// The maximum remaining lifetime of a command, in milliseconds.

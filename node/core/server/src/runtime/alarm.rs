@@ -48,7 +48,7 @@ impl Alarms {
     }
 
     /// Raises an alarm.
-    pub fn raise(&self, index: u64, message: impl Into<String>) {
+    pub(crate) fn raise(&self, index: u64, message: impl Into<String>) {
         let message = message.into();
         {
             let mut list = self.list.lock();

@@ -15,7 +15,6 @@ const RENEW_WITHIN_MS: u64 = 14 * 86_400_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(inline)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "self-explanatory variants")]
 pub enum Resource {
     Disk,
@@ -34,7 +33,6 @@ impl Resource {
 /// The state of a node's machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(inline)]
-#[non_exhaustive]
 pub struct HostStatus {
     /// The disk space available to the node in its data directory, in bytes.
     pub disk_free_bytes: Option<u64>,

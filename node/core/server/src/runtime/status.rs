@@ -12,9 +12,6 @@ use ledger::{ClusterId, Digest, Ledger, NodeId, Timestamp};
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use protocol::response::node::certificate::AwaitedCertificate;
 
-#[doc(hidden)]
-pub use crate::compat::status_names::*;
-
 /// The time within which most entries are applied, used as the timeout for the ledger's lock.
 pub(super) const MOMENT: Duration = Duration::from_millis(1);
 

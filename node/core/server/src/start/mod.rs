@@ -69,19 +69,23 @@ pub struct Home {
     pub directory: Option<Arc<dyn Disk>>,
 }
 
-/// What a node is started with besides its [`NodeConfig`], whose fields are fixed.
+/// The settings that have a default, unlike those of [`NodeConfig`].
 #[derive(Clone, Default)]
-#[doc(hidden)]
 pub struct NodeOptions {
+    /// The state outside the node's disk.
     pub home: Home,
+    /// The number of actors.
     pub actors: Actors,
+    /// TLS for peers and clients.
     pub encryption: Encryption,
+    /// What stays in memory instead of being archived.
     pub retention: Retention,
 }
 
 /// A running node.
 pub struct Node {
     gateway: Gateway,
+    #[cfg(test)]
     api_addr: String,
     supervisor: Supervisor,
     http: JoinHandle<()>,
@@ -89,65 +93,11 @@ pub struct Node {
     foreign: watch::Receiver<Option<String>>,
 }
 
-/// [`start_at`] for a node of generation 0 that keeps nothing outside its disk.
-///
-/// # Errors
-/// See [`StartError`]. Nothing is left running after an error.
-pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    start_at(Home::default(), config, seams)
-}
-
-/// Like [`start_with`], with the default number of actors.
-///
-/// # Errors
-/// See [`StartError`]. Nothing is left running after an error.
-pub fn start_at(
-    home: Home,
-    config: NodeConfig,
-    seams: Seams,
-) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    start_with(home, Actors::default(), config, seams)
-}
-
-/// [`start_encrypted`] with the default [`Encryption`].
-///
-/// # Errors
-/// See [`StartError`]. Nothing is left running after an error.
-pub fn start_with(
-    home: Home,
-    actors: Actors,
-    config: NodeConfig,
-    seams: Seams,
-) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    start_encrypted(home, actors, Encryption::default(), config, seams)
-}
-
 /// Starts a node. Must be called on a `LocalSet`, where some of its actors run.
 ///
 /// # Errors
 /// See [`StartError`]. Nothing is left running after an error.
-pub fn start_encrypted(
-    home: Home,
-    actors: Actors,
-    encryption: Encryption,
-    config: NodeConfig,
-    seams: Seams,
-) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    let options = NodeOptions {
-        home,
-        actors,
-        encryption,
-        ..NodeOptions::default()
-    };
-    start_node(options, config, seams)
-}
-
-/// [`start_encrypted`] with all options.
-///
-/// # Errors
-/// See [`StartError`]. Nothing is left running after an error.
-#[doc(hidden)]
-pub fn start_node(
+pub fn start(
     options: NodeOptions,
     config: NodeConfig,
     seams: Seams,
@@ -206,7 +156,8 @@ impl Node {
     }
 
     /// The address of the HTTP API, including the assigned port.
-    pub fn api_addr(&self) -> &str {
+    #[cfg(test)]
+    fn api_addr(&self) -> &str {
         &self.api_addr
     }
 

@@ -139,7 +139,7 @@ async fn start_replica(
         quarantine: setup.copy.and_then(|copy| copy.quarantine(&seams.disk)),
         tls: setup.tls.clone(),
     };
-    Replica::start_with(
+    Replica::start(
         options,
         config,
         Arc::clone(&seams.disk),

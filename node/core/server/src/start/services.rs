@@ -13,7 +13,7 @@ use super::setup::Setup;
 use super::state::SharedState;
 use super::{Node, NodeConfig, StartError};
 use crate::cluster::{compact_archive, empty_block, endorser, membership, rules_announcer, seal_monitor};
-use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Offer, PeerProber};
+use crate::gateway::{self, Batcher, Gateway, Inner, Offer, PeerProber};
 use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::leadership::{Leadership, Sources};
 use crate::limits::refusal_counts::RefusalCounts;
@@ -82,6 +82,7 @@ pub(super) async fn start(
     tracing::info!(node = config.id, %cluster, api = api_addr, peers, "started");
     Ok(Node {
         gateway,
+        #[cfg(test)]
         api_addr,
         supervisor,
         http,

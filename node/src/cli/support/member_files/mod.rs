@@ -353,7 +353,7 @@ mod tests {
         let [node, admin] = [1, 2].map(|seed| ed25519_dalek::SigningKey::from_bytes(&[seed; 32]));
         let (api, peer, now) = (format!("https://{host}:1"), format!("{host}:2"), Timestamp::ZERO);
         let new = HostCertificate::generate(&api, now).expect("a certificate");
-        let text = Card::issue_with_certificate(
+        let text = Card::issue(
             host,
             (&api, &peer),
             now,
@@ -361,7 +361,7 @@ mod tests {
             3,
             Some(&new.certificate),
         );
-        Card::parse_signed(&text.expect("a card")).expect("valid")
+        Card::parse(&text.expect("a card")).expect("valid")
     }
 
     /// Applies a change to the files in a directory, and returns their texts.

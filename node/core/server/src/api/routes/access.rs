@@ -36,10 +36,9 @@ async fn settings(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 async fn public_key(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let key = request.backend.node_key();
     let der = [&DER_PREFIX[..], &key.0].concat();
-    let pem = base64::Engine::encode(&base64::engine::general_purpose::STANDARD, der);
 
     Ok(ApiResponse::json(NodeKey {
-        public_key: format!("-----BEGIN PUBLIC KEY-----\n{pem}\n-----END PUBLIC KEY-----\n"),
+        public_key: crate::keys::to_pem("PUBLIC KEY", &der),
         jwk: (&key).into(),
         jwt_options: JwtOptions {
             algorithms: vec!["EdDSA".to_owned()],

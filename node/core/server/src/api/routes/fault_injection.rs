@@ -79,15 +79,9 @@ async fn forward(
         delays: parent.delays(),
         recent_faults: parent.has_recent_faults(),
         here: state.backend.status().node,
+        stopping: parent.stopping(),
     };
-
-    // A new field of the public `FaultReport` would break struct literals.
-    let mut body = json!(report);
-    let stopping = parent.stopping();
-    if !stopping.is_empty() {
-        body["stopping"] = json!(stopping);
-    }
-    Ok(response::json(StatusCode::OK, body, state.now()))
+    Ok(response::json(StatusCode::OK, json!(report), state.now()))
 }
 
 #[derive(Deserialize)]

@@ -30,7 +30,7 @@ use crate::api::http::response::NOW;
 use crate::api::http::{ApiError, AppState, InputError, batch_errors, ids};
 use crate::backend::Receipt;
 use crate::base::stream_protocol::{self, Frame, PROTOCOL, StreamRequest, StreamResponse};
-use crate::runtime::listen::SILENCE;
+use crate::runtime::http_server::IDLE_TIMEOUT;
 
 /// The maximum number of in-flight requests per connection.
 const MAX_OPEN_REQUESTS: usize = 4_096;
@@ -38,7 +38,7 @@ const MAX_OPEN_REQUESTS: usize = 4_096;
 const MAX_UNREAD_BYTES: usize = 1 << 20;
 /// The buffer size for one read, in bytes.
 const READ_BYTES: usize = 64 << 10;
-/// A connection without open requests is idle if it transfers fewer bytes than this within [`SILENCE`].
+/// A connection without open requests is idle if it transfers fewer bytes than this within [`IDLE_TIMEOUT`].
 const MIN_ACTIVE_BYTES: usize = 64 << 10;
 
 pub(crate) async fn open(State(state): State<AppState>, mut request: Request) -> Response {
@@ -109,7 +109,7 @@ pub(crate) async fn serve<S: AsyncRead + AsyncWrite + Unpin>(state: AppState, io
         open_bytes: 0,
         is_closing: false,
         transferred_bytes: 0,
-        idle_timer: Box::pin(sleep(SILENCE)),
+        idle_timer: Box::pin(sleep(IDLE_TIMEOUT)),
     };
     std::future::poll_fn(|cx| connection.poll(cx)).await
 }
@@ -121,7 +121,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Connection<S> {
             let starved = self.poll_requests(cx)?;
             if !self.open.is_empty() || self.transferred_bytes >= MIN_ACTIVE_BYTES {
                 self.transferred_bytes = 0;
-                self.idle_timer.as_mut().reset(Instant::now() + SILENCE);
+                self.idle_timer.as_mut().reset(Instant::now() + IDLE_TIMEOUT);
             }
             self.poll_responses(cx);
             let flushed = self.poll_flush(cx)?;

@@ -23,7 +23,7 @@ use crate::base::config::Cluster;
 use crate::base::stream_protocol::{StreamRequest, StreamResponse, take};
 use crate::client::stream::StreamClient;
 use crate::metrics::Metrics;
-use crate::runtime::listen::SILENCE;
+use crate::runtime::http_server::IDLE_TIMEOUT;
 
 const LIMITS: Limits = Limits {
     body_bytes: 4 << 10,
@@ -314,7 +314,7 @@ async fn an_idle_stream_or_an_unfinished_frame_times_out() {
         let mut client = open(&solo);
         // Occasional requests keep the stream open.
         for _ in 0..3 {
-            tokio::time::sleep(SILENCE / 2).await;
+            tokio::time::sleep(IDLE_TIMEOUT / 2).await;
             client.write_all(&question).await.expect("it hears");
             let answered = client.read(&mut [0; 512]).await;
             assert!(answered.expect("an answer") > 0);
@@ -322,12 +322,12 @@ async fn an_idle_stream_or_an_unfinished_frame_times_out() {
         let since = Instant::now();
         let (first, more) = begun.split_at(begun.len() / 2);
         client.write_all(first).await.expect("it hears");
-        tokio::time::sleep(SILENCE / 2).await;
+        tokio::time::sleep(IDLE_TIMEOUT / 2).await;
         client.write_all(more).await.expect("it hears");
         let mut rest = Vec::new();
-        let ended = tokio::time::timeout(2 * SILENCE, client.read_to_end(&mut rest)).await;
+        let ended = tokio::time::timeout(2 * IDLE_TIMEOUT, client.read_to_end(&mut rest)).await;
         ended.expect("it is closed").expect("in order");
-        assert_eq!(since.elapsed().as_secs(), SILENCE.as_secs());
+        assert_eq!(since.elapsed().as_secs(), IDLE_TIMEOUT.as_secs());
     }
 }
 
@@ -338,7 +338,7 @@ async fn gate_a_client_that_never_reads_times_out_and_keeps_no_request_in_flight
     let mut client = open(&solo);
     let question = sent(&[(1, settle(vec![settlement("a", 1)]))]);
     let asking = async { while client.write_all(&question).await.is_ok() {} };
-    let closed = tokio::time::timeout(10 * SILENCE, asking).await;
+    let closed = tokio::time::timeout(10 * IDLE_TIMEOUT, asking).await;
     closed.expect("open questions would have kept the stream open, and their places at the node");
 }
 
@@ -354,10 +354,10 @@ async fn a_slow_request_may_take_longer_than_the_idle_timeout() {
     let question = sent(&[(1, settle(vec![settlement("a", 1); 8_000]))]);
     let since = Instant::now();
     for part in question.chunks(32 << 10) {
-        tokio::time::sleep(SILENCE / 3).await;
+        tokio::time::sleep(IDLE_TIMEOUT / 3).await;
         client.write_all(part).await.expect("it hears");
     }
-    assert!(since.elapsed() > 2 * SILENCE, "{} bytes", question.len());
+    assert!(since.elapsed() > 2 * IDLE_TIMEOUT, "{} bytes", question.len());
     let answered = client.read(&mut [0; 512]).await;
     assert!(answered.expect("an answer") > 0);
 }

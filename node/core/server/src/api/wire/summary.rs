@@ -292,7 +292,6 @@ pub fn summary(action: &Action) -> String {
 }
 
 /// The epochs that the [`summary`] names.
-#[doc(hidden)]
 #[must_use]
 pub fn summary_epochs(action: &Action) -> Vec<u64> {
     fn ends(epochs: impl Iterator<Item = Epoch> + Clone) -> Vec<Epoch> {

@@ -148,7 +148,6 @@ impl Actors {
 
 /// The keys of `[archive]` that came after the fields of [`Archiving`] were fixed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct Retention {
     /// Small days stay in memory while their values may be corrected, until they have more seals than this
     /// together.

@@ -16,7 +16,6 @@ const MAX_LISTED: usize = 16;
 
 /// Identifies a request in all its attempts, which share their signer, their nonce and their action. The id
 /// reveals none of the three.
-#[doc(hidden)]
 #[must_use]
 pub fn request_id(envelope: &Envelope) -> u64 {
     let mut hash = sha256::Sha256::new();

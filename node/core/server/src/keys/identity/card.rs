@@ -36,9 +36,7 @@ pub struct Card {
 }
 
 /// Everything that a card's signatures cover.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct SignedCard {
     /// The part that the fingerprint covers.
     pub card: Card,
@@ -69,39 +67,12 @@ struct CardJson {
 }
 
 impl Card {
-    /// [`Card::issue_with_rules`] for rules 2.
+    /// Signs a card for founding a cluster with these keys and this rules version, and returns its text. It
+    /// may carry the node's HTTPS certificate.
     ///
     /// # Errors
     /// The name is invalid.
     pub fn issue(
-        name: &str,
-        addresses: (&str, &str),
-        created: Timestamp,
-        keys: [&SigningKey; 2],
-    ) -> Result<String, String> {
-        Card::issue_with_rules(name, addresses, created, keys, UNNAMED_RULES)
-    }
-
-    /// Signs a card for founding a cluster with these keys and this rules version, and returns its text.
-    ///
-    /// # Errors
-    /// The name is invalid.
-    pub fn issue_with_rules(
-        name: &str,
-        addresses: (&str, &str),
-        created: Timestamp,
-        keys: [&SigningKey; 2],
-        rules: u32,
-    ) -> Result<String, String> {
-        Card::issue_with_certificate(name, addresses, created, keys, rules, None)
-    }
-
-    /// Like [`Card::issue_with_rules`], with the node's HTTPS certificate.
-    ///
-    /// # Errors
-    /// The name is invalid.
-    #[doc(hidden)]
-    pub fn issue_with_certificate(
         name: &str,
         (api, peer): (&str, &str),
         created: Timestamp,
@@ -140,24 +111,7 @@ impl Card {
     ///
     /// # Errors
     /// Returns a description of the error in the card.
-    pub fn parse(text: &str) -> Result<Card, String> {
-        Card::parse_with_rules(text).map(|(card, _)| card)
-    }
-
-    /// Like [`Card::parse`], but also returns the card's rules version.
-    ///
-    /// # Errors
-    /// Returns a description of the error in the card.
-    pub fn parse_with_rules(text: &str) -> Result<(Card, u32), String> {
-        Card::parse_signed(text).map(|signed| (signed.card, signed.rules))
-    }
-
-    /// Like [`Card::parse`], but returns all that the card says.
-    ///
-    /// # Errors
-    /// Returns a description of the error in the card.
-    #[doc(hidden)]
-    pub fn parse_signed(text: &str) -> Result<SignedCard, String> {
+    pub fn parse(text: &str) -> Result<SignedCard, String> {
         let text = text.trim_start_matches('\u{feff}');
         // A parser's message could quote the secret.
         if text
@@ -209,7 +163,6 @@ impl Card {
     }
 
     /// The card's `[[node]]` section of a cluster file.
-    #[doc(hidden)]
     pub fn section(&self, id: NodeId) -> String {
         let [api, peer] = [&self.api, &self.peer].map(|address| toml::Value::from(address.as_str()));
         format!(
@@ -319,7 +272,6 @@ impl Founders {
 }
 
 /// The part of a jointly founded cluster's file that precedes the nodes.
-#[doc(hidden)]
 pub fn cluster_file_head(epoch_ms: u64) -> String {
     format!(
         "# A jointly founded cluster. Each party may add options of its own, such as bind_api and bind_peer for its node.\n\
@@ -346,6 +298,8 @@ mod tests {
             (&addresses[0], &addresses[1]),
             created,
             [&keys[0], &keys[1]],
+            NEWEST,
+            None,
         )
         .expect("a card")
     }
@@ -354,7 +308,7 @@ mod tests {
         Founders::new(
             parties
                 .iter()
-                .map(|(name, n)| Card::parse(&text(name, *n)).expect("valid"))
+                .map(|(name, n)| Card::parse(&text(name, *n)).expect("valid").card)
                 .collect(),
         )
     }
@@ -376,12 +330,11 @@ mod tests {
     fn a_cards_rules_are_signed() {
         let [node, admin] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
         let issue = |rules| {
-            Card::issue_with_rules("a", ("h:1", "h:2"), Timestamp::ZERO, [&node, &admin], rules)
-                .expect("a card")
+            Card::issue("a", ("h:1", "h:2"), Timestamp::ZERO, [&node, &admin], rules, None).expect("a card")
         };
-        let rules = |text: &str| Card::parse_with_rules(text).map(|(_, rules)| rules);
+        let rules = |text: &str| Card::parse(text).map(|signed| signed.rules);
         assert_eq!([rules(&issue(2)), rules(&issue(3))], [Ok(2), Ok(3)]);
-        assert!(!issue(2).contains("\"rules\""), "release 0.2.0 reads it");
+        assert!(!issue(2).contains("\"rules\""));
         for other in ["", "\"rules\": 2,"] {
             assert!(
                 rules(&issue(3).replace("\"rules\": 3,", other))
@@ -401,21 +354,20 @@ mod tests {
         };
         let issue = |certificate| {
             let addresses = ("https://h:1", "h:2");
-            Card::issue_with_certificate("a", addresses, Timestamp::ZERO, [&node, &admin], 3, certificate)
-                .expect("a card")
+            Card::issue("a", addresses, Timestamp::ZERO, [&node, &admin], 3, certificate).expect("a card")
         };
         let (own, renewed, foreign) = (made("https://h:1"), made("https://h:1"), made("https://i:1"));
         let text = issue(Some(&own));
         assert_eq!(
-            Card::parse_signed(&text).expect("valid").certificate.as_ref(),
+            Card::parse(&text).expect("valid").certificate.as_ref(),
             Some(&own)
         );
         assert_eq!(
-            Card::parse(&text),
-            Card::parse(&issue(Some(&renewed))),
+            Card::parse(&text).expect("valid").card,
+            Card::parse(&issue(Some(&renewed))).expect("valid").card,
             "the fingerprint stays"
         );
-        assert!(!issue(None).contains("certificate"), "release 0.6.0 reads it");
+        assert!(!issue(None).contains("certificate"));
 
         let field = format!("\"certificate\": \"{}\",", base64url(own.der()));
         for other in [

@@ -75,7 +75,6 @@ pub fn load_generation_keys(
 ///
 /// # Errors
 /// As [`load_lineage`].
-#[doc(hidden)]
 pub fn load_recovery(data: &Path, genesis: &Genesis) -> Result<Option<Recovery>, IdentityError> {
     Ok(load(data, genesis)?.map(|json| json.recovery))
 }

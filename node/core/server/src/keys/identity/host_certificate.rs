@@ -3,8 +3,6 @@
 
 use std::path::{Path, PathBuf};
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use gridseal_client::certificate::Scope;
 use ledger::Timestamp;
 use ledger::crypto::digest::digest;
@@ -15,7 +13,7 @@ use super::IdentityError;
 use super::key_file::replace;
 use crate::base::config::{HttpsFiles, split_scheme};
 use crate::base::https::certificates;
-use crate::keys::https;
+use crate::keys::{https, to_pem};
 
 /// How long a certificate lasts. Apple's systems refuse more than 825 days.
 const LIFETIME_DAYS: u64 = 730;
@@ -126,11 +124,7 @@ impl HostCertificate {
     /// The certificate in PEM format.
     #[must_use]
     pub fn pem(&self) -> String {
-        let lines = Vec::from_iter(self.0.chunks(48).map(|line| STANDARD.encode(line)));
-        format!(
-            "-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n",
-            lines.join("\n")
-        )
+        to_pem("CERTIFICATE", &self.0)
     }
 
     /// When it expires.

@@ -70,7 +70,6 @@ pub fn renew_key(path: &Path, fill: Fill<'_>) -> Result<SigningKey, IdentityErro
 }
 
 /// The files in which [`renew_key`] has kept the earlier keys of `path`, newest first.
-#[doc(hidden)]
 #[must_use]
 pub fn earlier_key_paths(path: &Path) -> Vec<PathBuf> {
     let old = Some(path.with_extension("old")).filter(|old| old.exists());

@@ -18,7 +18,6 @@
 
 pub mod card;
 mod generation;
-#[doc(hidden)]
 pub mod host_certificate;
 mod key_file;
 
@@ -170,8 +169,9 @@ impl Identity {
 
 /// Creates the missing parts of a new cluster's identity in `data` and returns the genesis: the founders',
 /// gateways', admin's and peers' keys, and finally `genesis.json`. If a genesis exists, adds only the peers'
-/// key, which earlier versions lacked. The genesis names no rules, so the cluster begins with rules 1; see
-/// [`init_with_rules`].
+/// key, which old data directories lack.
+///
+/// A genesis that is made here names `rules` as the cluster's first, and says whether it keeps its log.
 ///
 /// # Errors
 /// A file can't be written, an existing file is unusable, or `fill` fails.
@@ -179,38 +179,8 @@ pub fn init(
     data: &Path,
     cluster: &Cluster,
     created: Timestamp,
-    fill: Fill<'_>,
-) -> Result<Genesis, IdentityError> {
-    init_with_rules(data, cluster, created, None, fill)
-}
-
-/// Like [`init`]; a genesis that is made here names `rules` as the cluster's first.
-///
-/// # Errors
-/// As [`init`].
-pub fn init_with_rules(
-    data: &Path,
-    cluster: &Cluster,
-    created: Timestamp,
-    rules: Option<u32>,
-    fill: Fill<'_>,
-) -> Result<Genesis, IdentityError> {
-    let shape = |genesis: Genesis| match rules {
-        Some(rules) => genesis.with_rules(rules),
-        None => genesis,
-    };
-    init_shaped(data, cluster, created, shape, fill)
-}
-
-/// Like [`init`]; a genesis that is made here passes through `shape` before it is written.
-///
-/// # Errors
-/// As [`init`].
-pub fn init_shaped(
-    data: &Path,
-    cluster: &Cluster,
-    created: Timestamp,
-    shape: impl FnOnce(Genesis) -> Genesis,
+    rules: u32,
+    keeps_log: bool,
     fill: Fill<'_>,
 ) -> Result<Genesis, IdentityError> {
     refuse_backup(data)?;
@@ -236,7 +206,7 @@ pub fn init_shaped(
     ensure_key(&peers_key_path(data), fill)?;
     let mut salt = [0; 32];
     fill(&mut salt).map_err(|error| IdentityError::file(&path, error))?;
-    let genesis = shape(Genesis {
+    let genesis = Genesis {
         salt,
         created,
         epoch_ms: cluster.epoch_ms,
@@ -244,7 +214,8 @@ pub fn init_shaped(
         admins: vec![admin],
         gateways: vec![gateway],
         development: cluster.development,
-    });
+    };
+    let genesis = genesis.with_rules(rules).keeping_log(keeps_log);
     write_genesis(data, &genesis)?;
     Ok(genesis)
 }
@@ -401,6 +372,8 @@ fn wrong_key(path: PathBuf, role: String, found: &SigningKey, expected: &PublicK
 mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
+    use ledger::state::rules_version::NEWEST;
+
     use super::*;
 
     /// A counter in place of randomness, so that keys are distinct and runs are reproducible.
@@ -430,7 +403,8 @@ mod tests {
 
     fn made() -> (tempfile::TempDir, Genesis) {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let genesis = init(dir.path(), &two_nodes(), at(7), &mut counting()).expect("init works");
+        let genesis =
+            init(dir.path(), &two_nodes(), at(7), NEWEST, false, &mut counting()).expect("init works");
         (dir, genesis)
     }
 
@@ -454,7 +428,7 @@ mod tests {
     #[test]
     fn init_never_overwrites_and_resumes_after_a_crash() {
         let (dir, genesis) = made();
-        let again = init(dir.path(), &two_nodes(), at(9), &mut |_| {
+        let again = init(dir.path(), &two_nodes(), at(9), NEWEST, false, &mut |_| {
             Err(io::Error::other("not asked"))
         });
         assert_eq!(again.expect("nothing to do").cluster(), genesis.cluster());
@@ -463,7 +437,8 @@ mod tests {
         // discarded.
         fs::remove_file(genesis_path(dir.path())).expect("remove");
         fs::write(dir.path().join("genesis.draft"), "half").expect("write");
-        let finished = init(dir.path(), &two_nodes(), at(9), &mut counting()).expect("init finishes");
+        let finished =
+            init(dir.path(), &two_nodes(), at(9), NEWEST, false, &mut counting()).expect("init finishes");
         assert_eq!(finished.nodes, genesis.nodes);
         assert_ne!(
             finished.cluster(),
@@ -485,7 +460,7 @@ mod tests {
             bytes.fill(0x77);
             Ok(())
         };
-        init(dir.path(), &two_nodes(), at(9), &mut other).expect("init adds it");
+        init(dir.path(), &two_nodes(), at(9), NEWEST, false, &mut other).expect("init adds it");
         assert_eq!(secret(1).expect("it loads"), raft::Secret([0x77; 32]));
     }
 

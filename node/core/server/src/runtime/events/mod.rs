@@ -17,9 +17,6 @@ use self::id::Checks;
 pub(crate) use self::id::EventId;
 use crate::runtime::alarm::Alarms;
 
-#[doc(hidden)]
-pub use crate::compat::events_names::*;
-
 /// The approximate memory limit for retained events, in bytes.
 const MAX_BUFFERED_BYTES: usize = 16 << 20;
 /// The estimated bytes of an entry, and of each of its events.

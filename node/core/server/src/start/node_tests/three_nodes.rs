@@ -22,7 +22,7 @@ use crate::base::config::Cluster;
 use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::{Backend as _, Receipt};
-use crate::start::{Home, Node, NodeConfig, start_at};
+use crate::start::{Home, Node, NodeConfig, NodeOptions, start};
 
 /// An in-memory network whose connections are pairs of pipes and whose addresses are names.
 #[derive(Clone, Default)]
@@ -187,7 +187,14 @@ impl Three {
         let mut config = raft::Config::new(id, self.genesis.cluster().0, format!("127.0.0.1:100{id}"), id);
         config.secret = raft::Secret([7; 32]);
         let disk = Arc::new(FileDisk::new(self.dir.path().join(format!("node-{id}"))));
-        let started = raft::Replica::start(config, disk, Arc::new(self.network.clone()), machine, service);
+        let started = raft::Replica::start(
+            raft::StartOptions::default(),
+            config,
+            disk,
+            Arc::new(self.network.clone()),
+            machine,
+            service,
+        );
         started.await.expect("the replica starts")
     }
 
@@ -220,7 +227,11 @@ impl Three {
             clock: Arc::<Shifted>::clone(&self.clocks[usize::from(id) - 1]),
             entropy: Arc::new(SystemEntropy),
         };
-        start_at(home, config, seams).await.expect("the node starts")
+        let options = NodeOptions {
+            home,
+            ..NodeOptions::default()
+        };
+        start(options, config, seams).await.expect("the node starts")
     }
 }
 
