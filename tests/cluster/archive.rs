@@ -516,7 +516,11 @@ fn late_values_are_taken_for_so_many_archived_epochs_at_once() {
     assert_eq!((refused.status, refused.code()), (413, "too_many_archived"));
     assert_eq!(refused.body["error"]["needed"], epochs);
     assert_eq!(refused.body["error"]["limit"], MAX_ARCHIVED);
-    assert_eq!(metric(&cluster, 1, "archive_epoch_thaws_total"), Some(0), "nothing was done");
+    assert_eq!(
+        metric(&cluster, 1, "archive_epoch_thaws_total"),
+        Some(0),
+        "nothing was done"
+    );
     let accepted = cluster.ok(
         1,
         "balancing.addSettlements",

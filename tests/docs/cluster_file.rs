@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use regex::Regex;
-use server::base::config::{Actors, Cluster, Retention, SHIPPED, Tls};
+use server::base::config::{Cluster, SHIPPED, Tls};
 
 use super::page::Page;
 
@@ -40,11 +40,9 @@ fn file_with(header: &str, line: &str) -> String {
     }
 }
 
-fn settings(text: &str) -> (Cluster, Actors, Retention, Tls) {
+fn settings(text: &str) -> (Cluster, Tls) {
     (
         Cluster::parse("cluster.toml", text).expect(text),
-        Actors::parse("cluster.toml", text).expect(text),
-        Retention::parse("cluster.toml", text).expect(text),
         Tls::parse("cluster.toml", text).expect(text),
     )
 }

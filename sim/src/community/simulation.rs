@@ -393,6 +393,7 @@ fn configure(scenario: &Scenario, origin_ms: u64, view: cluster::Shared) -> io::
     let unlimited = 1 << 30;
     cluster.archive = Archiving {
         after_epochs: 1 << 30,
+        correctable_seals: cluster.archive.correctable_seals,
         keep_seals: unlimited,
         keep_statements: unlimited,
         most_seals: unlimited,

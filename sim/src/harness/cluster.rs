@@ -19,7 +19,7 @@ use checkers::consensus::agreement::StateDigests;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Timestamp};
 use parking_lot::Mutex;
 use server::backend::NodeStatus;
-use server::base::config::{Cluster, Retention};
+use server::base::config::Cluster;
 use server::base::seams::Seams;
 use server::byzantine::ByzantineConfig;
 use server::gateway::{Backend as _, Gateway};
@@ -280,7 +280,6 @@ pub struct ClusterSetup {
     seed: u64,
     /// The cluster configuration.
     pub cluster: Cluster,
-    pub(crate) retention: Retention,
     pub(crate) genesis: Genesis,
     /// The Byzantine nodes. A node whose ledger is corrupt must detect that itself.
     corrupt: BTreeMap<u64, ByzantineConfig>,
@@ -308,7 +307,6 @@ impl ClusterSetup {
         Ok(ClusterSetup {
             seed: case.seed,
             cluster,
-            retention: Retention::parse("the simulated cluster", &text).map_err(|e| e.to_string())?,
             genesis: genesis(case),
             corrupt: case.corrupt.clone(),
             wrong_from_ms: case.wrong_from_ms(),
@@ -346,14 +344,6 @@ impl ClusterSetup {
         }
     }
 
-    /// The options that a node starts with.
-    pub(crate) fn options(&self) -> NodeOptions {
-        NodeOptions {
-            retention: self.retention,
-            ..NodeOptions::default()
-        }
-    }
-
     /// The program that each node's machine runs.
     pub fn program(&self) -> Program {
         let setup = self.clone();
@@ -386,7 +376,7 @@ fn cluster_file(case: &RunSpec, joiners: &BTreeSet<u64>) -> String {
         );
     }
 
-    let correctable_seals = case.default_retention().correctable_seals;
+    let correctable_seals = case.default_correctable_seals();
     text + &match case.settings {
         NodeSettings::Default => format!("[archive]\ncorrectable_seals = {correctable_seals}"),
         NodeSettings::Drawn => draw_settings(case),
@@ -581,7 +571,6 @@ impl Sampler<'_> {
 async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     let id = machine.id;
     let mut config = setup.config(id);
-    let options = setup.options();
     let view = setup.view;
     let wrong_from_ms = setup.wrong_from_ms.get(&id);
     if wrong_from_ms.is_some_and(|from_ms| machine.time.now_ms() < *from_ms) {
@@ -599,7 +588,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         clock: Arc::new(machine.clock),
         entropy: machine.entropy,
     };
-    let node = start(options, config, seams)
+    let node = start(NodeOptions::default(), config, seams)
         .await
         .map_err(|e| e.to_string())?;
     let gateway = node.gateway().clone();

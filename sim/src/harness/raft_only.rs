@@ -19,7 +19,8 @@ use checkers::wording::{counted, list, or_none};
 use parking_lot::Mutex;
 use raft::{
     Capture, Committed, Config, Disk, Network, NoService, Payload, PeerAddr, Replica, RestoreError, Role,
-    StateMachine, Status, StartOptions};
+    StartOptions, StateMachine, Status,
+};
 
 use crate::env::host::{Machine, Program, ip};
 use crate::env::network::PEER_PORT;
@@ -252,9 +253,16 @@ async fn node(machine: Machine, nodes: u64, seed: u64, oracle: Shared) -> Result
         node: id,
         oracle: Arc::clone(&oracle),
     });
-    let replica = Replica::start(StartOptions::default(), config, disk, network, recorder, Arc::new(NoService))
-        .await
-        .map_err(|e| e.to_string())?;
+    let replica = Replica::start(
+        StartOptions::default(),
+        config,
+        disk,
+        network,
+        recorder,
+        Arc::new(NoService),
+    )
+    .await
+    .map_err(|e| e.to_string())?;
 
     let members: BTreeMap<u64, PeerAddr> = (1..=nodes)
         .map(|id| (id, PeerAddr(format!("{}:{PEER_PORT}", ip(id)))))

@@ -149,7 +149,7 @@ impl<'a> Run<'a> {
         let roster = Roster::new(nodes, plan.orders().len());
         let mut observer = new_observer(case, &view, &roster);
         let setup = ClusterSetup::of(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
-        observer.correctable = CorrectableEpochs::new(setup.retention.policy(&setup.cluster.archive));
+        observer.correctable = CorrectableEpochs::new(setup.cluster.archive.archive_policy());
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster));
 
         // With one node down the others are a quorum, provided that all founding nodes vote and none is
@@ -345,9 +345,7 @@ impl<'a> Run<'a> {
         let mut result = RunReport::from(Report::new(self.case.seed, &self.world));
         result.add_programs(self.programs.finish(self.world.now_ms()));
         result.deliveries = std::mem::take(&mut self.observer.deliveries);
-        result.drawn_settings = self
-            .case
-            .drawn_settings(&self.setup.cluster, self.setup.retention);
+        result.drawn_settings = self.case.drawn_settings(&self.setup.cluster);
 
         let report = &mut result.report;
         report.add_lasting(self.observer.lasting_periods(), &result.deliveries);

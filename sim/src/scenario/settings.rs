@@ -1,7 +1,7 @@
 //! Whether the nodes run with a real node's settings, and which values the seed chose otherwise.
 
 use serde::{Deserialize, Serialize};
-use server::base::config::{Archiving, Cluster, Limits, Log, Retention, Sealing, Timing};
+use server::base::config::{Archiving, Cluster, Limits, Log, Sealing, Timing};
 
 use super::RunSpec;
 
@@ -43,23 +43,26 @@ impl std::fmt::Display for DrawnSetting {
 impl RunSpec {
     /// The settings of this case's `cluster` that differ from the defaults although the user didn't choose
     /// them.
-    pub(crate) fn drawn_settings(&self, cluster: &Cluster, retention: Retention) -> Vec<DrawnSetting> {
+    pub(crate) fn drawn_settings(&self, cluster: &Cluster) -> Vec<DrawnSetting> {
         if self.settings != NodeSettings::Drawn {
             return Vec::new();
         }
 
         let defaults = Cluster {
             log: Log::default(),
-            archive: Archiving::default(),
+            archive: Archiving {
+                correctable_seals: self.default_correctable_seals(),
+                ..Archiving::default()
+            },
             limits: Limits::default(),
             seal: Sealing::default(),
             timing: self.timing.map_or_else(Timing::default, |own| own.0),
             ..cluster.clone()
         };
-        let defaults = drawable(&defaults, self.default_retention());
+        let defaults = drawable(&defaults);
 
         let mut drawn = Vec::new();
-        for ((key, value), (_, default)) in drawable(cluster, retention).into_iter().zip(defaults) {
+        for ((key, value), (_, default)) in drawable(cluster).into_iter().zip(defaults) {
             if value != default {
                 drawn.push(DrawnSetting { key, value, default });
             }
@@ -68,16 +71,16 @@ impl RunSpec {
     }
 
     /// What the cluster file of a real node has if nobody edits it.
-    pub(crate) fn default_retention(&self) -> Retention {
+    pub(crate) fn default_correctable_seals(&self) -> usize {
         if self.parties {
-            Retention::FOUNDED
+            Archiving::FOUNDED_CORRECTABLE_SEALS
         } else {
-            Retention::default()
+            Archiving::default().correctable_seals
         }
     }
 }
 
-fn drawable(cluster: &Cluster, retention: Retention) -> [(&'static str, serde_json::Value); 13] {
+fn drawable(cluster: &Cluster) -> [(&'static str, serde_json::Value); 13] {
     let Cluster {
         log,
         archive,
@@ -92,7 +95,7 @@ fn drawable(cluster: &Cluster, retention: Retention) -> [(&'static str, serde_js
         ("log.segment_bytes", log.segment_bytes.into()),
         ("log.batch_bytes", log.batch_bytes.into()),
         ("archive.after_epochs", archive.after_epochs.into()),
-        ("archive.correctable_seals", retention.correctable_seals.into()),
+        ("archive.correctable_seals", archive.correctable_seals.into()),
         ("archive.keep_seals", archive.keep_seals.into()),
         ("archive.most_seals", archive.most_seals.into()),
         ("archive.cache_statements", archive.cache_statements.into()),

@@ -197,7 +197,9 @@ impl MakeCard {
     /// Validates a trial card with dummy keys.
     fn check(&self, api: &str, peer: &str) -> Result<(), Failure> {
         let [node, admin] = [1, 2].map(|seed| SigningKey::from_bytes(&[seed; 32]));
-        let trial = Card::parse(&self.issue(api, peer, [&node, &admin], None)?).map_err(Failure::Usage)?.card;
+        let trial = Card::parse(&self.issue(api, peer, [&node, &admin], None)?)
+            .map_err(Failure::Usage)?
+            .card;
         let [first, second] = if self.is_certified() {
             ["--api-port", "--peer-port"]
         } else {

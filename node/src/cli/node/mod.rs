@@ -30,14 +30,14 @@ use self::log_queue::LogQueue;
 use super::printed_commands::quoted;
 use super::support::{cards, cluster_file, ownership};
 use super::{ClusterPaths, Failure};
-use server::base::config::{Actors, Cluster, HttpsFiles, Member, Retention};
+use server::base::config::{Cluster, HttpsFiles, Member};
 use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
 use server::keys::identity::host_certificate;
 use server::keys::identity::{Identity, gateway_key_path, load_lineage, node_dir};
-use server::start::{Home, NodeConfig, NodeOptions, StartError, start};
+use server::start::{Home, NodeConfig, NodeOptions, StartError};
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must
 /// raise its alarm.
@@ -185,8 +185,6 @@ impl Node {
         let data = &self.place.data;
         let (cluster, cluster_file) = cluster_file::of(&self.place)?;
         let file = cluster_file.as_deref();
-        let actors = file.map_or(Ok(Actors::default()), Actors::read)?;
-        let retention = file.map_or(Ok(Retention::default()), Retention::read)?;
         let member = self.find_member(&cluster)?.clone();
 
         let identity = Identity::load(data, self.id, &cluster)?;
@@ -219,12 +217,7 @@ impl Node {
                 peers_secret: identity.peers_secret,
                 falsify,
             },
-            options: NodeOptions {
-                home,
-                actors,
-                encryption,
-                retention,
-            },
+            options: NodeOptions { home, encryption },
             member,
             cluster_file,
             https_files,
@@ -390,7 +383,7 @@ async fn start(settings: Settings, seams: Seams, disk: &Path) -> Result<server::
             .map_err(unusable)?;
     }
 
-    let node = start(settings.options, settings.config, seams)
+    let node = server::start::start(settings.options, settings.config, seams)
         .await
         .map_err(|error| not_started(error, disk))?;
     disk_location::stamp(disk).map_err(unusable)?;

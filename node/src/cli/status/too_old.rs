@@ -11,9 +11,12 @@ use crate::cli::Failure;
 
 /// One problem for each member that any of these nodes reports as too old.
 pub(super) fn problems(statuses: &[&Status]) -> Vec<Problem> {
-    let members = statuses.iter().flat_map(|status| status.members.iter().flatten());
-    let too_old = members.filter(|member| member.too_old);
-    let nodes: BTreeSet<u64> = too_old.map(|member| member.node).collect();
+    let mut nodes = BTreeSet::new();
+    for status in statuses {
+        let members = status.voters.iter().chain(&status.learners);
+        let is_too_old = |node: &u64| status.member(*node).is_some_and(|member| member.too_old);
+        nodes.extend(members.copied().filter(is_too_old));
+    }
 
     let what = "runs a release older than 0.12.0, and stops at the first log entry that it can't read";
     let remedy = "install this release on it and start it again; it keeps its data";

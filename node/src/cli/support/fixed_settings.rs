@@ -35,7 +35,14 @@ pub(in crate::cli) fn found(
         });
     }
     let had_keys = identity::admin_key_path(data).exists();
-    let genesis = identity::init(data, cluster, SystemClock.now(), rules, keeps_log, &mut os_entropy)?;
+    let genesis = identity::init(
+        data,
+        cluster,
+        SystemClock.now(),
+        rules,
+        keeps_log,
+        &mut os_entropy,
+    )?;
     if !is_new {
         return Ok(genesis);
     }

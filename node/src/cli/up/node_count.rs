@@ -7,7 +7,7 @@ use toml::{Table, Value};
 use crate::cli::Failure;
 use crate::cli::support::cluster_file;
 use crate::cli::support::local_nodes::{at, is_loopback};
-use server::base::config::{Actors, Cluster, Retention, SHIPPED, Tls};
+use server::base::config::{Cluster, SHIPPED, Tls};
 use server::errln;
 use server::keys::identity;
 
@@ -64,9 +64,7 @@ pub(super) fn warn_of_unused_options(file: Option<&Path>, data: &Path) {
         let mut cluster = Cluster::parse("", &text).ok()?;
         cluster.nodes.clear();
         let tls = Tls::parse("", &text).ok()?;
-        let actors = Actors::parse("", &text).ok()?;
-        let retention = Retention::parse("", &text).ok()?;
-        Some((cluster, actors, retention, tls.peers, tls.ca))
+        Some((cluster, tls.peers, tls.ca))
     };
     if file == Some(&copy) && original.exists() && options(original) != options(&copy) {
         errln!(

@@ -15,7 +15,7 @@ use checkers::history::services::Services;
 use futures::future::join_all;
 use ledger::Genesis;
 use parking_lot::Mutex;
-use server::base::config::{Cluster, Retention};
+use server::base::config::Cluster;
 
 use super::links::Links;
 use super::processes::Processes;
@@ -282,7 +282,7 @@ impl Run<'_> {
         RunReport {
             trade,
             deliveries: self.seen.take().deliveries,
-            drawn_settings: self.case.drawn_settings(&self.cluster, Retention::default()),
+            drawn_settings: self.case.drawn_settings(&self.cluster),
             ..report.into()
         }
     }

@@ -136,7 +136,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
         (
             NodeOptions {
                 home,
-                ..site.setup.options()
+                ..NodeOptions::default()
             },
             config,
         )

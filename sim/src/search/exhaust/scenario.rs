@@ -54,7 +54,7 @@ fn settings_note(case: &RunSpec) -> io::Result<Option<String>> {
     let setup =
         ClusterSetup::of(case, &case.joiners(), std::sync::Arc::default()).map_err(io::Error::other)?;
     let drawn = Vec::from_iter(
-        case.drawn_settings(&setup.cluster, setup.retention)
+        case.drawn_settings(&setup.cluster)
             .iter()
             .map(ToString::to_string),
     );

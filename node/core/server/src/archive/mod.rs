@@ -48,7 +48,7 @@ use self::content::Content;
 pub(crate) use self::file_names::is_own_file;
 use self::source::Source;
 pub(crate) use self::source::attachment;
-use crate::base::config::{Archiving, Retention};
+use crate::base::config::Archiving;
 use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::feed::{ApplyEvent, Backlog};
 use crate::runtime::read_view::ReadView;
@@ -61,7 +61,6 @@ pub(crate) struct Archive {
     view: ReadView,
     attachments: Attachments,
     limits: Archiving,
-    retention: Retention,
     cluster: ClusterId,
     /// The channel to the actors. It is weak so that they stop with the state machine, which holds the
     /// sender.
@@ -159,7 +158,6 @@ impl Archive {
             view,
             attachments,
             limits,
-            retention: Retention::default(),
             cluster,
             actors,
             backlog,
@@ -181,10 +179,6 @@ impl Archive {
             compact_tables: CompactCache::default(),
             exchanged: Mutex::default(),
         }
-    }
-
-    pub(crate) fn with_retention(self, retention: Retention) -> Archive {
-        Archive { retention, ..self }
     }
 
     /// The store of the archive's files.
@@ -223,7 +217,7 @@ impl Archive {
     /// Plans the archiving that an entry has made due. Call it after every entry, because batches differ
     /// between nodes.
     pub(crate) fn plan(&self, ledger: &mut Ledger) {
-        if ledger.plan_archive_under(&self.retention.policy(&self.limits)) {
+        if ledger.plan_archive_under(&self.limits.archive_policy()) {
             self.planned.store(true, Ordering::Release);
         }
     }

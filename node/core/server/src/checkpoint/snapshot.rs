@@ -142,7 +142,7 @@ impl State {
     }
 }
 
-/// A snapshot without a certificate, in the format of earlier releases.
+/// A snapshot without a certificate, as under rules 3 and earlier.
 pub(crate) fn uncertified(ledger: &Ledger, kept: Option<Contents>) -> Capture {
     let files = files_of(ledger, kept.as_ref());
     assemble(None, kept, ledger.capture(), files)

@@ -1,8 +1,8 @@
 //! Handles a node that was started from a copy of its disk, or without one of its files.
 //!
 //! The process that starts the node detects the copy and calls [`mark`]. The node then starts in Raft's
-//! quarantine ([`raft::StartOptions::quarantine`]), and shows a notice until an operator deletes the mark or recovers the
-//! cluster.
+//! quarantine ([`raft::StartOptions::quarantine`]), and shows a notice until an operator deletes the
+//! mark or recovers the cluster.
 
 use std::io;
 use std::sync::Arc;

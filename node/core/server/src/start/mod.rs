@@ -31,7 +31,7 @@ pub use self::encryption::Encryption;
 pub use self::error::StartError;
 use self::setup::Setup;
 use self::state::SharedState;
-use crate::base::config::{Actors, Cluster, Retention};
+use crate::base::config::Cluster;
 use crate::base::seams::Seams;
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
@@ -74,12 +74,8 @@ pub struct Home {
 pub struct NodeOptions {
     /// The state outside the node's disk.
     pub home: Home,
-    /// The number of actors.
-    pub actors: Actors,
     /// TLS for peers and clients.
     pub encryption: Encryption,
-    /// What stays in memory instead of being archived.
-    pub retention: Retention,
 }
 
 /// A running node.
@@ -102,22 +98,17 @@ pub fn start(
     config: NodeConfig,
     seams: Seams,
 ) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    let NodeOptions {
-        home,
-        actors,
-        encryption,
-        retention,
-    } = options;
+    let NodeOptions { home, encryption } = options;
 
     Box::pin(async move {
         let setup = Setup::check(home, encryption, config, seams).await?;
 
         let (feed_sender, feed) = mpsc::unbounded_channel();
-        let state = SharedState::new(&setup, retention, &feed_sender).await?;
+        let state = SharedState::new(&setup, &feed_sender).await?;
         let checked_epochs = checked_epochs::read(&setup).await;
         let machine = state.machine(&setup, feed_sender, checked_epochs);
 
-        let running = replication::start(&setup, &state, machine, feed, actors).await?;
+        let running = replication::start(&setup, &state, machine, feed).await?;
         let replica = running.replica.clone();
         replication::monitor_tls(&setup, &state);
 

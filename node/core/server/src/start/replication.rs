@@ -14,7 +14,7 @@ use super::setup::Setup;
 use super::state::SharedState;
 use super::{StartError, encryption};
 use crate::actors;
-use crate::base::config::{Actors, Cluster};
+use crate::base::config::Cluster;
 use crate::cluster::founding::FoundingGuard;
 use crate::cluster::restored;
 use crate::gateway::{Offer, PeerProber, PeerService};
@@ -42,7 +42,6 @@ pub(super) async fn start(
     state: &SharedState,
     machine: Machine,
     feed: mpsc::UnboundedReceiver<ApplyEvent>,
-    actors: Actors,
 ) -> Result<Replication, StartError> {
     let supervisor = &state.supervisor;
     supervisor.spawn(
@@ -58,7 +57,7 @@ pub(super) async fn start(
         Arc::clone(&state.ledger),
         feed,
         Arc::clone(&state.backlog),
-        actors.balancing,
+        setup.config.cluster.actors.balancing,
     );
 
     // The archiver already runs during the replay, which would otherwise keep all epochs in memory.

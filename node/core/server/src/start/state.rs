@@ -16,7 +16,6 @@ use super::{NodeConfig, StartError};
 use crate::archive::{self, Archive};
 use crate::audit::kept_log::KeptLog;
 use crate::backend::waiters::Waiters;
-use crate::base::config::Retention;
 use crate::checkpoint::certifier::Certifier;
 use crate::checkpoint::verifier::{Local, Verifier};
 use crate::cluster::restored;
@@ -64,7 +63,6 @@ impl SharedState {
     /// Creates the state of a node that has applied nothing. `feed` leads to the actors.
     pub(super) async fn new(
         setup: &Setup,
-        retention: Retention,
         feed: &mpsc::UnboundedSender<ApplyEvent>,
     ) -> Result<SharedState, StartError> {
         let NodeConfig { cluster, genesis, .. } = &setup.config;
@@ -91,7 +89,7 @@ impl SharedState {
             Arc::clone(&backlog),
             Arc::clone(&checkpoints),
         );
-        let archive = Arc::new(archive.with_retention(retention));
+        let archive = Arc::new(archive);
 
         Ok(SharedState {
             kept_log: genesis

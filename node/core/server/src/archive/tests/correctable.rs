@@ -4,7 +4,6 @@ use ledger::{Action, Body, SealPolicy};
 
 use super::groups::{Node, check_files};
 use super::{Archiving, epoch, key, seal, settle, settle_many};
-use crate::base::config::Retention;
 
 const DAY: u64 = 96;
 /// The ledger's time is in day 10, so days 2 to 10 are within the window.
@@ -13,7 +12,7 @@ const CORRECTION_EPOCHS: u64 = 8 * DAY;
 impl Node {
     fn keeping(correctable_seals: usize) -> Node {
         let mut node = Node::new(Archiving::default());
-        node.archive.retention = Retention { correctable_seals };
+        node.archive.limits.correctable_seals = correctable_seals;
         node.switch_on();
         let rules = ledger::state::rules_version::NEWEST;
         node.act_as(1, Action::KnowRules { node: 1, rules });
@@ -202,7 +201,7 @@ async fn a_day_is_archived_as_a_compact_table_before_corrections_outgrow_it() {
 #[tokio::test]
 async fn without_a_sealing_policy_no_day_waits() {
     let mut node = Node::new(Archiving::default());
-    node.archive.retention = Retention::FOUNDED;
+    node.archive.limits.correctable_seals = Archiving::FOUNDED_CORRECTABLE_SEALS;
     node.seal_days(2..3).await;
     assert_eq!(node.archived_layout().await, ["192-195"]);
 }

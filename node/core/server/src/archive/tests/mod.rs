@@ -416,6 +416,7 @@ fn files_of_another_kind_or_epoch_are_refused() {
 /// Limits exceeded by the fixture's two evictable sealed epochs, which have four statements and at least six
 /// seals.
 const FULL: Archiving = Archiving {
+    correctable_seals: 0,
     after_epochs: 96,
     keep_seals: 0,
     keep_statements: 0,

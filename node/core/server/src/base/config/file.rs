@@ -8,10 +8,9 @@ use ledger::crypto::jws::base64url_decode;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::archive_table::ArchiveTable;
 use super::timing::{Network, TimingTable};
 use super::tls::{HttpsFiles, PeerTlsMode, Tls, split_scheme};
-use super::{Actors, Cluster, ConfigError, Limits, Log, Member, Retention, Sealing, Timing};
+use super::{Actors, Archiving, Cluster, ConfigError, Limits, Log, Member, Sealing, Timing};
 
 /// The allowed epoch lengths in milliseconds: one second to one day.
 const EPOCH_MS: std::ops::RangeInclusive<u64> = 1_000..=86_400_000;
@@ -50,33 +49,9 @@ impl Cluster {
             log: file.log.into_inner(),
             limits: file.limits.into_inner(),
             seal: file.seal,
-            archive: file.archive.archiving(),
+            archive: file.archive,
+            actors: file.actors.into_inner(),
         })
-    }
-}
-
-impl Actors {
-    /// Reads the table from the text of a cluster file; `source` names it in messages.
-    ///
-    /// # Errors
-    /// The file's syntax or this table is invalid.
-    pub fn parse(source: &str, text: &str) -> Result<Self, ConfigError> {
-        let at = Located { source, text };
-        let file: File = toml::from_str(text).map_err(|error| at.syntax(&error))?;
-        at.actors(&file.actors)?;
-        Ok(file.actors.into_inner())
-    }
-}
-
-impl Retention {
-    /// Reads the keys from the text of a cluster file; `source` names it in messages.
-    ///
-    /// # Errors
-    /// The file's syntax is invalid.
-    pub fn parse(source: &str, text: &str) -> Result<Self, ConfigError> {
-        let at = Located { source, text };
-        let file: File = toml::from_str(text).map_err(|error| at.syntax(&error))?;
-        Ok(file.archive.retention())
     }
 }
 
@@ -112,7 +87,7 @@ struct File {
     #[serde(default)]
     seal: Sealing,
     #[serde(default)]
-    archive: ArchiveTable,
+    archive: Archiving,
     #[serde(default = "unplaced")]
     actors: Spanned<Actors>,
     #[serde(default)]

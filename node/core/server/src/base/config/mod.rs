@@ -8,7 +8,6 @@
 //! Keys have their own files ([`crate::keys::identity`]). No option affects what the ledger computes, except
 //! `epoch_ms` and `development`, which the genesis fixes.
 
-mod archive_table;
 mod file;
 mod timing;
 mod tls;
@@ -49,6 +48,8 @@ pub struct Cluster {
     pub seal: Sealing,
     /// When epochs move to the archive.
     pub archive: Archiving,
+    /// The actors that check seals.
+    pub actors: Actors,
 }
 
 /// One node of the cluster file.
@@ -126,56 +127,13 @@ pub struct Sealing {
     pub grace_epochs: u64,
 }
 
-/// The `[actors]` table. It is read apart from [`Cluster`], whose fields are fixed for programs that
-/// construct one.
+/// The `[actors]` table.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Actors {
     /// The number of actors per node that check seals: the balancing actor plus its hashing actors.
     /// 0 means one per core, at most four.
     pub balancing: usize,
-}
-
-impl Actors {
-    /// Reads the table from a cluster file.
-    ///
-    /// # Errors
-    /// As [`Cluster::read`].
-    pub fn read(path: &Path) -> Result<Self, ConfigError> {
-        Self::parse(&path.display().to_string(), &read_text(path)?)
-    }
-}
-
-/// The keys of `[archive]` that came after the fields of [`Archiving`] were fixed.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Retention {
-    /// Small days stay in memory while their values may be corrected, until they have more seals than this
-    /// together.
-    pub correctable_seals: usize,
-}
-
-impl Retention {
-    /// What founding and joining write into a new cluster file: about 50 MB, or the correction window of a
-    /// few meters.
-    pub const FOUNDED: Retention = Retention {
-        correctable_seals: 50_000,
-    };
-
-    /// Reads the keys from a cluster file.
-    ///
-    /// # Errors
-    /// As [`Cluster::read`].
-    pub fn read(path: &Path) -> Result<Self, ConfigError> {
-        Self::parse(&path.display().to_string(), &read_text(path)?)
-    }
-
-    /// The ledger's policy for these keys and the table's others.
-    pub fn policy(self, archiving: &Archiving) -> ArchivePolicy {
-        ArchivePolicy {
-            eviction: archiving.policy(),
-            correctable_seals: self.correctable_seals,
-        }
-    }
 }
 
 impl Tls {
@@ -203,6 +161,9 @@ fn read_text(path: &Path) -> Result<String, ConfigError> {
 pub struct Archiving {
     /// The age, in epochs, after which a sealed epoch is archived.
     pub after_epochs: u64,
+    /// Small days stay in memory while their values may be corrected, until they have more seals than this
+    /// together.
+    pub correctable_seals: usize,
     /// The oldest epochs are also archived while more than this many seals are in memory, or will be once a
     /// large epoch is sealed.
     pub keep_seals: usize,
@@ -219,6 +180,18 @@ pub struct Archiving {
 }
 
 impl Archiving {
+    /// The `correctable_seals` that founding and joining write into a new cluster file: about 50 MB, or the
+    /// correction window of a few meters.
+    pub const FOUNDED_CORRECTABLE_SEALS: usize = 50_000;
+
+    /// The eviction policy together with its exception for correctable days.
+    pub fn archive_policy(&self) -> ArchivePolicy {
+        ArchivePolicy {
+            eviction: self.policy(),
+            correctable_seals: self.correctable_seals,
+        }
+    }
+
     /// Converts the settings to the ledger's eviction policy.
     pub fn policy(&self) -> EvictionPolicy {
         EvictionPolicy {
@@ -258,6 +231,7 @@ impl Default for Archiving {
     fn default() -> Self {
         Self {
             after_epochs: 96,
+            correctable_seals: 0,
             keep_seals: 150_000,
             keep_statements: 1_000_000,
             most_seals: 450_000,
@@ -431,7 +405,7 @@ mod tests {
         assert_eq!(bare.limits, shipped.limits);
         assert_eq!(bare.seal, shipped.seal);
         assert_eq!(bare.archive, shipped.archive);
-        assert_eq!(Actors::parse("c.toml", SHIPPED), Ok(Actors::default()));
+        assert_eq!(bare.actors, shipped.actors);
         assert_eq!(Tls::parse("c.toml", SHIPPED), Ok(Tls::default()));
         assert_eq!(bare.epoch_ms, 3_600_000);
         assert!(!bare.development, "development is never a default");

@@ -20,8 +20,8 @@ pub enum PeerTlsMode {
     Required,
 }
 
-/// The `[tls]` table and the related options of each `[[node]]`. Read apart from [`super::Cluster`], whose
-/// fields are fixed.
+/// The `[tls]` table and the related options of each `[[node]]`. Read apart from [`super::Cluster`],
+/// because its paths are relative to the file's directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tls {
     /// Whether peer connections use TLS. Ignored in a jointly founded cluster, which always requires TLS.

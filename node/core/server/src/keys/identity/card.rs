@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::host_certificate::HostCertificate;
 use super::{key_x, parse_key_x, public};
-use crate::base::config::Retention;
+use crate::base::config::Archiving;
 
 const FORMAT: &str = "gridseal-card-v1";
 /// The rules of a card that names none.
@@ -281,7 +281,7 @@ pub fn cluster_file_head(epoch_ms: u64) -> String {
          \n[archive]\n\
          # Small days stay in memory while their values may be corrected. Use the same [archive] settings on all nodes.\n\
          correctable_seals = {}\n",
-        Retention::FOUNDED.correctable_seals
+        Archiving::FOUNDED_CORRECTABLE_SEALS
     )
 }
 

@@ -460,7 +460,7 @@ fn every_action_gives_the_expected_result_for_every_key() {
     }
 }
 
-/// This backend has no leader's check, like release 0.6.0.
+/// This backend has no leader's check.
 #[test]
 fn a_request_that_a_late_signature_has_opened_is_pointed_out() {
     let client = Client::joint();
