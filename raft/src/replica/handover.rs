@@ -67,7 +67,6 @@ impl Replica {
     /// Like [`Replica::transfer_leader`], to any voter that has two-way links with a majority. Such a
     /// successor has no reason to hand back, whatever links this node has. It refuses if it finds that a
     /// majority can dial this node.
-    #[doc(hidden)]
     pub fn transfer_to_diallable_voter(&self) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.leader_status()?;
@@ -82,7 +81,6 @@ impl Replica {
     ///
     /// # Errors
     /// As [`Replica::transfer_leader`].
-    #[doc(hidden)]
     pub fn give_way(&self) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.leader_status()?;
@@ -105,7 +103,6 @@ impl Replica {
 
     /// On a slow leader: like [`Replica::transfer_leader`], but the successor must be able to win without
     /// this node, whose vote may come too late.
-    #[doc(hidden)]
     pub fn give_way_to(&self, to: u64) -> BoxFuture<'_, Result<u64, ChangeError>> {
         Box::pin(async move {
             let status = self.leader_status()?;
@@ -219,7 +216,6 @@ impl Replica {
                     "can't win an election, because it can't get the votes of nodes {lacking:?}"
                 ))
             }
-            // An older build doesn't report its links, and must still be able to take over during an upgrade.
             Ok(_) => Ok(()),
         }
     }
@@ -227,13 +223,9 @@ impl Replica {
     /// Checks that `node` has two-way links with a majority, and that this node still lacks them.
     async fn check_two_way_links(&self, status: &Status, node: u64) -> Result<(), String> {
         let survey = self.survey();
-        let mut answer = survey
+        let answer = survey
             .ask(node, Query::TwoWayMajority(status.voters.clone()))
             .await;
-        if matches!(answer, Ok(None)) {
-            // This older query is slower, because it waits for the broken links too.
-            answer = survey.ask(node, Query::TwoWayLinks).await;
-        }
         let reached = match answer {
             Ok(Some(report)) if is_quorum(&status.voters, &report.reached) => report.reached,
             _ => return Err("reports no two-way links with a majority".into()),

@@ -7,7 +7,6 @@ use crate::transport::{Query, Survey};
 
 /// The state of the link between a node and a working leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LeaderLink {
     /// The leader's id.
     pub leader: u64,
@@ -34,7 +33,6 @@ impl Replica {
     }
 
     /// Whether this node can't dial the peer, but is linked to it by the connections that the peer opens.
-    #[doc(hidden)]
     pub fn only_dials_out(&self, peer: u64) -> bool {
         self.0.context.call_backs.only_dials_out(peer)
     }
@@ -70,8 +68,7 @@ impl Replica {
     }
 
     /// A neighbour that has two-way links with more voters than this node, or that is a step towards such a
-    /// voter. Leadership that only moves to such a node can't move in a cycle. Beside a member of release
-    /// 0.5.0, it must have all of this node's links and more.
+    /// voter. Leadership that only moves to such a node can't move in a cycle.
     pub fn better_connected_voter(&self) -> BoxFuture<'_, Option<u64>> {
         Box::pin(async move {
             let known = self.survey().nearby_links().await?;

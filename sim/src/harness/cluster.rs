@@ -1,4 +1,4 @@
-//! Runs the production node (`start_node`) on the simulated disk, network and clock.
+//! Runs the production node (`start`) on the simulated disk, network and clock.
 //!
 //! - [`ClusterSetup`] derives the configuration, the genesis and the keys from the case and its seed.
 //! - Each node's process samples its own state into the [`ClusterView`].
@@ -19,11 +19,11 @@ use checkers::consensus::agreement::StateDigests;
 use ledger::{Digest, Genesis, NodeId, PublicKey, Timestamp};
 use parking_lot::Mutex;
 use server::backend::NodeStatus;
-use server::base::config::{Cluster, Retention};
+use server::base::config::Cluster;
 use server::base::seams::Seams;
 use server::byzantine::ByzantineConfig;
 use server::gateway::{Backend as _, Gateway};
-use server::start::{NodeConfig, NodeOptions, start_node};
+use server::start::{NodeConfig, NodeOptions, start};
 use tokio::time::{sleep, timeout};
 
 use crate::clients::workload::genesis::{EPOCH_LENGTH_MS, PARTIES_EPOCH_LENGTH_MS};
@@ -280,7 +280,6 @@ pub(crate) struct ClusterSetup {
     seed: u64,
     /// The cluster configuration.
     pub cluster: Cluster,
-    pub(crate) retention: Retention,
     pub(crate) genesis: Genesis,
     /// The Byzantine nodes. A node whose ledger is corrupt must detect that itself.
     corrupt: BTreeMap<u64, ByzantineConfig>,
@@ -304,7 +303,6 @@ impl ClusterSetup {
         Ok(ClusterSetup {
             seed: case.seed,
             cluster,
-            retention: Retention::parse("the simulated cluster", &text).map_err(|e| e.to_string())?,
             genesis: genesis(case),
             corrupt: case.corrupt.clone(),
             wrong_from_ms: case.wrong_from_ms(),
@@ -342,14 +340,6 @@ impl ClusterSetup {
         }
     }
 
-    /// The options that a node starts with.
-    pub(crate) fn options(&self) -> NodeOptions {
-        NodeOptions {
-            retention: self.retention,
-            ..NodeOptions::default()
-        }
-    }
-
     /// The program that each node's machine runs.
     pub(crate) fn program(&self) -> Program {
         let setup = self.clone();
@@ -382,7 +372,7 @@ fn cluster_file(case: &RunSpec, joiners: &BTreeSet<u64>) -> String {
         );
     }
 
-    let correctable_seals = case.default_retention().correctable_seals;
+    let correctable_seals = case.default_correctable_seals();
     text + &match case.settings {
         NodeSettings::Default => format!("[archive]\ncorrectable_seals = {correctable_seals}"),
         NodeSettings::Drawn => draw_settings(case),
@@ -579,7 +569,6 @@ impl Sampler<'_> {
 async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
     let id = machine.id;
     let mut config = setup.config(id);
-    let options = setup.options();
     let view = setup.view;
     let wrong_from_ms = setup.wrong_from_ms.get(&id);
     if wrong_from_ms.is_some_and(|from_ms| machine.time.now_ms() < *from_ms) {
@@ -597,7 +586,7 @@ async fn node(setup: ClusterSetup, machine: Machine) -> Result<(), String> {
         clock: Arc::new(machine.clock),
         entropy: machine.entropy,
     };
-    let node = start_node(options, config, seams)
+    let node = start(NodeOptions::default(), config, seams)
         .await
         .map_err(|e| e.to_string())?;
     let gateway = node.gateway().clone();

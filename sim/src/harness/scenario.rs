@@ -137,7 +137,7 @@ impl<'a> Run<'a> {
         let roster = Roster::new(nodes, plan.orders().len());
         let mut observer = new_observer(case, &view, &roster);
         let setup = ClusterSetup::new(case, &plan.joiners(), Arc::clone(&view)).map_err(io::Error::other)?;
-        observer.correctable = CorrectableEpochs::new(setup.retention.policy(&setup.cluster.archive));
+        observer.correctable = CorrectableEpochs::new(setup.cluster.archive.archive_policy());
         let options = workload_options(case, &plan, &setup, Arc::clone(&roster));
 
         // With one node down the others are a quorum, provided that all founding nodes vote and none is
@@ -333,7 +333,7 @@ impl<'a> Run<'a> {
         report.deliveries = std::mem::take(&mut self.observer.deliveries);
         report.drawn_settings = self
             .case
-            .drawn_settings(&self.setup.cluster, self.setup.retention);
+            .drawn_settings(&self.setup.cluster);
 
         report.add_lasting(self.observer.lasting_periods());
         self.dishonest.add_to(&mut report);

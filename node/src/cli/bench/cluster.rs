@@ -141,11 +141,12 @@ impl Cluster {
         .map_err(broken)?;
         let cluster = File::read(&file)?;
         let data = temp.0.join("data");
-        identity::init_shaped(
+        identity::init(
             &data,
             &cluster,
             SystemClock.now(),
-            |genesis| genesis.with_rules(layout.rules).keeping_log(layout.keeps_log),
+            layout.rules,
+            layout.keeps_log,
             &mut os_entropy,
         )?;
         let apis: Vec<String> = cluster.nodes.iter().map(|node| node.api.clone()).collect();
@@ -293,8 +294,8 @@ impl Cluster {
             let metric = |name: &str| {
                 metric_value(&text, name).ok_or_else(|| Failure::Broken(format!("/metrics has no {name}")))
             };
-            all.syncs += metric("gridseal_disk_syncs ")?;
-            all.bytes += metric("gridseal_disk_written_bytes ")?;
+            all.syncs += metric("gridseal_disk_fsyncs_total ")?;
+            all.bytes += metric("gridseal_disk_write_bytes_total ")?;
         }
         Ok(all)
     }

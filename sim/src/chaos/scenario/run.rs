@@ -15,7 +15,7 @@ use checkers::history::services::Services;
 use futures::future::join_all;
 use ledger::Genesis;
 use parking_lot::Mutex;
-use server::base::config::{Cluster, Retention};
+use server::base::config::Cluster;
 
 use super::links::Links;
 use super::processes::Processes;
@@ -279,7 +279,7 @@ impl Run<'_> {
         report.ok = report.violations.is_empty();
         report.trade = trade;
         report.deliveries = self.seen.take().deliveries;
-        report.drawn_settings = self.case.drawn_settings(&self.cluster, Retention::default());
+        report.drawn_settings = self.case.drawn_settings(&self.cluster);
         report
     }
 }

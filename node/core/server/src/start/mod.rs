@@ -31,7 +31,7 @@ pub use self::encryption::Encryption;
 pub use self::error::StartError;
 use self::setup::Setup;
 use self::state::SharedState;
-use crate::base::config::{Actors, Cluster, Retention};
+use crate::base::config::Cluster;
 use crate::base::seams::Seams;
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
@@ -69,19 +69,19 @@ pub struct Home {
     pub directory: Option<Arc<dyn Disk>>,
 }
 
-/// What a node is started with besides its [`NodeConfig`], whose fields are fixed.
+/// The settings that have a default, unlike those of [`NodeConfig`].
 #[derive(Clone, Default)]
-#[doc(hidden)]
 pub struct NodeOptions {
+    /// The state outside the node's disk.
     pub home: Home,
-    pub actors: Actors,
+    /// TLS for peers and clients.
     pub encryption: Encryption,
-    pub retention: Retention,
 }
 
 /// A running node.
 pub struct Node {
     gateway: Gateway,
+    #[cfg(test)]
     api_addr: String,
     supervisor: Supervisor,
     http: JoinHandle<()>,
@@ -89,85 +89,26 @@ pub struct Node {
     foreign: watch::Receiver<Option<String>>,
 }
 
-/// [`start_at`] for a node of generation 0 that keeps nothing outside its disk.
-///
-/// # Errors
-/// See [`StartError`]. Nothing is left running after an error.
-pub fn start(config: NodeConfig, seams: Seams) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    start_at(Home::default(), config, seams)
-}
-
-/// Like [`start_with`], with the default number of actors.
-///
-/// # Errors
-/// See [`StartError`]. Nothing is left running after an error.
-pub fn start_at(
-    home: Home,
-    config: NodeConfig,
-    seams: Seams,
-) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    start_with(home, Actors::default(), config, seams)
-}
-
-/// [`start_encrypted`] with the default [`Encryption`].
-///
-/// # Errors
-/// See [`StartError`]. Nothing is left running after an error.
-pub fn start_with(
-    home: Home,
-    actors: Actors,
-    config: NodeConfig,
-    seams: Seams,
-) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    start_encrypted(home, actors, Encryption::default(), config, seams)
-}
-
 /// Starts a node. Must be called on a `LocalSet`, where some of its actors run.
 ///
 /// # Errors
 /// See [`StartError`]. Nothing is left running after an error.
-pub fn start_encrypted(
-    home: Home,
-    actors: Actors,
-    encryption: Encryption,
-    config: NodeConfig,
-    seams: Seams,
-) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    let options = NodeOptions {
-        home,
-        actors,
-        encryption,
-        ..NodeOptions::default()
-    };
-    start_node(options, config, seams)
-}
-
-/// [`start_encrypted`] with all options.
-///
-/// # Errors
-/// See [`StartError`]. Nothing is left running after an error.
-#[doc(hidden)]
-pub fn start_node(
+pub fn start(
     options: NodeOptions,
     config: NodeConfig,
     seams: Seams,
 ) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    let NodeOptions {
-        home,
-        actors,
-        encryption,
-        retention,
-    } = options;
+    let NodeOptions { home, encryption } = options;
 
     Box::pin(async move {
         let setup = Setup::check(home, encryption, config, seams).await?;
 
         let (feed_sender, feed) = mpsc::unbounded_channel();
-        let state = SharedState::new(&setup, retention, &feed_sender).await?;
+        let state = SharedState::new(&setup, &feed_sender).await?;
         let checked_epochs = checked_epochs::read(&setup).await;
         let machine = state.machine(&setup, feed_sender, checked_epochs);
 
-        let running = replication::start(&setup, &state, machine, feed, actors).await?;
+        let running = replication::start(&setup, &state, machine, feed).await?;
         let replica = running.replica.clone();
         replication::monitor_tls(&setup, &state);
 
@@ -206,7 +147,8 @@ impl Node {
     }
 
     /// The address of the HTTP API, including the assigned port.
-    pub fn api_addr(&self) -> &str {
+    #[cfg(test)]
+    fn api_addr(&self) -> &str {
         &self.api_addr
     }
 

@@ -13,7 +13,7 @@ use super::setup::Setup;
 use super::state::SharedState;
 use super::{Node, NodeConfig, StartError};
 use crate::cluster::{compact_archive, empty_block, endorser, membership, rules_announcer, seal_monitor};
-use crate::gateway::{self, Backend as _, Batcher, Gateway, Inner, Offer, PeerProber};
+use crate::gateway::{self, Batcher, Gateway, Inner, Offer, PeerProber};
 use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::leadership::{Leadership, Sources};
 use crate::limits::refusal_counts::RefusalCounts;
@@ -82,6 +82,7 @@ pub(super) async fn start(
     tracing::info!(node = config.id, %cluster, api = api_addr, peers, "started");
     Ok(Node {
         gateway,
+        #[cfg(test)]
         api_addr,
         supervisor,
         http,
@@ -151,7 +152,6 @@ fn new_gateway(
         replica: replica.clone(),
         ledger: Arc::clone(&state.ledger),
         view: peers.view.clone(),
-        older_build_seen: Default::default(),
         status_cell: state.status_cell.clone(),
         events: state.events.clone(),
         parent: OnceLock::new(),
@@ -217,11 +217,6 @@ fn spawn_gateway_tasks(
     let genesis = &setup.config.genesis;
     let replica = gateway.replica();
 
-    let is_recovered = gateway.lineage().number() > 0;
-    prober.note_genesis(genesis, is_recovered);
-    if setup.is_founder() && replica.started_empty() {
-        prober.note_founding();
-    }
     let probing = Arc::clone(&prober).run(replica.clone(), Arc::clone(&setup.seams.disk));
     supervisor.spawn("peer prober", probing);
 

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use ed25519_dalek::SigningKey;
+use ledger::log::entry::NEWEST;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::{
@@ -21,7 +22,7 @@ use crate::base::config::Cluster;
 use crate::base::seams::{Clock, Seams, SystemClock, SystemEntropy};
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::{Backend as _, Receipt};
-use crate::start::{Home, Node, NodeConfig, start_at};
+use crate::start::{Home, Node, NodeConfig, NodeOptions, start};
 
 /// An in-memory network whose connections are pairs of pipes and whose addresses are names.
 #[derive(Clone, Default)]
@@ -186,28 +187,24 @@ impl Three {
         let mut config = raft::Config::new(id, self.genesis.cluster().0, format!("127.0.0.1:100{id}"), id);
         config.secret = raft::Secret([7; 32]);
         let disk = Arc::new(FileDisk::new(self.dir.path().join(format!("node-{id}"))));
-        let started = raft::Replica::start(config, disk, Arc::new(self.network.clone()), machine, service);
+        let started = raft::Replica::start(
+            raft::StartOptions::default(),
+            config,
+            disk,
+            Arc::new(self.network.clone()),
+            machine,
+            service,
+        );
         started.await.expect("the replica starts")
     }
 
-    /// Starts nodes 1 and 2 in a cluster that an earlier release has founded, so that they know nothing of
-    /// node 3's build.
-    pub(super) async fn start_two_of_an_earlier_founding(&self) -> [Node; 2] {
-        let founders = [self.start(1, None).await, self.start(2, None).await];
-        act(&founders[0], settle("other", 6, 5)).await;
-        let records = [1, 2].map(|id| self.dir.path().join(format!("node-{id}/upgraded")));
-        for record in &records {
-            reached("the founders' mark", || record.join("entries-8").exists()).await;
-            assert!(!record.join("entries-9").exists());
-        }
-        stop(founders).await;
-
-        for record in records {
-            std::fs::remove_dir_all(record).expect("the record");
-        }
-        let nodes = [self.start(1, None).await, self.start(2, None).await];
-        act(&nodes[0], settle("other", 6, 5)).await;
-        nodes
+    /// Waits until a node has recorded that all members read the newest entry version.
+    pub(super) async fn has_met_all(&self, id: u8) {
+        let record = self
+            .dir
+            .path()
+            .join(format!("node-{id}/upgraded/entries-{NEWEST}"));
+        reached("the record of the versions", || record.exists()).await;
     }
 
     pub(super) async fn start(&self, id: u8, falsify: Option<ByzantineConfig>) -> Node {
@@ -230,7 +227,11 @@ impl Three {
             clock: Arc::<Shifted>::clone(&self.clocks[usize::from(id) - 1]),
             entropy: Arc::new(SystemEntropy),
         };
-        start_at(home, config, seams).await.expect("the node starts")
+        let options = NodeOptions {
+            home,
+            ..NodeOptions::default()
+        };
+        start(options, config, seams).await.expect("the node starts")
     }
 }
 
