@@ -57,7 +57,7 @@ pub(in crate::cli) fn with_short_epochs(
         return Ok((cluster, file));
     }
     let text = match &file {
-        Some(file) => std::fs::read_to_string(file).map_err(at(file))?,
+        Some(file) => study::toml_file::read(file).map_err(at(file))?,
         None => SHIPPED.to_owned(),
     };
     let mut options: toml::Table = toml::from_str(&text).map_err(at(Path::new(&cluster.source)))?;
