@@ -2,6 +2,7 @@
 
 mod archives;
 mod damage;
+mod encodings;
 mod green_button;
 mod limits;
 mod mscons;

@@ -56,7 +56,10 @@ fn letters_come_in_several_encodings() {
         "Datum;Uhrzeit;Bezug [kWh];Qualität\r\n01.06.2026;00:00;1,5;\r\n01.06.2026;00:15;1,25;geschätzt\r\n";
     let expected = [(JUNE, 1_500), (JUNE + 1, 1_250)];
     assert_eq!(reads(text, "", &expected).estimated, 1);
-    let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> = format!("\u{feff}{text}")
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect();
     assert_eq!(read(&utf16, "").0, expected);
     let latin: Vec<u8> = text
         .chars()

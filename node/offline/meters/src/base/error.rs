@@ -15,6 +15,11 @@ pub enum Error {
         "no table of metered values found: a heading with a time and an energy is needed, like `Zeit;Verbrauch (kWh)`"
     )]
     NoTable,
+    /// Its first bytes include a NUL, as in UTF-16 without a byte order mark and in many binary formats.
+    #[error(
+        "the file is neither text, a workbook nor a zip archive. If it is UTF-16 without a byte order mark, save it as UTF-8"
+    )]
+    NotText,
     /// It is XML or HTML of another kind.
     #[error(
         "no meter readings in this XML or HTML (Green Button, SDAT, ConsumptionRecord and HTML tables are supported): does the portal offer a table (CSV, Excel)?"

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::io::{BufReader, Cursor, Read};
 
-use encoding_rs::{UTF_16BE, UTF_16LE};
+use encoding_rs::WINDOWS_1252;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use crate::base::decision::Reason;
@@ -12,6 +12,7 @@ use crate::base::limits;
 use crate::formats::channels::Channels;
 use crate::formats::{consumption_record, green_button, mscons, nem12, sdat};
 use crate::input::csv::{self, Rows};
+use crate::input::encoding::{Decoded, code_page};
 use crate::input::sheet;
 use crate::input::time_format;
 use crate::input::untimed;
@@ -22,6 +23,8 @@ use crate::output::collector::Collector;
 use crate::output::report::Report;
 use crate::saved::Layout;
 use crate::table;
+
+const SIGNATURE_BYTES: usize = 8;
 
 /// A file whose format is known.
 pub(crate) enum File<'a> {
@@ -83,7 +86,7 @@ pub(crate) fn read_table(
 }
 
 pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<File<'a>, Error> {
-    let (start, input) = peek(input, 128)?;
+    let (start, input) = peek(input, SIGNATURE_BYTES)?;
     if start.starts_with(b"\xd0\xcf\x11\xe0") {
         let bytes = read_whole(input, limits::PACKED)?;
         return Ok(File::Table(sheet::xls(bytes, options)?));
@@ -95,7 +98,17 @@ pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<Fil
             None => File::Archive(archive),
         });
     }
-    let (start, mut input) = peek(without_utf16(&start, input), csv::SNIFFED)?;
+
+    // This converts UTF-16 with a byte order mark, drops any mark, and leaves other bytes alone.
+    let input = DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(input);
+    let (start, mut input) = peek(input, csv::SNIFFED)?;
+    if start.iter().take(SIGNATURE_BYTES).any(|byte| *byte == 0) {
+        return Err(Error::NotText);
+    }
+
     let text = String::from_utf8_lossy(&start);
     let text = text.trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
     let is_edifact = ["UNB+", "UNH+"].iter().any(|tag| text.starts_with(tag))
@@ -105,10 +118,14 @@ pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<Fil
     let format = if is_edifact {
         Standard::Mscons
     } else if nem12::is_start(text) {
-        Standard::Nem12
+        let input = Decoded::new(input, code_page(&start));
+        return Ok(File::Standard(Standard::Nem12, Box::new(input)));
     } else if text.starts_with('<') {
         match first_known_element(text) {
-            Some(Markup::Html) => return Ok(File::Table(sheet::html(&read_whole(input, limits::HTML)?)?)),
+            Some(Markup::Html) => {
+                let bytes = read_whole(Decoded::new(input, WINDOWS_1252), limits::HTML)?;
+                return Ok(File::Table(sheet::html(&String::from_utf8_lossy(&bytes))?));
+            }
             Some(Markup::Spreadsheet) => {
                 return Ok(File::Table(sheet::spreadsheet_xml(&mut input, options)?));
             }
@@ -116,7 +133,7 @@ pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<Fil
             None => Standard::GreenButton,
         }
     } else {
-        return Ok(File::Table(csv::csv(input)?));
+        return Ok(File::Table(csv::csv(Decoded::new(input, code_page(&start)))?));
     };
     Ok(File::Standard(format, Box::new(input)))
 }
@@ -133,24 +150,6 @@ fn read_whole(input: impl Read, limit: limits::Limit) -> Result<Vec<u8>, Error> 
     input.take(limit.max + 1).read_to_end(&mut bytes)?;
     limit.check(bytes.len())?;
     Ok(bytes)
-}
-
-/// Converts UTF-16, with or without a byte order mark, to UTF-8. Other encodings pass unchanged.
-fn without_utf16<R: Read>(start: &[u8], input: R) -> impl Read + use<R> {
-    let zeros = |offset: usize| {
-        start
-            .iter()
-            .skip(offset)
-            .step_by(2)
-            .filter(|byte| **byte == 0)
-            .count()
-    };
-    let encoding = match (zeros(0), zeros(1)) {
-        (0..16, 16..) => Some(UTF_16LE),
-        (16.., 0..16) => Some(UTF_16BE),
-        _ => None,
-    };
-    DecodeReaderBytesBuilder::new().encoding(encoding).build(input)
 }
 
 enum Markup {

@@ -3,14 +3,11 @@
 use std::io::{Read, Take};
 
 use csv::ByteRecord;
-use encoding_rs::{Encoding, WINDOWS_1250, WINDOWS_1252};
 
 use crate::base::error::Error;
+use crate::base::limits;
 use crate::base::number::{is_filled, starts_with_digit};
-use crate::base::text::words;
 use crate::base::timestamp::ParsedTime;
-use crate::base::{fast_path, limits};
-use crate::heading::quantity::Quantity;
 
 /// One line of a table.
 #[derive(Clone, Debug, Default)]
@@ -28,7 +25,7 @@ impl Row {
     }
 }
 
-/// A row whose cells have not been decoded and copied.
+/// A row whose cells have not been copied.
 #[derive(Clone, Copy)]
 pub(crate) enum RawRow<'a> {
     Record(&'a ByteRecord),
@@ -37,7 +34,7 @@ pub(crate) enum RawRow<'a> {
 }
 
 impl<'a> RawRow<'a> {
-    /// Empty beyond the row's end. Only ASCII is sure to be the same once it is decoded.
+    /// Empty beyond the row's end. Unlike a [`Row`]'s cell, it may begin with a byte order mark.
     #[inline(always)]
     pub(crate) fn cell(self, column: usize) -> &'a [u8] {
         match self {
@@ -145,7 +142,7 @@ impl<'a> Rows<'a> {
 /// How many bytes tell what separates columns.
 pub(crate) const SNIFFED: usize = 64 * 1024;
 
-/// CSV with any separator, in UTF-8 or a Windows code page.
+/// CSV in UTF-8, with any separator.
 pub(crate) fn csv<'a>(input: impl Read + 'a) -> Result<Rows<'a>, Error> {
     delimited(input, separator)
 }
@@ -154,7 +151,6 @@ fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result
     let mut start = Vec::new();
     text.by_ref().take(SNIFFED as u64).read_to_end(&mut start)?;
     let separator = separator(&start);
-    let letters = letters(&start);
     // The reader counts a line when it meets its last character, which after a return belongs to the next
     // record.
     let returns = start
@@ -171,7 +167,6 @@ fn delimited<'a>(mut text: impl Read + 'a, separator: fn(&[u8]) -> u8) -> Result
         reader,
         record: ByteRecord::new(),
         peeked: None,
-        letters,
         returns,
         separator,
         empty_cells: 0,
@@ -183,7 +178,6 @@ struct Csv<'a> {
     record: ByteRecord,
     /// The result of [`Self::fetch`], while `record` has not been taken.
     peeked: Option<Result<bool, Error>>,
-    letters: &'static Encoding,
     /// Whether lines end with a return and a new line.
     returns: bool,
     empty_cells: usize,
@@ -245,7 +239,7 @@ impl Csv<'_> {
         // One cell represents an empty row, however wide it is.
         let width = if is_blank { 1 } else { self.record.len() };
         row.cells.resize(width, String::new());
-        decode_record(&self.record, self.letters, &mut row.cells);
+        copy_cells(&self.record, &mut row.cells);
         if is_read {
             row.line = self.line();
             row.sheet = None;
@@ -266,43 +260,15 @@ fn line(record: &ByteRecord, until: u64, returns: bool) -> u64 {
     }
 }
 
-/// Windows' letters of the West, or of Central Europe if these make more words that headings have.
-fn letters(start: &[u8]) -> &'static Encoding {
-    let start = &start[..start.len().min(4_096)];
-    let known = |letters: &'static Encoding| {
-        let text = letters.decode_without_bom_handling(start).0;
-        let words = words(&text);
-        words
-            .iter()
-            .filter(|word| Quantity::of(std::slice::from_ref(*word)).is_some())
-            .count()
-    };
-    if !start.is_ascii() && known(WINDOWS_1250) > known(WINDOWS_1252) {
-        WINDOWS_1250
-    } else {
-        WINDOWS_1252
-    }
-}
-
-fn decode_record(record: &ByteRecord, letters: &'static Encoding, cells: &mut [String]) {
-    let cells = cells.iter_mut().zip(record);
-    match std::str::from_utf8(record.as_slice()) {
-        Ok(mut rest) if rest.is_ascii() && fast_path::is_enabled() => {
-            for (text, cell) in cells {
-                let own;
-                (own, rest) = rest.split_at(cell.len());
-                text.clear();
-                text.push_str(own);
-            }
-        }
-        _ => cells.for_each(|(text, cell)| decode(cell, letters, text)),
-    }
-}
-
-fn decode(cell: &[u8], letters: &'static Encoding, into: &mut String) {
-    match std::str::from_utf8(cell) {
-        Ok(text) => text.trim_start_matches('\u{feff}').clone_into(into),
-        Err(_) => *into = letters.decode_without_bom_handling(cell).0.into_owned(),
+fn copy_cells(record: &ByteRecord, cells: &mut [String]) {
+    // Separators and quotes are ASCII, so each cell of a text in UTF-8 has whole characters.
+    let mut rest = std::str::from_utf8(record.as_slice()).expect("the input is decoded");
+    for (text, cell) in cells.iter_mut().zip(record) {
+        let own;
+        (own, rest) = rest.split_at(cell.len());
+        text.clear();
+        // Files that were joined have a byte order mark before each part.
+        text.push_str(own.strip_prefix('\u{feff}').unwrap_or(own));
     }
 }
 

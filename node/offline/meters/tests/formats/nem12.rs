@@ -96,7 +96,10 @@ fn a_file_saved_by_a_spreadsheet_is_read() {
         .map(|line| format!("\"{}\",,,\r\n", line.replace(',', "\",\"")))
         .collect();
     assert_eq!(read(format!("\u{feff}{quoted}"), "").sum(), 24_000);
-    let utf16: Vec<u8> = day.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> = format!("\u{feff}{day}")
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect();
     assert_eq!(read(utf16, "").sum(), 24_000);
     assert_refused("100,NEM13,202606020000,MDP,RET\n900\n", "ask for the NEM12 file");
 }

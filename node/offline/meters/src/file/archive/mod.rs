@@ -115,7 +115,7 @@ impl Reader<'_, '_> {
                         .report
                         .skip(Reason::Known, path, "only daily values")
                 }
-                Err(Error::NoTable | Error::NoFeed) if paths.len() > 1 && is_note(path) => {
+                Err(Error::NoTable | Error::NoFeed | Error::NotText) if paths.len() > 1 && is_note(path) => {
                     self.channels.report.skip(Reason::Known, path, "not a meter file");
                 }
                 result => result.map_err(|error| error.in_file(path))?,

@@ -21,14 +21,10 @@ struct Tables {
     cell: Option<(u32, String)>,
 }
 
-pub(crate) fn html(bytes: &[u8]) -> Result<Rows<'static>, Error> {
-    let text = match std::str::from_utf8(bytes) {
-        Ok(text) => text.into(),
-        Err(_) => encoding_rs::WINDOWS_1252.decode(bytes).0,
-    };
+pub(crate) fn html(text: &str) -> Result<Rows<'static>, Error> {
     let mut tables = Tables::default();
     tables.book.sheets.push(super::Sheet::default());
-    let mut rest: &str = &text;
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once('<') {
         if let Some((_, text)) = &mut tables.cell {
             push_text(before, text);
