@@ -38,10 +38,6 @@ pub(super) const HTML: &str =
 
 /// An `xls` workbook with two values, and one more number at `far` (row, column).
 pub(super) fn xls(far: (u16, u16)) -> Vec<u8> {
-    let record = |kind: u16, data: &[u8]| {
-        let length = u16::try_from(data.len()).expect("it is short");
-        [&kind.to_le_bytes(), &length.to_le_bytes(), data].concat()
-    };
     let cell = |kind, row: u16, column: u16, data: &[u8]| {
         record(
             kind,
@@ -53,7 +49,6 @@ pub(super) fn xls(far: (u16, u16)) -> Vec<u8> {
         cell(0x0204, row, column, &[&[length, 0, 0], text.as_bytes()].concat())
     };
     let number = |row, column, value: f64| cell(0x0203, row, column, &value.to_le_bytes());
-    let begin = |kind: u8| record(0x0809, &[0, 6, kind, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
     // The sheet begins after the first three records, at byte 37.
     let stream = [
         begin(5),
@@ -69,11 +64,89 @@ pub(super) fn xls(far: (u16, u16)) -> Vec<u8> {
         number(far.0, far.1, 7.0),
         record(0x000a, &[]),
     ];
+    compound_file("Workbook", &stream.concat())
+}
+
+fn record(kind: u16, data: &[u8]) -> Vec<u8> {
+    let length = u16::try_from(data.len()).expect("it is short");
+    [&kind.to_le_bytes(), &length.to_le_bytes(), data].concat()
+}
+
+/// The first record of a workbook (5) or a sheet (16).
+fn begin(kind: u8) -> Vec<u8> {
+    record(0x0809, &[0, 6, kind, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0])
+}
+
+fn compound_file(name: &str, content: &[u8]) -> Vec<u8> {
     let mut container = cfb::CompoundFile::create(std::io::Cursor::new(Vec::new())).expect("it is in memory");
-    let mut workbook = container.create_stream("Workbook").expect("a new name");
-    workbook.write_all(&stream.concat()).expect("it is in memory");
-    drop(workbook);
+    let mut stream = container.create_stream(name).expect("a new name");
+    stream.write_all(content).expect("it is in memory");
+    drop(stream);
     container.into_inner().into_inner()
+}
+
+/// An `xlsx` workbook with two values, of which the second is written as `value`.
+fn xlsx(value: &str) -> Vec<u8> {
+    const SCHEMAS: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+    let link = |kind: &str, target: &str| {
+        format!(
+            "<Relationships><Relationship Id='rId1' Type='{SCHEMAS}/{kind}' Target='{target}'/></Relationships>"
+        )
+    };
+    let book = format!(
+        "<workbook xmlns:r='{SCHEMAS}'><sheets><sheet name='Sheet1' sheetId='1' r:id='rId1'/></sheets></workbook>"
+    );
+    let sheet = format!(
+        "<worksheet><sheetData>
+         <row r='1'><c r='A1' t='inlineStr'><is><t>Zeitstempel von</t></is></c>
+         <c r='B1' t='inlineStr'><is><t>Verbrauch (kWh)</t></is></c></row>
+         <row r='2'><c r='A2' t='inlineStr'><is><t>01.06.2026 00:00</t></is></c><c r='B2'><v>1.234</v></c></row>
+         <row r='3'><c r='A3' t='inlineStr'><is><t>01.06.2026 00:15</t></is></c><c r='B3'><v>{value}</v></c></row>
+         </sheetData></worksheet>"
+    );
+    zip(&[
+        ("xl/worksheets/sheet1.xml", sheet.as_bytes()),
+        ("xl/workbook.xml", book.as_bytes()),
+        (
+            "xl/_rels/workbook.xml.rels",
+            link("worksheet", "worksheets/sheet1.xml").as_bytes(),
+        ),
+        (
+            "_rels/.rels",
+            link("officeDocument", "xl/workbook.xml").as_bytes(),
+        ),
+    ])
+}
+
+#[test]
+fn a_value_may_be_wholly_or_partly_in_cdata() {
+    for value in ["0.25", "<![CDATA[0.25]]>", "0.2<![CDATA[5]]>"] {
+        assert_eq!(read(xlsx(value), "").flows(), TWO, "{value}");
+    }
+}
+
+#[test]
+fn the_two_headers_of_a_part_may_differ_in_their_time() {
+    const FIRST_PARTS_TIME: usize = 10;
+    let mut book = xlsx("0.25");
+    book[FIRST_PARTS_TIME] ^= 1;
+    assert_eq!(read(book, "").flows(), TWO);
+}
+
+#[test]
+fn shared_strings_that_end_within_a_header_are_refused() {
+    // One string of one character, whose flags announce a count of formatting runs.
+    let strings = record(0x00fc, &[1, 0, 0, 0, 1, 0, 0, 0, 1, 0, 8]);
+    let stream = [begin(5), strings, record(0x000a, &[])].concat();
+    assert_refused(
+        compound_file("Workbook", &stream),
+        "the spreadsheet cannot be read",
+    );
+}
+
+#[test]
+fn an_encrypted_workbook_is_refused() {
+    assert_refused(compound_file("EncryptedPackage", b"secret"), "encrypted");
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! Excel's formats `xlsx`, `xlsb` and `xls`, read by calamine.
 
-use std::io::{Cursor, Read};
+use std::io::Cursor;
 
-use calamine::{Cell, Data, DataRef, Reader as _, Sheets, Xls, Xlsb, Xlsx};
+use calamine::{Cell, Data, DataRef, Reader as _, Sheets, Xls, XlsError, XlsOptions, Xlsb, Xlsx};
 
 use super::{Sheet, cell};
 use crate::base::error::Error;
@@ -36,11 +36,17 @@ pub(super) fn packed(mut archive: Archive, options: &Options) -> Result<Rows<'st
 }
 
 pub(crate) fn xls(bytes: Vec<u8>, options: &Options) -> Result<Rows<'static>, Error> {
-    check_xls(&bytes)?;
-    rows(
-        Sheets::Xls(Xls::new(Cursor::new(bytes)).map_err(unreadable)?),
-        options.decimal,
-    )
+    // calamine allocates the whole used range of every sheet when it opens the file.
+    let mut limited = XlsOptions::default();
+    limited.max_cells = usize::try_from(limits::XLS_AREA.max).unwrap_or(usize::MAX);
+
+    let book = Xls::new_with_options(Cursor::new(bytes), limited).map_err(|error| match error {
+        XlsError::CellLimitExceeded { .. } => limits::XLS_AREA.exceeded(),
+        // An encrypted `xlsx` is such a container too, without a workbook's stream.
+        XlsError::Cfb(error) => unreadable(format!("it is damaged, encrypted, or not a workbook ({error})")),
+        error => unreadable(error),
+    })?;
+    rows(Sheets::Xls(book), options.decimal)
 }
 
 fn rows(mut book: Workbook, mark: Option<DecimalMark>) -> Result<Rows<'static>, Error> {
@@ -94,40 +100,4 @@ fn text(data: &Data, mark: Option<DecimalMark>) -> String {
         Data::DurationIso(text) => cell::iso_duration(text),
         other => other.to_string(),
     }
-}
-
-/// calamine allocates the whole used range of every `xls` sheet when it opens the file, so the ranges are
-/// measured first.
-fn check_xls(bytes: &[u8]) -> Result<(), Error> {
-    const END_OF_SHEET: u16 = 0x000a;
-    const MULTIPLE_NUMBERS: u16 = 0x00bd;
-    /// Formula, rich text, shared string, number, label, boolean and packed number.
-    const CELLS: [u16; 7] = [0x0006, 0x00d6, 0x00fd, 0x0203, 0x0204, 0x0205, 0x027e];
-    let mut file = cfb::CompoundFile::open(Cursor::new(bytes)).map_err(unreadable)?;
-    let name = ["Workbook", "Book"].into_iter().find(|name| file.is_stream(name));
-    let name = name.ok_or_else(|| unreadable("it is encrypted, or not a workbook"))?;
-    let mut stream = Vec::new();
-    let input = file.open_stream(name).map_err(unreadable)?;
-    input
-        .take(bytes.len() as u64)
-        .read_to_end(&mut stream)
-        .map_err(unreadable)?;
-    let word = |at: usize| Some(u16::from_le_bytes(*stream.get(at..)?.first_chunk()?));
-    let mut at = 0;
-    let mut earlier = 0_u64;
-    let mut rows = 0_u64;
-    let mut columns = 0_u64;
-    while let Some((kind, length)) = word(at).zip(word(at + 2)) {
-        let end = at + 4 + usize::from(length);
-        if kind == END_OF_SHEET {
-            earlier += std::mem::take(&mut rows) * std::mem::take(&mut columns);
-        } else if CELLS.contains(&kind) || kind == MULTIPLE_NUMBERS {
-            let column = if kind == MULTIPLE_NUMBERS { end - 2 } else { at + 6 };
-            rows = rows.max(word(at + 4).map_or(0, u64::from) + 1);
-            columns = columns.max(word(column).map_or(0, u64::from) + 1);
-            limits::XLS_AREA.check(earlier + rows * columns)?;
-        }
-        at = end;
-    }
-    Ok(())
 }
