@@ -9,11 +9,7 @@ use crc32c::crc32c;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-const VERSION: &[u8] = b"gridseal-forward/3\n";
-/// It has no records of kept totals or of the ledger.
-const SECOND_VERSION: &[u8] = b"gridseal-forward/2\n";
-/// It has another snapshot, and the same records.
-const FIRST_VERSION: &[u8] = b"gridseal-forward/1\n";
+pub(crate) const VERSION: &[u8] = b"gridseal-forward/3\n";
 const HEADER: usize = 12;
 
 /// Why a journal can't be restored.
@@ -77,22 +73,12 @@ pub(crate) fn frame(mut bytes: Vec<u8>, body: &impl Serialize) -> Vec<u8> {
     bytes
 }
 
-/// Whether release 0.5.0 wrote the file.
-pub(crate) fn has_first_format(file: &[u8]) -> bool {
-    file.starts_with(FIRST_VERSION)
-}
-
-/// Whether a release from 0.6.0 to 0.8.0 wrote the file.
-pub(crate) fn has_second_format(file: &[u8]) -> bool {
-    file.starts_with(SECOND_VERSION)
-}
-
-/// The snapshot's first frame, and the complete frames after it.
-pub(crate) fn frames(file: &[u8]) -> Result<(Frame<'_>, Vec<Frame<'_>>), Damaged> {
-    if !file.starts_with(VERSION) && !has_second_format(file) && !has_first_format(file) {
+/// The snapshot's first frame, and the complete frames after it, in a file whose first line is `version`.
+pub(crate) fn frames<'a>(file: &'a [u8], version: &[u8]) -> Result<(Frame<'a>, Vec<Frame<'a>>), Damaged> {
+    if !file.starts_with(version) {
         return Err(Damaged::Format);
     }
-    let snapshot = Frame::at(file, VERSION.len()).ok_or(Damaged::At(VERSION.len()))?;
+    let snapshot = Frame::at(file, version.len()).ok_or(Damaged::At(version.len()))?;
     let next = |frame: &Frame<'_>| Frame::at(file, frame.end());
     let appended: Vec<_> = std::iter::successors(next(&snapshot), next).collect();
     let end = appended.last().unwrap_or(&snapshot).end();

@@ -9,11 +9,11 @@
 
 mod definition;
 mod delivery;
-mod first_format;
 mod gaps;
 mod journal;
 mod kept;
 mod marks;
+mod migration;
 mod readings;
 mod recovery;
 mod register;
@@ -135,61 +135,22 @@ impl Site {
     /// Restores a site from a [snapshot](Self::snapshot) and what was appended to it. An incomplete last
     /// append is ignored, so write a new snapshot before appending again.
     pub fn restore(file: &[u8]) -> Result<Self, Damaged> {
-        let (snapshot, appended) = journal::frames(file)?;
-        if journal::has_first_format(file) {
-            return Site::upgrade(snapshot.decode()?, &appended);
+        if let Some(migrated) = migration::restore(file) {
+            return migrated;
         }
 
-        let mut site: Site = snapshot.decode()?;
-        if journal::has_second_format(file) {
-            site.registers.iter_mut().for_each(Register::begin_keeping);
-        }
-
-        for frame in appended {
-            for record in frame.decode::<Vec<Record>>()? {
-                site.apply(&record).ok_or(frame.damaged())?;
-            }
-        }
-        Ok(site)
+        let (snapshot, appended) = journal::frames(file, journal::VERSION)?;
+        let site: Site = snapshot.decode()?;
+        site.replay(&appended)
     }
 
-    /// Restores a site from a journal of the first format, so that the totals which were delivered stay as
-    /// they are.
-    fn upgrade(snapshot: first_format::Snapshot, appended: &[journal::Frame<'_>]) -> Result<Self, Damaged> {
-        let epoch_ms = snapshot.epoch_ms;
-        let mut site = Site::new(snapshot.name, epoch_ms);
-        site.consent = snapshot.consent;
-        let registers = snapshot.registers.into_iter();
-        site.registers = registers.map(|stored| stored.upgrade(epoch_ms)).collect();
-        // The registers whose last record is a delivery. A round delivers all totals of the readings before
-        // it.
-        let mut delivered = BTreeSet::new();
+    fn replay(mut self, appended: &[journal::Frame<'_>]) -> Result<Self, Damaged> {
         for frame in appended {
-            let records: Vec<Record> = frame.decode()?;
-            for record in records {
-                match record {
-                    Record::Delivery(register, _, delivery) if delivery.is_done() => {
-                        delivered.insert(register);
-                    }
-                    Record::Reading(register, _) if delivered.remove(&register) => {
-                        site.registers[register].keep_delivered(|_| true, epoch_ms);
-                    }
-                    _ => {}
-                }
-                let known = site.registers.len();
-                site.apply(&record).ok_or(frame.damaged())?;
-                site.registers[known..]
-                    .iter_mut()
-                    .for_each(Register::begin_upgrade);
+            for record in frame.decode::<Vec<Record>>()? {
+                self.apply(&record).ok_or(frame.damaged())?;
             }
         }
-        for (register, state) in site.registers.iter_mut().enumerate() {
-            state.keep_delivered(|_| delivered.contains(&register), epoch_ms);
-            // Consent is given to a number of totals, which marks would exceed.
-            state.finish_upgrade(site.consent.is_some(), epoch_ms);
-            state.begin_keeping();
-        }
-        Ok(site)
+        Ok(self)
     }
 
     /// The content of a new journal file, which includes all unsaved changes.

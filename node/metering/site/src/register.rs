@@ -16,13 +16,13 @@ use crate::totals::{Total, longest_interval_ms};
 pub(crate) struct Register {
     pub(crate) definition: Definition,
     origin: Origin,
-    readings: Readings,
+    pub(crate) readings: Readings,
     closed: BTreeMap<i64, Total>,
-    deliveries: BTreeMap<i64, Delivery>,
+    pub(crate) deliveries: BTreeMap<i64, Delivery>,
     /// The time of its earliest reading.
     first_ms: i64,
     /// The totals of earlier epochs get no mark of their folder.
-    marked_from: i64,
+    pub(crate) marked_from: i64,
     /// The journal stores these as records after the snapshot.
     #[serde(skip)]
     pub(crate) shifts: Shifts,
@@ -135,7 +135,7 @@ impl Register {
     }
 
     /// All totals that it still has, and the first epoch that is unfinished.
-    fn totals(&mut self, epoch_ms: i64) -> (Vec<(i64, Total)>, i64) {
+    pub(crate) fn totals(&mut self, epoch_ms: i64) -> (Vec<(i64, Total)>, i64) {
         let open = self.readings.open(&self.definition, epoch_ms);
         let totals = open.totals.clone();
         let unfinished = open.unfinished;
@@ -170,18 +170,10 @@ impl Register {
         }
     }
 
-    fn keep(&mut self, epoch: i64, delivery: Delivery) {
+    pub(crate) fn keep(&mut self, epoch: i64, delivery: Delivery) {
         if let Some(total) = delivery.delivered() {
             // The readings serve as the clock, because a replay of the journal has no other.
             self.kept.insert(epoch, total, self.newest_ms().unwrap_or(0));
-        }
-    }
-
-    /// Keeps the delivered totals that an earlier release still had, which are those of the open epochs.
-    pub(crate) fn begin_keeping(&mut self) {
-        self.kept = Kept::starting_at(self.readings.first_open());
-        for (epoch, delivery) in self.deliveries.clone() {
-            self.keep(epoch, delivery);
         }
     }
 
@@ -234,31 +226,6 @@ impl Register {
         {
             self.closed.remove(&epoch);
             self.deliveries.remove(&epoch);
-        }
-    }
-
-    /// Lets each of these epochs keep the total that was delivered, until further readings change what it
-    /// should have.
-    pub(crate) fn keep_delivered(&mut self, is_kept: impl Fn(i64) -> bool, epoch_ms: i64) {
-        for (epoch, total) in self.totals(epoch_ms).0 {
-            if let Some(delivery) = self.deliveries.get(&epoch).filter(|_| is_kept(epoch)) {
-                self.set_delivery(epoch, delivery.standing_for(total));
-            }
-        }
-    }
-
-    /// Begins the replay of an earlier release's records. That release didn't spread steps.
-    pub(crate) fn begin_upgrade(&mut self) {
-        self.readings.spread_from(i64::MAX);
-    }
-
-    /// Ends that replay.
-    pub(crate) fn finish_upgrade(&mut self, leaves_backlog_unmarked: bool, epoch_ms: i64) {
-        let newest_ms = self.newest_ms().unwrap_or(0);
-        self.readings.spread_from(newest_ms);
-        self.readings.take_irregularities();
-        if leaves_backlog_unmarked {
-            self.marked_from = newest_ms / epoch_ms + 1;
         }
     }
 
