@@ -47,11 +47,9 @@ impl Layout {
         let report = self.read(name, open()?, &mut |_| ())?;
         let names = (self.tables.iter().flat_map(|table| &table.headings))
             .chain(self.options.columns.keys())
-            .chain(&report.ignored);
-        let names: BTreeSet<&str> = names
             .map(String::as_str)
-            .filter(|name| is_allocation(name))
-            .collect();
+            .chain(report.skipped_names());
+        let names: BTreeSet<&str> = names.filter(|name| is_allocation(name)).collect();
         if names.is_empty() {
             return Ok(());
         }
@@ -62,6 +60,7 @@ impl Layout {
                 label: Some(name.to_owned()),
                 flow: Some(Flow::Drawn),
                 counter: Some(false),
+                negative: self.negative_flow(name),
                 ..Values::default()
             });
             if !self.is_saved() {

@@ -12,6 +12,7 @@
 //! | `layout` | detects what a table's columns mean |
 //! | [`overlap`] | compares the values of several sources |
 //! | `input`, `output` | parse CSV, workbooks, XML and EDIFACT; collect, round and report values |
+//! | `layout_file` | the keys of a layout in TOML |
 //! | `saved` | layouts that record how tables were read, for strict reading |
 //! | `counters` | a layout's keys about counters, and how a counter continues in other files |
 //! | `heading`, `options`, `base` | interpret headings; the user's options; numbers, times and errors |
@@ -31,6 +32,7 @@ mod formats;
 mod heading;
 mod input;
 mod layout;
+mod layout_file;
 mod options;
 mod output;
 pub mod overlap;
@@ -62,33 +64,12 @@ pub use options::{Column, Options, RegisterKind, Role, Values};
 pub use output::Value;
 pub use output::coverage::{Clock, Coverage};
 pub use output::report::{Report, Skipped};
-pub use output::summary::Summary;
 pub use saved::Layout;
 
-/// Reads a file. Values are passed to `sink` on the calling thread while the file is read; invalid rows are
-/// listed in the report. `name` is the file's name: its stem is the meter's id unless the file or the options
-/// have one.
-pub fn read_report(
-    name: &str,
-    input: impl Read,
-    options: &Options,
-    sink: &mut dyn FnMut(Value),
-) -> Result<Report, Error> {
-    read_borrowed(name, input, options, &mut |value| sink(value.clone()))
-}
-
-/// Like [`read_report`], and faster if `sink` doesn't keep the values.
-pub fn read_borrowed(
-    name: &str,
-    input: impl Read,
-    options: &Options,
-    sink: &mut dyn FnMut(&Value),
-) -> Result<Report, Error> {
-    Layout::from(options.clone()).read(name, input, sink)
-}
-
 impl Layout {
-    /// Like [`read_borrowed`], by this layout. `sink` may have received values before a file is refused.
+    /// Reads a file. `sink` gets the values on the calling thread while the file is read, so it may have
+    /// received some before a file is refused. Invalid rows are listed in the report. `name` is the file's
+    /// name: its stem is the meter's id unless the file or the layout has one.
     pub fn read(
         &self,
         name: &str,
@@ -116,14 +97,4 @@ impl Layout {
             result => result,
         }
     }
-}
-
-/// Like [`read_report`], but returns only the summary.
-pub fn read(
-    name: &str,
-    input: impl Read,
-    options: &Options,
-    sink: &mut dyn FnMut(Value),
-) -> Result<Summary, Error> {
-    read_report(name, input, options, sink).map(|report| report.summary)
 }

@@ -1,4 +1,4 @@
-//! The user's options; as TOML, a layout.
+//! The options for reading a table.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,8 @@ use crate::base::energy::{Flow, Unit};
 use crate::base::number::DecimalMark;
 use crate::base::timestamp::{DateOrder, IntervalLabel};
 
-/// What decides where a file can be read in two ways. As TOML, this is a layout of one's own.
+/// What decides where a table can be read in two ways: the keys that a layout shares with a saved table, a
+/// known layout and a price series.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
@@ -50,15 +51,11 @@ pub struct Options {
 /// An entry of a suggested layout that the user has to choose.
 pub(crate) const OPEN: &str = "?";
 
-const IGNORE: &str = "ignore";
-
-/// Whether a column's entry has `flow = "ignore"`, which makes its other settings irrelevant.
-pub(crate) fn is_ignored(entry: &toml::Value) -> bool {
-    entry.get("flow").and_then(toml::Value::as_str) == Some(IGNORE)
-}
+/// As a column's `flow`, it makes the column's other settings irrelevant.
+pub(crate) const IGNORE: &str = "ignore";
 
 /// Reads `columns` or `registers`, and names the entry that is invalid or still open.
-fn entries<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+pub(crate) fn entries<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
     input: D,
 ) -> Result<BTreeMap<String, T>, D::Error> {
     let mut entries = BTreeMap::new();
@@ -68,7 +65,8 @@ fn entries<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
                 "{name:?} is still {OPEN:?}: replace that with its direction or \"ignore\""
             )));
         }
-        let value = if is_ignored(&value) { IGNORE.into() } else { value };
+        let is_ignored = value.get("flow").and_then(toml::Value::as_str) == Some(IGNORE);
+        let value = if is_ignored { IGNORE.into() } else { value };
         let value = T::deserialize(value)
             .map_err(|error| D::Error::custom(format!("{name:?}: {}", error.message())))?;
         entries.insert(name, value);
@@ -89,8 +87,8 @@ pub enum RegisterKind {
 }
 
 /// What a column is.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[serde(untagged, deny_unknown_fields)]
+#[derive(Clone, Debug, Serialize)]
+#[serde(untagged)]
 pub enum Column {
     /// `"ignore"`, `"start"`, `"end"`, `"date"`, `"meter"`, …
     Role(Role),
@@ -101,6 +99,29 @@ pub enum Column {
         /// The flags of estimates. All others are those of measured values.
         estimated: Vec<String>,
     },
+}
+
+/// The entry's shape chooses the variant, so that an error says what is wrong within it.
+impl<'de> Deserialize<'de> for Column {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields)]
+        struct Flags {
+            estimated: Vec<String>,
+        }
+
+        let entry = toml::Value::deserialize(input)?;
+        let column = if entry.is_str() {
+            entry.try_into().map(Self::Role)
+        } else if entry.get("estimated").is_some() {
+            entry
+                .try_into()
+                .map(|Flags { estimated }| Self::Quality { estimated })
+        } else {
+            entry.try_into().map(Self::Values)
+        };
+        column.map_err(|error| D::Error::custom(error.message()))
+    }
 }
 
 /// What stands in a column that has no values.
@@ -127,7 +148,11 @@ pub enum Role {
 
 /// A column of values.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(
+    default,
+    deny_unknown_fields,
+    expecting = "a role such as \"start\", or a table such as { flow = \"drawn\" }"
+)]
 pub struct Values {
     /// Whose they are.
     pub meter: Option<String>,
@@ -139,14 +164,17 @@ pub struct Values {
     pub flow: Option<Flow>,
     /// Whether they are a counter's readings.
     pub counter: Option<bool>,
+    /// Which way the negative numbers flowed.
+    #[serde(deserialize_with = "negative_flow")]
+    pub negative: Option<Flow>,
+}
+
+/// Words the error itself, because the key's name invites `true`.
+fn negative_flow<'de, D: Deserializer<'de>>(input: D) -> Result<Option<Flow>, D::Error> {
+    Option::deserialize(input).map_err(|_| D::Error::custom(r#"`negative` is "drawn" or "fed-in""#))
 }
 
 impl Options {
-    /// Reads a layout.
-    pub fn from_toml(text: &str) -> Result<Self, toml::de::Error> {
-        toml::from_str(text)
-    }
-
     /// The layout's entry for the column with this heading: under the heading itself, or else under the
     /// longest pattern that matches.
     pub(crate) fn column(&self, heading: &str) -> Option<&Column> {

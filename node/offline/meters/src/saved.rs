@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use serde::de::Error as _;
 use serde::{Deserialize, Serialize};
 
 use crate::base::advice::Syntax;
 use crate::base::energy::{EPOCH_SECONDS, Flow, Unit};
 use crate::base::error::Error;
 use crate::counters::CounterOptions;
-use crate::options::{Column, OPEN, Options, Values, is_ignored};
+use crate::options::{Column, Options, Values};
 
 /// The `heading_offset` of a draft: the headings move to the last columns, unless the times already stand
 /// under their own.
@@ -49,8 +48,6 @@ pub struct Layout {
     pub(crate) heading_offset: Option<u16>,
     /// The drawn columns whose negative numbers are drawn.
     pub(crate) inverted: BTreeSet<String>,
-    /// Which way the negative numbers flowed, by the key in `columns`.
-    pub(crate) negative: BTreeMap<String, Flow>,
     /// Whether tables without times of day are left out, because they may sum up the other files of an
     /// archive.
     pub(crate) skips_days: bool,
@@ -94,70 +91,6 @@ pub(crate) struct SavedTable {
     pub(crate) read: Options,
 }
 
-/// The keys of a layout that [`Options`] lacks, because its fields are fixed.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct FurtherKeys {
-    table: Vec<SavedTable>,
-    accepted: Option<Accepted>,
-    no_guess: bool,
-    time_format: Option<String>,
-    hold: Option<bool>,
-    inclusive_end: Option<bool>,
-    heading_offset: Option<u16>,
-    inverted: BTreeSet<String>,
-}
-
-impl FurtherKeys {
-    const NAMES: [&str; 11] = [
-        "max_kw",
-        "restarts",
-        "count_at",
-        "table",
-        "accepted",
-        "no_guess",
-        "time_format",
-        "hold",
-        "inclusive_end",
-        "heading_offset",
-        "inverted",
-    ];
-}
-
-#[derive(Deserialize)]
-#[serde(
-    untagged,
-    expecting = "expected a list of sentences, or true or false for each"
-)]
-enum Accepted {
-    List(BTreeSet<String>),
-    Answers(BTreeMap<String, bool>),
-}
-
-/// The path of a value that a draft has left to the user.
-fn first_open(table: &toml::Table) -> Option<String> {
-    table.iter().find_map(|(key, value)| match value {
-        toml::Value::Table(inner) if !is_ignored(value) => Some(format!("{key:?}.{}", first_open(inner)?)),
-        _ => (value.as_str() == Some(OPEN)).then(|| format!("{key:?}")),
-    })
-}
-
-/// Removes [`NEGATIVE`] from the entries of `columns`, because the fields of [`Values`] are fixed.
-fn take_negative(layout: &mut toml::Table) -> Result<BTreeMap<String, Flow>, toml::de::Error> {
-    let mut flows = BTreeMap::new();
-    let columns = layout.get_mut("columns").and_then(toml::Value::as_table_mut);
-    for (name, entry) in columns.into_iter().flatten() {
-        if !is_ignored(entry)
-            && let Some(flow) = entry.as_table_mut().and_then(|entry| entry.remove(NEGATIVE))
-        {
-            let wrong =
-                |_| toml::de::Error::custom(format!(r#"{name:?}: `{NEGATIVE}` is "drawn" or "fed-in""#));
-            flows.insert(name.clone(), flow.try_into().map_err(wrong)?);
-        }
-    }
-    Ok(flows)
-}
-
 impl From<Options> for Layout {
     fn from(options: Options) -> Self {
         Self {
@@ -168,64 +101,6 @@ impl From<Options> for Layout {
 }
 
 impl Layout {
-    /// Parses a layout, hand-written or saved.
-    pub fn from_toml(text: &str) -> Result<Self, toml::de::Error> {
-        let mut rest: toml::Table = toml::from_str(text)?;
-        if let Some(path) = first_open(&rest) {
-            return Err(toml::de::Error::custom(format!(
-                "{path} is still {OPEN:?}: replace that with your answer"
-            )));
-        }
-        let keys = rest.len();
-        let negative = take_negative(&mut rest)?;
-        rest.retain(|key, _| !FurtherKeys::NAMES.contains(&key));
-        if rest.len() == keys && negative.is_empty() {
-            // Parsing the text gives errors with their lines.
-            return Options::from_toml(text).map(Self::from);
-        }
-        let further: FurtherKeys = toml::from_str(text)?;
-        let tables = further.table;
-        let mut accepted = BTreeSet::new();
-        let mut denied = BTreeSet::new();
-        match further.accepted {
-            None => {}
-            Some(Accepted::List(all)) => accepted = all,
-            Some(Accepted::Answers(all)) => {
-                for (what, is_right) in all {
-                    let list = if is_right { &mut accepted } else { &mut denied };
-                    list.insert(what);
-                }
-            }
-        }
-        for table in &tables {
-            let mut names = table.read.columns.keys().chain(table.fallbacks.values());
-            if let Some(name) = names.find(|name| !table.headings.contains(name)) {
-                return Err(toml::de::Error::custom(format!(
-                    "the column {name:?} is not among its table's `headings`"
-                )));
-            }
-        }
-        let counters = CounterOptions {
-            accepted: accepted.clone(),
-            ..toml::from_str(text)?
-        };
-        Ok(Self {
-            options: rest.try_into()?,
-            tables,
-            accepted,
-            denied,
-            negative,
-            no_guess: further.no_guess,
-            time_format: further.time_format,
-            hold: further.hold,
-            inclusive_end: further.inclusive_end,
-            counters,
-            heading_offset: further.heading_offset,
-            inverted: further.inverted,
-            ..Self::default()
-        })
-    }
-
     /// Reads one column of prices or other rates: a value's `drawn` is its mean over the quarter-hour, in
     /// millionths. Invalid rows outside `epochs` are skipped.
     pub fn of_series(mut options: Options, column: &str, epochs: &Range<u64>) -> Self {
@@ -256,13 +131,10 @@ impl Layout {
 
     /// Which way the negative numbers under a heading flowed, if its entry in `columns` says so.
     pub(crate) fn negative_flow(&self, heading: &str) -> Option<Flow> {
-        self.negative.first_key_value()?;
-        let key = if self.options.columns.contains_key(heading) {
-            heading
-        } else {
-            self.options.pattern(heading)?
-        };
-        self.negative.get(key).copied()
+        match self.options.column(heading)? {
+            Column::Values(values) => values.negative,
+            Column::Role(_) | Column::Quality { .. } => None,
+        }
     }
 
     /// Whether the options or a saved table give the direction of the column under a heading.

@@ -12,7 +12,7 @@ mod sheets;
 
 use std::io::Write as _;
 
-use meters::{Error, Options, Report, Value};
+use meters::{Error, Layout, Report, Value};
 
 /// 1 June 2026, 10:00 UTC.
 const TEN: u64 = 1_978_120;
@@ -82,10 +82,10 @@ impl Read {
 }
 
 fn try_read(bytes: impl AsRef<[u8]>, layout: &str) -> Result<Read, Error> {
-    let options = Options::from_toml(layout).expect("a layout");
+    let layout = Layout::from_toml(layout).expect("a layout");
     let mut values = Vec::new();
-    let summary = meters::read_report("home.dat", bytes.as_ref(), &options, &mut |value| {
-        values.push(value)
+    let summary = layout.read("home.dat", bytes.as_ref(), &mut |value| {
+        values.push(value.clone())
     })?;
     assert_eq!(summary.values, values.len() as u64);
     Ok(Read { values, summary })

@@ -1,23 +1,25 @@
 //! Exports of inverters and energy managers: directions and consistent pairs of columns.
 
-use meters::{Error, Options, Summary, Value};
+use meters::{Error, Layout, Report, Value};
 
 /// The first quarter-hour of 1 June 2026 in Vienna.
 const JUNE: u64 = 1_978_072;
 
-fn read(text: &str, layout: &str) -> (Vec<(u64, i64)>, Result<Summary, Error>) {
-    let options = Options::from_toml(layout)
-        .expect("a layout")
-        .or(Options::from_toml("time_zone = 'Europe/Vienna'").expect("a layout"));
+fn read(text: &str, layout: &str) -> (Vec<(u64, i64)>, Result<Report, Error>) {
+    let mut layout = Layout::from_toml(layout).expect("a layout");
+    layout
+        .options
+        .time_zone
+        .get_or_insert_with(|| "Europe/Vienna".to_owned());
     let mut values = Vec::new();
-    let mut take = |value: Value| values.push((value.epoch, value.drawn));
-    let summary = meters::read("home.csv", text.as_bytes(), &options, &mut take);
+    let mut take = |value: &Value| values.push((value.epoch, value.drawn));
+    let summary = layout.read("home.csv", text.as_bytes(), &mut take);
     values.sort_unstable();
     (values, summary)
 }
 
 #[track_caller]
-fn reads(text: &str, layout: &str, expected: &[(u64, i64)]) -> Summary {
+fn reads(text: &str, layout: &str, expected: &[(u64, i64)]) -> Report {
     let (values, summary) = read(text, layout);
     let summary = summary.expect("it can be read");
     assert_eq!(values, expected, "{text}{summary:?}");
@@ -48,10 +50,7 @@ fn a_house_is_counted_once() {
         "{said}"
     );
     for name in ["Netzbezug [kW]", "Netzeinspeisung [kW]", "Akkubeladung [kW]"] {
-        assert!(
-            summary.ignored.iter().any(|ignored| ignored == name),
-            "{summary:?}"
-        );
+        assert!(summary.skipped_names().contains(&name), "{summary:?}");
     }
     reads(
         "Time,Production (Wh),Consumption (Wh),Import (Wh),Export (Wh)\n\

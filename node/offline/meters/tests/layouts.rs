@@ -1,12 +1,12 @@
 //! Common table layouts, with made-up values.
 
-use meters::{Error, Options, Summary, Value};
+use meters::{Error, Layout, Report, Value};
 
-fn read(text: &[u8], layout: &str) -> (Vec<(u64, i64)>, Result<Summary, Error>) {
-    let options = Options::from_toml(layout).expect("a layout");
+fn read(text: &[u8], layout: &str) -> (Vec<(u64, i64)>, Result<Report, Error>) {
+    let layout = Layout::from_toml(layout).expect("a layout");
     let mut values = Vec::new();
-    let mut take = |value: Value| values.push((value.epoch, value.drawn));
-    let summary = meters::read("home.csv", text, &options, &mut take);
+    let mut take = |value: &Value| values.push((value.epoch, value.drawn));
+    let summary = layout.read("home.csv", text, &mut take);
     values.sort_unstable();
     (values, summary)
 }
@@ -15,7 +15,7 @@ fn read(text: &[u8], layout: &str) -> (Vec<(u64, i64)>, Result<Summary, Error>) 
 const JUNE: u64 = 1_978_072;
 
 #[track_caller]
-fn reads(text: &str, layout: &str, expected: &[(u64, i64)]) -> Summary {
+fn reads(text: &str, layout: &str, expected: &[(u64, i64)]) -> Report {
     let (values, summary) = read(text.as_bytes(), layout);
     let summary = summary.expect("it can be read");
     assert_eq!(values, expected, "{summary:?}");
@@ -252,7 +252,7 @@ fn a_layout_of_ones_own_decides() {
         layout,
         &[(JUNE, -7), (JUNE, 5), (JUNE + 1, -8), (JUNE + 1, 6)],
     );
-    assert_eq!(summary.ignored, ["c"], "it was forgotten, and d wasn't");
+    assert_eq!(summary.skipped_names(), ["c"], "it was forgotten, and d wasn't");
     let (_, misspelt) = read(text.as_bytes(), &layout.replace("a = {}", "A = {}"));
     assert!(matches!(misspelt, Err(Error::NoColumn(name)) if name == "A"));
 }

@@ -15,6 +15,7 @@ mod formats;
 mod fuzz;
 mod guesses;
 mod houses;
+mod layout_files;
 mod layouts;
 mod once;
 mod one_edit;

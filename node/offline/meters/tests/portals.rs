@@ -1,23 +1,23 @@
 //! Portal tables with codes, shares, sums, several tables and time zones.
 
-use meters::{Error, Options, Summary, Value};
+use meters::{Error, Layout, Report, Value};
 
 /// The first quarter-hour of 1 June 2026 in Vienna.
 const JUNE: u64 = 1_978_072;
 
 type Values = Vec<(String, u64, i64)>;
 
-fn read(text: &[u8], layout: &str) -> (Values, Result<Summary, Error>) {
-    let options = Options::from_toml(layout).expect("a layout");
+fn read(text: &[u8], layout: &str) -> (Values, Result<Report, Error>) {
+    let layout = Layout::from_toml(layout).expect("a layout");
     let mut values = Values::new();
-    let mut take = |value: Value| values.push((value.meter.to_string(), value.epoch, value.drawn));
-    let summary = meters::read("home.csv", text, &options, &mut take);
+    let mut take = |value: &Value| values.push((value.meter.to_string(), value.epoch, value.drawn));
+    let summary = layout.read("home.csv", text, &mut take);
     values.sort_unstable();
     (values, summary)
 }
 
 #[track_caller]
-fn reads(text: &str, layout: &str, expected: &[(&str, u64, i64)]) -> Summary {
+fn reads(text: &str, layout: &str, expected: &[(&str, u64, i64)]) -> Report {
     let (values, summary) = read(text.as_bytes(), layout);
     let summary = summary.unwrap_or_else(|error| panic!("{error}\n{text}"));
     assert_eq!(summary.problems, [], "{text}");
@@ -90,7 +90,7 @@ fn registers_that_count_the_same_again_or_something_else_are_left_out() {
         "",
         &[("M", JUNE, -100), ("M", JUNE, 400)],
     );
-    assert_eq!(summary.ignored, ["Enddatum", "1-1:3.29.0"]);
+    assert_eq!(summary.skipped_names(), ["Enddatum", "1-1:3.29.0"]);
     // Codes that nobody here knows are asked for, and can be told.
     let codes = "Datum;Zeit;Register;Menge (kWh)\n01.06.2026;00:00;GC;0,4\n01.06.2026;00:00;GG;0,1\n01.06.2026;00:00;X;9\n";
     let asked = asks(codes, "");
@@ -133,7 +133,7 @@ fn another_table_below_is_not_taken_for_more_of_the_same() {
         "",
         &[("home", JUNE, 100), ("home", JUNE + 1, 200)],
     );
-    assert_eq!(summary.ignored, ["the table below line 5"]);
+    assert_eq!(summary.skipped_names(), ["the table below line 5"]);
     // On the next page of a report the heading comes again.
     let pages = format!("{quarters}\nZeit;Verbrauch (kWh)\n01.06.2026 00:30;0,3\n");
     reads(
@@ -278,7 +278,7 @@ fn members_may_stand_in_columns_or_in_rows() {
 fn units_may_be_written_apart_and_others_are_named() {
     let text = "Zeit;Verbrauch;Einheit\n01.06.2026 00:00;0,1;kW\u{b7}h\n01.06.2026 00:15;0,8;kWh/h\n01.06.2026 00:30;7;m\u{b3}\n";
     let summary = reads(text, "", &[("home", JUNE, 100), ("home", JUNE + 1, 200)]);
-    assert_eq!(summary.ignored, ["values in m\u{b3}"]);
+    assert_eq!(summary.skipped_names(), ["values in m\u{b3}"]);
 }
 
 #[test]
@@ -286,8 +286,10 @@ fn a_file_may_be_called_export_whatever_is_in_it() {
     let text = "Datum;kWh\n01.06.2026 00:00;0,1\n01.06.2026 00:15;0,2\n";
     for (name, sign) in [("export-2026.csv", 1), ("Einspeisung Juni.csv", -1)] {
         let mut values = Vec::new();
-        let mut take = |value: Value| values.push(value.drawn);
-        meters::read(name, text.as_bytes(), &Options::default(), &mut take).expect("it can be read");
+        let mut take = |value: &Value| values.push(value.drawn);
+        Layout::default()
+            .read(name, text.as_bytes(), &mut take)
+            .expect("it can be read");
         assert_eq!(values, [100 * sign, 200 * sign], "{name}");
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use meters::{Options, Report, Value};
+use meters::{Layout, Report, Value};
 
 /// Reads quarter-hours counted from 1 June 2026, 00:00 in Vienna. Returns the values by label.
 fn read(headings: &str, cells: &str, quarters: Range<u32>) -> (BTreeMap<String, Vec<i64>>, Report) {
@@ -17,13 +17,13 @@ fn read(headings: &str, cells: &str, quarters: Range<u32>) -> (BTreeMap<String, 
     };
     let text = format!("Beginn;{headings}\n{}", quarters.map(row).collect::<String>());
     let mut values = BTreeMap::<String, Vec<i64>>::new();
-    let mut take = |value: Value| {
+    let mut take = |value: &Value| {
         values
             .entry(value.label.to_string())
             .or_default()
             .push(value.drawn)
     };
-    let summary = meters::read_report("home.csv", text.as_bytes(), &Options::default(), &mut take);
+    let summary = Layout::default().read("home.csv", text.as_bytes(), &mut take);
     (values, summary.expect("readable"))
 }
 

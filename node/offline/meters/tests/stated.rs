@@ -309,7 +309,7 @@ fn a_signed_column_has_only_its_real_gaps_whichever_signs_each_file_has() {
             let rows = (start..start + 4).map(|at| format!("{};{}\n", clock(at), 200 * signs[at % 2]));
             let file = format!("Time;Grid (Wh)\n{}", String::from_iter(rows));
             let found = try_read("a.csv", file.as_bytes(), &layout).expect("a table");
-            found.summary.summary.covered
+            found.summary.covered
         };
         for first in signs {
             for second in signs {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use meters::{Error, Layout, Options, Report, Value};
+use meters::{Error, Layout, Report, Value};
 
 /// The first quarter-hour of 1 June 2026 in Vienna.
 pub(crate) const JUNE: u64 = 1_978_072;
@@ -166,7 +166,7 @@ pub(crate) fn read_as_chosen(name: &str, bytes: &[u8], layout: &str, choices: &[
     for (entry, choice) in choices {
         let open = format!("\"{entry}\" = \"?\"");
         assert!(template.contains(&open), "{entry} is not open in {flag}");
-        let error = Options::from_toml(&template).expect_err("a template is refused");
+        let error = Layout::from_toml(&template).expect_err("a template is refused");
         assert!(error.message().contains("is still \"?\""), "{error}");
         template = template.replace(&open, &format!("\"{entry}\" = {choice}"));
     }

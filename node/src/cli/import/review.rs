@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use meters::{Clock, Coverage, Summary, Value};
+use meters::{Clock, Coverage, Report, Value};
 
 use super::super::table::thousands;
 use super::window::{are_namesakes, tidy};
@@ -62,7 +62,7 @@ impl Review {
     }
 
     /// Records the summary of a file that has been read.
-    pub(super) fn take(&mut self, path: &Path, summary: &Summary) {
+    pub(super) fn take(&mut self, path: &Path, summary: &Report) {
         let time = summary.covered.time();
         for meter in summary.covered.meters() {
             let widen = |span: &mut Range<u64>| {

@@ -172,11 +172,6 @@ impl Assumption {
         }
     }
 
-    /// Whether it is that times are in the options' `usual_zone`. Strict reading accepts that.
-    pub fn is_usual_zone(&self) -> bool {
-        self.point == Key::Zone.into() && self.strict == Strict::Passes
-    }
-
     /// Why the reader stops if the layout answers it with `false`.
     pub(crate) fn denial(&self) -> String {
         format!(

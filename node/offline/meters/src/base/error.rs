@@ -62,7 +62,8 @@ pub enum Error {
         /// The option that decides.
         flag: String,
     },
-    /// A question within this crate. Callers get it as [`Error::Ask`], whose fields are fixed.
+    /// A question whose advice is not worded yet, so that a draft can still take it up. Callers get it as
+    /// [`Error::Ask`].
     #[doc(hidden)]
     #[error("{}", .0.finding)]
     Question(Box<Question>),

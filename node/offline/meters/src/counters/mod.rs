@@ -36,7 +36,7 @@ pub(crate) struct CounterId {
 }
 
 /// A layout's keys about counters.
-#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default)]
 pub struct CounterOptions {
     /// The highest plausible power.
     pub max_kw: Option<MaxKw>,
@@ -44,10 +44,8 @@ pub struct CounterOptions {
     pub restarts: Option<bool>,
     /// When a row's count was read.
     pub count_at: Option<CountAt>,
-    #[serde(skip)]
     pub(crate) pass: Pass,
     /// The layout's accepted guesses, which may confirm that a leap is energy.
-    #[serde(skip)]
     pub(crate) accepted: BTreeSet<String>,
 }
 

@@ -360,6 +360,7 @@ impl Draft {
                     flow: Some(Flow::Drawn),
                     unit: one.entry.unit.or((!one.has_unit).then_some(self.numbers.unit())),
                     counter: one.entry.counter.or((!one.has_form).then_some(is_counter)),
+                    negative: self.given.negative_flow(&one.name),
                 })
             } else {
                 settled(one)

@@ -14,6 +14,7 @@ use crate::base::timestamp::{DateOrder, ParsedTime};
 use crate::base::unit::Unit;
 use crate::options::Options;
 use crate::output::report::Report;
+use crate::saved::Layout;
 
 const FORMATS: [&str; 9] = [
     "%s",
@@ -198,9 +199,10 @@ fn table(random: &mut StdRng) -> (String, Options) {
 /// Reads a file with and without the fast paths, and returns the number of values and the report if both
 /// agree.
 fn compare(seed: u64, text: &str, options: &Options) -> (usize, Result<Report, Error>) {
+    let layout = Layout::from(options.clone());
     let read = || {
         let mut values = Vec::new();
-        let report = crate::read_report("a.csv", text.as_bytes(), options, &mut |value| values.push(value));
+        let report = layout.read("a.csv", text.as_bytes(), &mut |value| values.push(value.clone()));
         (values, report)
     };
     let (fast, general) = (read(), fast_path::without(read));
@@ -381,7 +383,12 @@ fn runs_of_regular_rows_give_the_same_values_in_the_same_order_and_the_same_repo
         };
         readable += 1;
         with_bad_rows += u64::from(report.bad_rows > 0);
-        with_repeats += u64::from(report.ignored.iter().any(|what| what.contains("repeated value")));
+        with_repeats += u64::from(
+            report
+                .skipped_names()
+                .iter()
+                .any(|what| what.contains("repeated value")),
+        );
     }
     assert!(
         in_blocks >= seeds / 2

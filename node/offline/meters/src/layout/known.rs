@@ -58,7 +58,7 @@ static PRICES: LazyLock<Vec<KnownLayout>> = LazyLock::new(|| {
 fn parse((name, text): (&'static str, &str)) -> KnownLayout {
     KnownLayout {
         name: name.trim_start_matches("prices/"),
-        layout: Options::from_toml(text).expect("the tests read every known layout"),
+        layout: toml::from_str(text).expect("the tests read every known layout"),
     }
 }
 

@@ -100,6 +100,7 @@ fn values(table: &Candidate<'_>, layout: &Layout, title: &Title, one: &Series) -
         unit: listed.unit.or(heading.unit()),
         flow: listed.flow.or(if has_titled_flow { None } else { one.flow }),
         counter: layout.counters.of_column(one.column),
+        negative: None,
         ..listed
     }
 }

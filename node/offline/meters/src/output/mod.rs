@@ -11,7 +11,7 @@ pub(crate) mod repeats;
 pub(crate) mod report;
 pub(crate) mod rounding;
 pub(crate) mod saved_layout;
-pub(crate) mod summary;
+mod summary;
 pub(crate) mod summer_time;
 
 use std::sync::Arc;

@@ -1,24 +1,60 @@
-//! The full result of reading a file: its summary, and the record of every decision with its reason.
+//! The result of reading a file: its figures, and the record of every decision with its reason.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::ops::{Deref, DerefMut, Range};
+use std::ops::Range;
 
 use crate::base::decision::{Assumption, Point, Reason};
+use crate::base::energy::Unit;
 use crate::base::error::Problem;
 use crate::counters::ends::CounterEnds;
+use crate::output::coverage::Coverage;
 use crate::output::issued::Issued;
 use crate::output::outline::Outline;
-use crate::output::summary::Summary;
 use crate::output::summer_time::SummerTime;
 use crate::saved::SavedTable;
 
-/// The full result of reading a file. It dereferences to its [`Summary`], and is displayed as that.
+/// The result of reading a file. It is displayed as a one-line summary.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Report {
-    /// The figures.
-    pub summary: Summary,
+    /// The kind of file.
+    pub layout: String,
+    /// Whose clock its stamps were read by.
+    pub zone: String,
+    /// What its numbers are.
+    pub unit: Option<Unit>,
+    /// Seconds that one of its values covers.
+    pub step: i64,
+    /// What was taken of a table that shows several quantities of a house.
+    pub pair: &'static str,
+    /// Meters with values.
+    pub meters: u64,
+    /// What a meter is called that the file has no id of: as the file.
+    pub called: Option<String>,
+    /// Values, one a quarter-hour and label.
+    pub values: u64,
+    /// How many of them were not measured so.
+    pub estimated: u64,
+    /// Whether energy was drawn.
+    pub drawn: bool,
+    /// Whether energy was fed in.
+    pub fed_in: bool,
+    /// The first epoch.
+    pub first: Option<i64>,
+    /// The last epoch.
+    pub last: Option<i64>,
+    /// Which quarter-hours have values.
+    pub covered: Coverage,
+    /// What rounding to watt-hours added, in watt-hours.
+    pub rounding: f64,
+    /// Lines of text among the values.
+    pub skipped_lines: u64,
+    /// Times that a counter began anew: what flowed then isn't known.
+    pub began_anew: u64,
+    /// Rows that can't be read, the first 20 of them.
+    pub problems: Vec<Problem>,
+    /// How many rows can't be read.
+    pub bad_rows: u64,
     /// Whether any value differs from the file's exact amount because it was rounded to whole watt-hours.
     pub rounded: bool,
     pub(crate) issued: Issued,
@@ -86,6 +122,13 @@ impl Skipped {
 impl Report {
     /// Limit on the lists of skipped data and of assumptions.
     const MAX_NOTES: usize = 1_000;
+    /// Further invalid rows are only counted.
+    const MAX_PROBLEMS: usize = 20;
+
+    /// The names of the columns, registers, sheets and channels that were not taken.
+    pub fn skipped_names(&self) -> Vec<&str> {
+        self.skipped.iter().map(|one| one.what.as_str()).collect()
+    }
 
     /// When a meter's value under a label was issued, in Unix seconds, if the file's format says so.
     pub fn issued(&self, meter: &str, label: &str, epoch: u64) -> Option<i64> {
@@ -106,7 +149,7 @@ impl Report {
 
     pub(crate) fn problem(&mut self, problem: Problem) {
         self.bad_rows += 1;
-        if self.problems.len() < Summary::MOST_PROBLEMS {
+        if self.problems.len() < Self::MAX_PROBLEMS {
             self.problems.push(problem);
         }
     }
@@ -121,7 +164,7 @@ impl Report {
         }
     }
 
-    /// Describes the gaps within quarter-hours, which [`Summary::covered`] doesn't show.
+    /// Describes the gaps within quarter-hours, which [`Self::covered`] doesn't show.
     pub fn incomplete(&self) -> Option<String> {
         let (line, count) = self.short_gaps?;
         Some(format!(
@@ -135,12 +178,12 @@ impl Report {
 
     /// Lists data as not taken, once per name.
     pub(crate) fn leave_out(&mut self, mut skipped: Skipped) {
-        if self.ignored.len() >= Self::MAX_NOTES && !self.ignored.contains(&skipped.what) {
+        let is_listed = |what: &str| self.skipped.iter().any(|one| one.what == what);
+        if self.skipped.len() >= Self::MAX_NOTES && !is_listed(&skipped.what) {
             skipped = Skipped::new(skipped.basis, "further data", "too much to list");
         }
-        if !self.ignored.contains(&skipped.what) {
+        if !is_listed(&skipped.what) {
             self.settle(skipped.basis, "what to leave out");
-            self.ignored.push(skipped.what.clone());
             self.skipped.push(skipped);
         }
     }
@@ -243,25 +286,5 @@ impl Report {
             .chain(assumed)
             .chain(self.incomplete())
             .collect()
-    }
-}
-
-impl Deref for Report {
-    type Target = Summary;
-
-    fn deref(&self) -> &Summary {
-        &self.summary
-    }
-}
-
-impl DerefMut for Report {
-    fn deref_mut(&mut self) -> &mut Summary {
-        &mut self.summary
-    }
-}
-
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.summary.fmt(f)
     }
 }

@@ -2,26 +2,18 @@
 
 use serde::Serialize;
 use toml::{Table, Value};
+use toml_writer::{ToTomlKey as _, TomlKeyBuilder};
 
-use crate::options::Options;
 use crate::output::report::Report;
-use crate::saved::{Layout, NEGATIVE, SavedTable};
+use crate::saved::{Layout, SavedTable};
 
 impl Layout {
     /// The first line of a saved layout.
     pub const FIRST_LINE: &str =
         "# Saved by `gridseal import --save-layout`. Files of another shape are refused.";
 
-    /// A layout whose reports can be passed to [`Self::record`]. It is never strict.
-    pub fn recording(options: Options) -> Self {
-        Self {
-            is_recording: true,
-            ..options.into()
-        }
-    }
-
-    /// Like [`Self::recording`], with all that this layout states. It allows guesses.
-    #[doc(hidden)]
+    /// This layout, so that its reports can be passed to [`Self::record`]. It is never strict, and allows
+    /// guesses.
     pub fn to_recording(&self) -> Self {
         Self {
             is_recording: true,
@@ -71,38 +63,6 @@ impl Layout {
         accepted.chain(self.denied.iter().map(|what| (what.as_str(), false)))
     }
 
-    /// All that it states, except `accepted` and its saved tables.
-    pub(crate) fn keys(&self) -> Table {
-        let further = [
-            ("no_guess", self.no_guess.then_some(Value::from(true))),
-            ("time_format", self.time_format.clone().map(Value::from)),
-            ("hold", self.hold.map(Value::from)),
-            ("inclusive_end", self.inclusive_end.map(Value::from)),
-            (
-                "heading_offset",
-                self.heading_offset.map(|count| i64::from(count).into()),
-            ),
-            (
-                "inverted",
-                (!self.inverted.is_empty()).then(|| Vec::from_iter(self.inverted.clone()).into()),
-            ),
-        ];
-        let mut keys = Table::try_from(&self.options).expect("layouts have only TOML's types");
-        keys.extend(Table::try_from(&self.counters).expect("layouts have only TOML's types"));
-        for (name, flow) in &self.negative {
-            if let Some(Value::Table(entry)) = keys.get_mut("columns").and_then(|all| all.get_mut(name)) {
-                let flow = Value::try_from(flow).expect("layouts have only TOML's types");
-                entry.insert(NEGATIVE.to_owned(), flow);
-            }
-        }
-        keys.extend(
-            further
-                .into_iter()
-                .filter_map(|(key, value)| Some((key.to_owned(), value?))),
-        );
-        keys
-    }
-
     pub(crate) fn table_lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for table in &self.tables {
@@ -146,14 +106,9 @@ fn section(prefix: &str, fields: &impl Serialize, lines: &mut Vec<String>) {
     lines.append(&mut maps);
 }
 
-/// Unlike a value, a key can't be a multi-line string.
+/// A key in double quotes, even if it needs none, so that all headings look alike.
 pub(crate) fn quoted_key(name: &str) -> String {
-    let escape = |c: char| match c {
-        '"' | '\\' => format!("\\{c}"),
-        _ if c.is_control() => format!("\\u{:04X}", u32::from(c)),
-        _ => c.to_string(),
-    };
-    format!("\"{}\"", name.chars().map(escape).collect::<String>())
+    TomlKeyBuilder::new(name).as_basic().to_toml_key()
 }
 
 impl SavedTable {

@@ -640,7 +640,6 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
         }
         if self.tables_found == 0 {
             // An archive lists the whole file instead.
-            self.report.ignored.truncate(self.skipped_before);
             self.report.skipped.truncate(self.skipped_before);
             return Err(self.why_no_table());
         }

@@ -41,7 +41,7 @@ fn every_file_is_read_or_listed() {
         (vec!["home-anna", "home-ben"], 2)
     );
     assert_eq!(
-        all.summary.ignored,
+        all.summary.skipped_names(),
         ["README.txt", "customer.xml", "days.csv", "terms.pdf"]
     );
     assert_refused(
@@ -74,12 +74,13 @@ fn a_file_in_an_archive_is_named_after_both() {
         ("Verbrauch.csv.zip", "Verbrauch.csv", "Verbrauch", 250),
         ("Verbrauch.zip", "Einspeisung.csv", "Einspeisung", -250),
     ] {
-        let options = meters::Options::from_toml("time_zone = 'Europe/Berlin'").expect("a layout");
+        let layout = meters::Layout::from_toml("time_zone = 'Europe/Berlin'").expect("a layout");
         let mut read = Vec::new();
-        meters::read(archive, &zip(&[(file, &values)])[..], &options, &mut |value| {
-            read.push(value)
-        })
-        .expect("it can be read");
+        layout
+            .read(archive, &zip(&[(file, &values)])[..], &mut |value| {
+                read.push(value.clone())
+            })
+            .expect("it can be read");
         assert_eq!((&*read[0].meter, read[0].drawn), (meter, first));
     }
 }
@@ -134,7 +135,7 @@ fn a_copy_in_another_format_does_not_count_twice() {
         "",
     );
     assert_eq!(all.sum(), read(feed, "").sum());
-    assert!(all.summary.ignored.contains(&"data_formatted.html".to_owned()));
+    assert!(all.summary.skipped_names().contains(&"data_formatted.html"));
     let values = table("Verbrauch", &[("00:00", "0,8"), ("01:00", "0,4")]);
     assert_refused(zip(&[("a.csv", &values), ("b.txt", &values)]), "count twice");
 }

@@ -77,7 +77,7 @@ fn sdat_lists_shares_and_reactive_energy() {
     let case = read(edit(&sdat, series, &format!("{share}{series}{reactive}")), "");
     assert_eq!(case.sum(), 3_000);
     assert_eq!(
-        case.summary.ignored,
+        case.summary.skipped_names(),
         ["consumption 2404050010123", "consumption 8716867000047"]
     );
 }

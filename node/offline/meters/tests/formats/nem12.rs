@@ -37,7 +37,10 @@ fn every_suffix_is_taken_or_listed() {
             .map(|(suffix, value)| stream(suffix, value, "A"))
             .collect();
         let day = read(nem12(&body), "");
-        (day.sum() / 48, day.summary.ignored.clone())
+        (
+            day.sum() / 48,
+            Vec::from_iter(day.summary.skipped.iter().map(|one| one.what.clone())),
+        )
     };
     assert_eq!(
         sum(&[("F1", "0.51"), ("E1", "0.5"), ("E2", "0.2")]),

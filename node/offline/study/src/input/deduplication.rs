@@ -130,8 +130,8 @@ pub(crate) struct Origin {
 
 impl Origin {
     pub(crate) fn new(path: &Path, flow: Option<Flow>, mut report: Report) -> Self {
-        // Only the dates of issue are needed.
-        report.summary = meters::Summary::default();
+        // Only the dates of issue are needed, and the coverage is large.
+        report.covered = meters::Coverage::default();
         Self {
             path: path.to_owned(),
             entry: 0,
