@@ -151,7 +151,6 @@ impl<'a> Lookahead<'a> {
 #[cfg(test)]
 mod tests {
     use crate::base::error::Error;
-    use crate::options::Options;
     use crate::output::report::Report;
 
     /// Reads 500 rows, more than the window of these tests holds. Returns the watt-hours fed in too.
@@ -165,7 +164,7 @@ mod tests {
         };
         let text = format!("start;{heading}\n{}", (0..500).map(row).collect::<String>());
         let mut fed_in = 0;
-        let report = crate::read_report("a.csv", text.as_bytes(), &Options::default(), &mut |value| {
+        let report = crate::Layout::default().read("a.csv", text.as_bytes(), &mut |value| {
             fed_in -= value.drawn.min(0)
         });
         (report, fed_in)
