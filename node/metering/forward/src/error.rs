@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 /// An error that ends the forwarder. Everything else is reported, and it continues.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The configuration is invalid, or doesn't fit the folder.
     #[error("{0}")]

@@ -32,7 +32,6 @@ use tokio::time::{sleep, timeout};
 
 pub use config::Config;
 pub use error::Error;
-#[doc(hidden)]
 pub use site::FolderMark;
 
 use courier::Courier;

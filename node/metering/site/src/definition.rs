@@ -24,11 +24,12 @@ impl Definition {
 
 /// Where a register's readings come from. Those of different sources can't be compared.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Source {
+    /// The topic of its messages.
     pub topic: String,
     /// `None` if the whole payload is the number.
     pub path: Option<String>,
+    /// The unit of the number.
     pub unit: String,
 }
 

@@ -33,7 +33,7 @@ pub use definition::{Definition, Source};
 pub use delivery::{Consent, Due, Journals, Plan, Progress};
 pub use journal::Damaged;
 pub use marks::{FolderMark, is_folder_id};
-pub use readings::{Irregularity, WINDOW_MS};
+pub use readings::Irregularity;
 pub use recovery::LedgerId;
 pub use sources::Edit;
 pub use totals::Total;
@@ -126,7 +126,6 @@ impl Site {
     }
 
     /// Gives a new site another MQTT client id than its name.
-    #[doc(hidden)]
     pub fn with_client_id(mut self, client_id: String) -> Self {
         self.client_id = Some(client_id);
         self
@@ -159,7 +158,6 @@ impl Site {
     }
 
     /// The [snapshot](Self::snapshot) in parts, so that writing it needs no second copy of all kept totals.
-    #[doc(hidden)]
     pub fn snapshot_parts(&mut self) -> impl Iterator<Item = Vec<u8>> {
         self.unsaved = Vec::new();
 
@@ -190,19 +188,16 @@ impl Site {
     }
 
     /// The MQTT client id, unless the configuration has one.
-    #[doc(hidden)]
     pub fn client_id(&self) -> &str {
         self.client_id.as_deref().unwrap_or(&self.name)
     }
 
     /// The id in the marks of its totals.
-    #[doc(hidden)]
     pub fn folder_id(&self) -> String {
         marks::folder_id(&self.name)
     }
 
     /// Lets its totals replace those of the folders with these ids, until it is restored.
-    #[doc(hidden)]
     pub fn replace_folders(&mut self, ids: &[String]) {
         self.replaced_folders = ids.to_vec();
     }
@@ -222,7 +217,6 @@ impl Site {
 
     /// Notes the sources of all registers that are now configured, and returns what has changed since the
     /// last time.
-    #[doc(hidden)]
     pub fn set_sources(&mut self, sources: &[(usize, Source)], now_ms: i64) -> Vec<(usize, Edit)> {
         let mut edits = Vec::new();
         for update in sources::updates(&self.registers, sources) {
@@ -234,7 +228,6 @@ impl Site {
     }
 
     /// The topics of all sources that its registers have had.
-    #[doc(hidden)]
     pub fn topics(&self) -> impl Iterator<Item = &str> {
         self.topics.iter().map(String::as_str)
     }
@@ -400,7 +393,6 @@ impl Site {
 
     /// The mark that must follow a total which is [sent](Plan::Send) with this value, to say which folder
     /// booked it.
-    #[doc(hidden)]
     pub fn folder_mark(&self, due: &Due, drawn: i64, statements: &[(String, i64)]) -> Option<String> {
         let label = &self.definition(due.register).label;
         let folder = self.folder_id();

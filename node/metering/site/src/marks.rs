@@ -10,7 +10,6 @@ const KEPT: usize = 90;
 
 /// A folder's mark on a total.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct FolderMark<'a> {
     folder: &'a str,
     label: &'a str,
@@ -32,7 +31,6 @@ impl<'a> FolderMark<'a> {
 }
 
 /// Whether a text has the form of a folder's id.
-#[doc(hidden)]
 pub fn is_folder_id(text: &str) -> bool {
     text.len() == 8 && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }

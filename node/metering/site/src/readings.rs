@@ -13,7 +13,7 @@ use crate::steps::{Spread, Spreading};
 use crate::totals::{Total, by_epoch, longest_interval_ms};
 
 /// The order of readings doesn't matter while none is more than this much older than the newest.
-pub const WINDOW_MS: i64 = 30 * 60_000;
+pub(crate) const WINDOW_MS: i64 = 30 * 60_000;
 /// The window shrinks if a register is read more than once a second.
 const WINDOW_READINGS: usize = 2_000;
 /// The history is thinned and settled after this many new readings, or after this long.

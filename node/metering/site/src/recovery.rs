@@ -15,14 +15,13 @@ use crate::{Record, Site, marks};
 
 /// Identifies one history of one cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct LedgerId {
+    /// The digest of its genesis.
     pub cluster: [u8; 32],
     /// Zeros until the first recovery.
     pub generation: [u8; 32],
 }
 
-#[doc(hidden)]
 impl Site {
     /// The ledger to which it delivers. It is unknown in a new folder, and in one of release 0.8.0 or
     /// earlier.

@@ -8,7 +8,6 @@ use crate::register::Register;
 
 /// How a register's source differs from the last run's.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum Edit {
     /// It had this other source, so its next reading is a new baseline.
     Changed(Source),

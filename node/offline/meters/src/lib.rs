@@ -23,7 +23,6 @@
 
 mod base;
 mod community;
-mod compat;
 mod counters;
 mod draft;
 mod file;
@@ -41,23 +40,15 @@ mod table;
 
 use std::io::Read;
 
-#[doc(hidden)]
 pub use base::advice::Syntax;
 pub use base::decision::{Assumption, Reason};
 pub use base::energy::{EPOCH_SECONDS, Flow, Unit};
 pub use base::error::{Error, Problem};
 pub use base::number::DecimalMark;
 pub use base::timestamp::{DateOrder, IntervalLabel};
-#[doc(hidden)]
-pub use base::zone::iana_zone;
-#[doc(hidden)]
-pub use base::zone::named as named_zone;
+pub use base::zone::{iana_zone, named as named_zone};
 pub use community::DailyProfile;
-#[doc(hidden)]
-pub use compat::*;
-#[doc(hidden)]
 pub use counters::{CountAt, CounterOptions, InvalidMaxKw, MaxKw, ends::CounterEnds, seams::Seams};
-#[doc(hidden)]
 pub use draft::Draft;
 pub use file::records::Records;
 pub use options::{Column, Options, RegisterKind, Role, Values};

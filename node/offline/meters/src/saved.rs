@@ -32,17 +32,13 @@ pub struct Layout {
     /// Whether each power holds until the next row.
     pub hold: Option<bool>,
     /// Whether a period between two dates without times includes the second.
-    #[doc(hidden)]
     pub inclusive_end: Option<bool>,
     /// How errors word their advice.
-    #[doc(hidden)]
     pub syntax: Syntax,
     /// What is stated about counters.
-    #[doc(hidden)]
     pub counters: CounterOptions,
     /// Whether to read what a house's meter counted, as a bill needs, and not its consumption and production,
     /// as a study does.
-    #[doc(hidden)]
     pub prefers_grid: bool,
     /// The number of columns before the first heading, where rows have more cells than headings.
     pub(crate) heading_offset: Option<u16>,

@@ -35,7 +35,6 @@ pub struct History<T = ()> {
 
 /// The cheapest explanation of a [`History`].
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Explanation<T = ()> {
     /// The true readings, in order of time. The newest reading is always among them.
     pub accepted: Vec<Reading<T>>,

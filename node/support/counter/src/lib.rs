@@ -24,10 +24,8 @@
 //! | `history` | for live meters: keeps the readings, and makes the explanation of old ones final |
 //! | `thin` | for live meters: drops the readings that neither the explanation nor the totals need |
 
-mod compat;
 mod entry;
 mod explanation;
-#[doc(hidden)]
 pub mod file;
 mod history;
 mod limit;
@@ -37,10 +35,6 @@ mod pieces;
 mod tests;
 mod thin;
 
-#[doc(hidden)]
-pub use compat::Counter;
 pub use entry::{Event, Link, Reading};
-#[doc(hidden)]
 pub use history::{Explanation, History};
-#[doc(hidden)]
 pub use limit::catches_up;

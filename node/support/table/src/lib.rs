@@ -33,7 +33,6 @@ pub type Text = ByteArray;
 
 /// The number of a column's values that are encoded at a time, so that they stay in the processor's cache.
 /// The library would cut a whole column at the same places, and write the same bytes.
-#[doc(hidden)]
 pub const BATCH: usize = DEFAULT_WRITE_BATCH_SIZE;
 
 /// A schema and the settings for writing it, which many tables can share.
@@ -205,7 +204,6 @@ impl<W: Write + Send> Group<'_, W> {
 }
 
 /// Cuts values into lists of `size`, of which only the last may be shorter.
-#[doc(hidden)]
 pub fn batches<T>(mut values: impl Iterator<Item = T>, size: usize) -> impl Iterator<Item = Vec<T>> {
     std::iter::from_fn(move || {
         Some(Vec::from_iter(values.by_ref().take(size))).filter(|batch| !batch.is_empty())
@@ -213,7 +211,6 @@ pub fn batches<T>(mut values: impl Iterator<Item = T>, size: usize) -> impl Iter
 }
 
 /// Copies values into one buffer, which their texts share.
-#[doc(hidden)]
 pub fn shared_texts(values: &[&[u8]]) -> Vec<Text> {
     let mut rest = Bytes::from(values.concat());
     let text = |value: &&[u8]| Text::from(rest.split_to(value.len()));

@@ -6,7 +6,7 @@ use proptest::sample::Index;
 use proptest::test_runner::RngSeed;
 
 use super::*;
-use crate::WINDOW_MS;
+use crate::readings::WINDOW_MS;
 
 type Series = Vec<(i64, i64)>;
 

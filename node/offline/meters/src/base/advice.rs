@@ -4,7 +4,6 @@ use crate::base::key::Key;
 
 /// How the user states things.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Syntax {
     /// The flags of `gridseal import`: `--stamp end`.
     #[default]

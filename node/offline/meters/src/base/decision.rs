@@ -7,7 +7,6 @@ pub(crate) use crate::base::key::Key;
 
 /// Why the reader adds, leaves out, repairs, scales, dates or directs energy as it does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Reason {
     /// The layout or a flag says so.
     Stated,
@@ -105,7 +104,6 @@ pub(crate) enum Strict {
 
 /// A decision that the report spells out. Every guess is one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Assumption {
     /// What was decided: `times are the start of each interval`.
     pub what: String,
@@ -181,7 +179,6 @@ impl Assumption {
     }
 
     /// Like [`Self::option`], for a user who writes layouts instead of flags.
-    #[doc(hidden)]
     pub fn option_in_layout(&self) -> String {
         let advice = self.advice.render(Syntax::Layout);
         if self.advice.has_setting() {
@@ -192,7 +189,6 @@ impl Assumption {
     }
 
     /// What was decided, with the energy at stake.
-    #[doc(hidden)]
     pub fn with_stake(&self) -> String {
         match self.watt_hours {
             Some(energy) => format!("{}, with {} at stake", self.what, kilowatt_hours(energy as f64)),

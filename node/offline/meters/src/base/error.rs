@@ -5,7 +5,6 @@ use crate::base::decision::Point;
 
 /// Why a file, or a row of it, can't be read.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The file can't be opened or read on.
     #[error("{0}")]
@@ -64,7 +63,6 @@ pub enum Error {
     },
     /// A question whose advice is not worded yet, so that a draft can still take it up. Callers get it as
     /// [`Error::Ask`].
-    #[doc(hidden)]
     #[error("{}", .0.finding)]
     Question(Box<Question>),
 }

@@ -5,7 +5,6 @@ use jiff::tz::{Offset, TimeZone};
 use crate::base::timestamp::ParsedTime;
 
 /// The zone that a layout or a summary names: `Europe/Vienna`, or a fixed offset such as `UTC+10`.
-#[doc(hidden)]
 pub fn named(name: &str) -> Option<TimeZone> {
     let known = TimeZone::get(&iana_zone(name)).ok();
     known.or_else(|| fixed_offset(name).map(TimeZone::fixed))

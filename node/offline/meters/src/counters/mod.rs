@@ -75,7 +75,6 @@ impl CounterOptions {
 /// When the count in a row with one time was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum CountAt {
     /// At that time.
     RowTime,

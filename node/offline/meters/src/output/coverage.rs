@@ -171,7 +171,6 @@ impl Coverage {
     }
 
     /// The number of quarter-hours in a time for which a meter's energy was spread evenly over a day or more.
-    #[doc(hidden)]
     pub fn spread(&self, meter: &str, time: &Range<u64>) -> u64 {
         let runs = self.spread.get(meter).into_iter().flat_map(Epochs::runs);
         runs.map(|run| run.end.min(time.end).saturating_sub(run.start.max(time.start)))

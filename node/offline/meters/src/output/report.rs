@@ -15,7 +15,6 @@ use crate::saved::SavedTable;
 
 /// The result of reading a file. It is displayed as a one-line summary.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Report {
     /// The kind of file.
     pub layout: String,
@@ -84,7 +83,6 @@ pub struct Report {
 
 /// Data in a file that was not taken.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Skipped {
     /// The column, register, sheet or channel, as the file names it.
     pub what: String,
@@ -113,7 +111,6 @@ impl Skipped {
     }
 
     /// Whether it concerns rows or their times, and so matters even to a caller that reads only one column.
-    #[doc(hidden)]
     pub fn concerns_rows(&self) -> bool {
         self.concerns_rows
     }
@@ -136,13 +133,11 @@ impl Report {
     }
 
     /// Removes what a first pass has collected about the file's counters.
-    #[doc(hidden)]
     pub fn take_counter_ends(&mut self) -> CounterEnds {
         std::mem::take(&mut self.counter_ends).trimmed()
     }
 
     /// Whether the file seems to keep standard time all year, unlike the zone in which it was read.
-    #[doc(hidden)]
     pub fn may_lack_summer_time(&self) -> bool {
         self.summer_time.doubt().is_some()
     }

@@ -50,7 +50,6 @@ impl Channel {
     }
 
     /// Whether a value of this channel says how much flowed in a direction. A net value does so for both.
-    #[doc(hidden)]
     pub fn measures(&self, drawn: i64, flow: Flow) -> bool {
         match drawn {
             _ if self.is_net => true,

@@ -6,7 +6,6 @@
 
 mod channel;
 mod label;
-#[doc(hidden)]
 pub mod precedence;
 #[cfg(test)]
 mod tests;
@@ -80,7 +79,6 @@ pub enum Fate {
 
 /// The result of [`compare`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Comparison {
     /// One for each new amount.
     pub verdicts: Vec<Verdict>,

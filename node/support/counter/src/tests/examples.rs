@@ -1,18 +1,33 @@
-//! Worked examples, through the interface that reports an event with each reading.
+//! Worked examples.
 
 use super::*;
-use crate::Event::{Jumped, RanAhead, Restarted, Returned, SteppedBack};
+use crate::Event::{self, Jumped, RanAhead, Restarted, Returned, SteppedBack};
 use crate::entry::HOUR_MS;
-use crate::{Counter, Event};
 
 /// The energy and the events of hourly readings.
 fn count(max_per_hour: Option<i128>, values: &[i128]) -> (i128, Vec<Event>) {
-    let mut counter = Counter::new(max_per_hour);
-    let readings = (0..)
-        .zip(values)
-        .map(|(hour, value)| Reading::new(hour * HOUR_MS, *value, ()));
-    let events = readings.filter_map(|reading| counter.push(reading)).collect();
-    (energy(counter.accepted()), events)
+    let readings = series(HOUR_MS, values.iter().copied());
+    count_readings(max_per_hour, &readings)
+}
+
+/// The energy of readings that arrive one by one, and the event of each reading at its arrival.
+fn count_readings(max_per_hour: Option<i128>, readings: &[Reading]) -> (i128, Vec<Event>) {
+    let mut history = History::new(max_per_hour);
+    let mut accepted = Vec::new();
+    let mut events = Vec::new();
+    for reading in readings {
+        assert_eq!(history.push(*reading), Ok(true));
+        let explanation = history.explain();
+        history.settle();
+
+        let own = explanation
+            .events
+            .iter()
+            .find(|(of, _)| of.time_ms == reading.time_ms);
+        events.extend(own.map(|(_, event)| *event));
+        accepted = explanation.accepted;
+    }
+    (energy(&accepted), events)
 }
 
 #[test]
@@ -60,11 +75,9 @@ fn a_daily_register_may_pass_yesterdays_value_quickly() {
 
 #[test]
 fn a_counter_without_a_limit_accepts_any_rise_after_any_gap() {
-    let mut counter = Counter::new(None);
-    for (time_ms, value) in [(0, 1), (1, 1 << 98), (20_000 * HOUR_MS, 1 << 99)] {
-        assert_eq!(counter.push(Reading::new(time_ms, value, ())), None);
-    }
-    assert_eq!(energy(counter.accepted()), (1 << 99) - 1);
+    let readings = [(0, 1), (1, 1 << 98), (20_000 * HOUR_MS, 1 << 99)]
+        .map(|(time_ms, value)| Reading::new(time_ms, value, ()));
+    assert_eq!(count_readings(None, &readings), ((1 << 99) - 1, Vec::new()));
 }
 
 #[test]
