@@ -83,7 +83,8 @@ impl<T: Copy> History<T> {
     }
 
     /// The number of readings that are kept.
-    pub fn kept(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn kept(&self) -> usize {
         self.entries.len()
     }
 
@@ -91,12 +92,6 @@ impl<T: Copy> History<T> {
     pub fn after(&self, time_ms: i64) -> impl Iterator<Item = Reading<T>> {
         let later = &self.entries[self.count_until(time_ms)..];
         later.iter().map(|entry| entry.reading(Link::Start))
-    }
-
-    /// The last kept reading before a time, true or false.
-    pub fn before(&self, time_ms: i64) -> Option<Reading<T>> {
-        let last = self.entries[..self.count_until(time_ms - 1)].last();
-        last.map(|entry| entry.reading(Link::Start))
     }
 
     /// The time of the newest reading.
