@@ -9,11 +9,11 @@
 
 mod definition;
 mod delivery;
-mod first_format;
 mod gaps;
 mod journal;
 mod kept;
 mod marks;
+mod migration;
 mod readings;
 mod recovery;
 mod register;
@@ -33,7 +33,7 @@ pub use definition::{Definition, Source};
 pub use delivery::{Consent, Due, Journals, Plan, Progress};
 pub use journal::Damaged;
 pub use marks::{FolderMark, is_folder_id};
-pub use readings::{Irregularity, WINDOW_MS};
+pub use readings::Irregularity;
 pub use recovery::LedgerId;
 pub use sources::Edit;
 pub use totals::Total;
@@ -126,7 +126,6 @@ impl Site {
     }
 
     /// Gives a new site another MQTT client id than its name.
-    #[doc(hidden)]
     pub fn with_client_id(mut self, client_id: String) -> Self {
         self.client_id = Some(client_id);
         self
@@ -135,61 +134,22 @@ impl Site {
     /// Restores a site from a [snapshot](Self::snapshot) and what was appended to it. An incomplete last
     /// append is ignored, so write a new snapshot before appending again.
     pub fn restore(file: &[u8]) -> Result<Self, Damaged> {
-        let (snapshot, appended) = journal::frames(file)?;
-        if journal::has_first_format(file) {
-            return Site::upgrade(snapshot.decode()?, &appended);
+        if let Some(migrated) = migration::restore(file) {
+            return migrated;
         }
 
-        let mut site: Site = snapshot.decode()?;
-        if journal::has_second_format(file) {
-            site.registers.iter_mut().for_each(Register::begin_keeping);
-        }
-
-        for frame in appended {
-            for record in frame.decode::<Vec<Record>>()? {
-                site.apply(&record).ok_or(frame.damaged())?;
-            }
-        }
-        Ok(site)
+        let (snapshot, appended) = journal::frames(file, journal::VERSION)?;
+        let site: Site = snapshot.decode()?;
+        site.replay(&appended)
     }
 
-    /// Restores a site from a journal of the first format, so that the totals which were delivered stay as
-    /// they are.
-    fn upgrade(snapshot: first_format::Snapshot, appended: &[journal::Frame<'_>]) -> Result<Self, Damaged> {
-        let epoch_ms = snapshot.epoch_ms;
-        let mut site = Site::new(snapshot.name, epoch_ms);
-        site.consent = snapshot.consent;
-        let registers = snapshot.registers.into_iter();
-        site.registers = registers.map(|stored| stored.upgrade(epoch_ms)).collect();
-        // The registers whose last record is a delivery. A round delivers all totals of the readings before
-        // it.
-        let mut delivered = BTreeSet::new();
+    fn replay(mut self, appended: &[journal::Frame<'_>]) -> Result<Self, Damaged> {
         for frame in appended {
-            let records: Vec<Record> = frame.decode()?;
-            for record in records {
-                match record {
-                    Record::Delivery(register, _, delivery) if delivery.is_done() => {
-                        delivered.insert(register);
-                    }
-                    Record::Reading(register, _) if delivered.remove(&register) => {
-                        site.registers[register].keep_delivered(|_| true, epoch_ms);
-                    }
-                    _ => {}
-                }
-                let known = site.registers.len();
-                site.apply(&record).ok_or(frame.damaged())?;
-                site.registers[known..]
-                    .iter_mut()
-                    .for_each(Register::begin_upgrade);
+            for record in frame.decode::<Vec<Record>>()? {
+                self.apply(&record).ok_or(frame.damaged())?;
             }
         }
-        for (register, state) in site.registers.iter_mut().enumerate() {
-            state.keep_delivered(|_| delivered.contains(&register), epoch_ms);
-            // Consent is given to a number of totals, which marks would exceed.
-            state.finish_upgrade(site.consent.is_some(), epoch_ms);
-            state.begin_keeping();
-        }
-        Ok(site)
+        Ok(self)
     }
 
     /// The content of a new journal file, which includes all unsaved changes.
@@ -198,7 +158,6 @@ impl Site {
     }
 
     /// The [snapshot](Self::snapshot) in parts, so that writing it needs no second copy of all kept totals.
-    #[doc(hidden)]
     pub fn snapshot_parts(&mut self) -> impl Iterator<Item = Vec<u8>> {
         self.unsaved = Vec::new();
 
@@ -229,19 +188,16 @@ impl Site {
     }
 
     /// The MQTT client id, unless the configuration has one.
-    #[doc(hidden)]
     pub fn client_id(&self) -> &str {
         self.client_id.as_deref().unwrap_or(&self.name)
     }
 
     /// The id in the marks of its totals.
-    #[doc(hidden)]
     pub fn folder_id(&self) -> String {
         marks::folder_id(&self.name)
     }
 
     /// Lets its totals replace those of the folders with these ids, until it is restored.
-    #[doc(hidden)]
     pub fn replace_folders(&mut self, ids: &[String]) {
         self.replaced_folders = ids.to_vec();
     }
@@ -261,7 +217,6 @@ impl Site {
 
     /// Notes the sources of all registers that are now configured, and returns what has changed since the
     /// last time.
-    #[doc(hidden)]
     pub fn set_sources(&mut self, sources: &[(usize, Source)], now_ms: i64) -> Vec<(usize, Edit)> {
         let mut edits = Vec::new();
         for update in sources::updates(&self.registers, sources) {
@@ -273,7 +228,6 @@ impl Site {
     }
 
     /// The topics of all sources that its registers have had.
-    #[doc(hidden)]
     pub fn topics(&self) -> impl Iterator<Item = &str> {
         self.topics.iter().map(String::as_str)
     }
@@ -439,7 +393,6 @@ impl Site {
 
     /// The mark that must follow a total which is [sent](Plan::Send) with this value, to say which folder
     /// booked it.
-    #[doc(hidden)]
     pub fn folder_mark(&self, due: &Due, drawn: i64, statements: &[(String, i64)]) -> Option<String> {
         let label = &self.definition(due.register).label;
         let folder = self.folder_id();

@@ -5,7 +5,6 @@ use crate::base::decision::Point;
 
 /// Why a file, or a row of it, can't be read.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Error {
     /// The file can't be opened or read on.
     #[error("{0}")]
@@ -15,6 +14,11 @@ pub enum Error {
         "no table of metered values found: a heading with a time and an energy is needed, like `Zeit;Verbrauch (kWh)`"
     )]
     NoTable,
+    /// Its first bytes include a NUL, as in UTF-16 without a byte order mark and in many binary formats.
+    #[error(
+        "the file is neither text, a workbook nor a zip archive. If it is UTF-16 without a byte order mark, save it as UTF-8"
+    )]
+    NotText,
     /// It is XML or HTML of another kind.
     #[error(
         "no meter readings in this XML or HTML (Green Button, SDAT, ConsumptionRecord and HTML tables are supported): does the portal offer a table (CSV, Excel)?"
@@ -57,8 +61,8 @@ pub enum Error {
         /// The option that decides.
         flag: String,
     },
-    /// A question within this crate. Callers get it as [`Error::Ask`], whose fields are fixed.
-    #[doc(hidden)]
+    /// A question whose advice is not worded yet, so that a draft can still take it up. Callers get it as
+    /// [`Error::Ask`].
     #[error("{}", .0.finding)]
     Question(Box<Question>),
 }

@@ -37,7 +37,10 @@ fn every_suffix_is_taken_or_listed() {
             .map(|(suffix, value)| stream(suffix, value, "A"))
             .collect();
         let day = read(nem12(&body), "");
-        (day.sum() / 48, day.summary.ignored.clone())
+        (
+            day.sum() / 48,
+            Vec::from_iter(day.summary.skipped.iter().map(|one| one.what.clone())),
+        )
     };
     assert_eq!(
         sum(&[("F1", "0.51"), ("E1", "0.5"), ("E2", "0.2")]),
@@ -96,7 +99,10 @@ fn a_file_saved_by_a_spreadsheet_is_read() {
         .map(|line| format!("\"{}\",,,\r\n", line.replace(',', "\",\"")))
         .collect();
     assert_eq!(read(format!("\u{feff}{quoted}"), "").sum(), 24_000);
-    let utf16: Vec<u8> = day.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> = format!("\u{feff}{day}")
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect();
     assert_eq!(read(utf16, "").sum(), 24_000);
     assert_refused("100,NEM13,202606020000,MDP,RET\n900\n", "ask for the NEM12 file");
 }
