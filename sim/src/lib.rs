@@ -45,8 +45,9 @@ mod support;
 
 pub use self::cli::main;
 
-/// What the tests in `sim/tests` need to run a case in their own process.
+/// What the tests in `sim/tests` need to check a command line or run a case in their own process.
 pub mod testing {
+    pub use crate::cli::validate;
     pub use crate::faults::Plan;
     pub use crate::faults::syntax::names as fault_names;
     pub use crate::harness::raft_only::run as run_raft_only;

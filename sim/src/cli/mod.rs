@@ -112,6 +112,12 @@ impl Command {
     }
 }
 
+/// Parses and validates a command line, given without the program's name, and runs nothing.
+pub fn validate(arguments: &[&str]) -> std::io::Result<()> {
+    let cli = Cli::try_parse_from(["gridseal-sim"].iter().chain(arguments)).map_err(std::io::Error::other)?;
+    cli.command.as_ref().map_or(Ok(()), Command::validate)
+}
+
 fn execute(command: Command) -> std::io::Result<bool> {
     command.validate()?;
     if env!("SIM_OPT_LEVEL") == "0" && command.is_long() {

@@ -331,9 +331,7 @@ impl<'a> Run<'a> {
         let mut report = Report::new(self.case.seed, &self.world);
         report.add_programs(self.programs.finish(self.world.now_ms()));
         report.deliveries = std::mem::take(&mut self.observer.deliveries);
-        report.drawn_settings = self
-            .case
-            .drawn_settings(&self.setup.cluster);
+        report.drawn_settings = self.case.drawn_settings(&self.setup.cluster);
 
         report.add_lasting(self.observer.lasting_periods());
         self.dishonest.add_to(&mut report);

@@ -47,7 +47,7 @@ fn assert_succeeds(command: &mut Command) {
 }
 
 fn validate(line: &str) -> std::io::Result<()> {
-    sim::cli::validate(&Vec::from_iter(line.split(' ')))
+    sim::testing::validate(&Vec::from_iter(line.split(' ')))
 }
 
 #[test]
