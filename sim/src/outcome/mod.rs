@@ -13,7 +13,6 @@ use std::collections::BTreeMap;
 
 use checkers::Checker;
 use checkers::Violation;
-use checkers::checker;
 use checkers::consensus::lasting::Period;
 use checkers::evidence::Evidence;
 use serde::ser::SerializeMap as _;
@@ -237,8 +236,8 @@ impl Report {
             .filter(|program| program.exit_code == Some(0))
             .count() as u64;
         let requests = programs.iter().map(|program| program.requests).sum();
-        self.checked(checker::PROGRAM, succeeded, "program(s) exited with code 0");
-        self.checked(checker::LOCKSTEP, requests, "request(s) of programs relayed");
+        self.checked(Checker::Program, succeeded, "program(s) exited with code 0");
+        self.checked(Checker::Lockstep, requests, "request(s) of programs relayed");
         self.programs.extend(programs);
     }
 

@@ -47,7 +47,7 @@ pub(super) fn with_count(
         return Err(refused(why.to_owned()));
     }
     let text = match &file {
-        Some(file) => study::toml_file::read(file).map_err(at(file))?,
+        Some(file) => gridseal_table::toml_file::read(file).map_err(at(file))?,
         None => SHIPPED.to_owned(),
     };
     std::fs::write(&copy, resized(&cluster, &text, count)?).map_err(at(&copy))?;
@@ -60,7 +60,7 @@ pub(super) fn warn_of_unused_options(file: Option<&Path>, data: &Path) {
     let copy = cluster_file::in_data(data);
     // The files are parsed, because one may state a default that the other omits.
     let options = |path: &Path| {
-        let text = study::toml_file::read(path).ok()?;
+        let text = gridseal_table::toml_file::read(path).ok()?;
         let mut cluster = Cluster::parse("", &text).ok()?;
         cluster.nodes.clear();
         let tls = Tls::parse("", &text).ok()?;

@@ -58,7 +58,7 @@ pub(in crate::cli) fn with_short_epochs(
         return Ok((cluster, file));
     }
     let text = match &file {
-        Some(file) => study::toml_file::read(file).map_err(at(file))?,
+        Some(file) => gridseal_table::toml_file::read(file).map_err(at(file))?,
         None => SHIPPED.to_owned(),
     };
     let mut options: toml::Table = toml::from_str(&text).map_err(at(Path::new(&cluster.source)))?;

@@ -41,8 +41,8 @@ fn a_missing_field_is_an_error_instead_of_another_variant() {
     let contract = json!({"contractId": "sun"});
     let terms =
         json!({"contractId": "sun", "assetId": "roof", "partnerId": "ann", "direction": "to", "energy": 1});
-    client.ok("contract.add", terms);
-    client.ok(
+    client.done("contract.add", terms);
+    client.done(
         "balancing.addSettlement",
         json!({"meterId": "roof", "epoch": 1, "consumption": 5, "label": "meter"}),
     );
@@ -54,7 +54,7 @@ fn a_missing_field_is_an_error_instead_of_another_variant() {
         ("balancing.epoch", &epoch, "open", "balancing.epoch"),
         ("contract.get", &contract, "valid_until", "contract.get"),
     ] {
-        let mut body = client.ok(action, parameters.clone());
+        let mut body = client.done(action, parameters.clone());
         assert!(decodes(read_as, &body), "{action}");
 
         body.as_object_mut().expect("an object").remove(field);
