@@ -19,6 +19,12 @@ pub enum Error {
         "the file is neither text, a workbook nor a zip archive. If it is UTF-16 without a byte order mark, save it as UTF-8"
     )]
     NotText,
+    /// It began in UTF-8 or ASCII, and goes on in another encoding.
+    #[error("line {line} is not in UTF-8, unlike the file's start: check its letters, and save it as UTF-8")]
+    NotUtf8 {
+        /// The first such line.
+        line: u64,
+    },
     /// It is XML or HTML of another kind.
     #[error(
         "no meter readings in this XML or HTML (Green Button, SDAT, ConsumptionRecord and HTML tables are supported): does the portal offer a table (CSV, Excel)?"

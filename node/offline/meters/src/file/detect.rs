@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::io::{BufReader, Cursor, Read};
 
-use encoding_rs::WINDOWS_1252;
+use encoding_rs::{Encoding, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use crate::base::decision::Reason;
@@ -12,7 +12,7 @@ use crate::base::limits;
 use crate::formats::channels::Channels;
 use crate::formats::{consumption_record, green_button, mscons, nem12, sdat};
 use crate::input::csv::{self, Rows};
-use crate::input::encoding::{Decoded, code_page};
+use crate::input::encoding::{code_page, needs_code_page};
 use crate::input::sheet;
 use crate::input::time_format;
 use crate::input::untimed;
@@ -118,12 +118,12 @@ pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<Fil
     let format = if is_edifact {
         Standard::Mscons
     } else if nem12::is_start(text) {
-        let input = Decoded::new(input, code_page(&start));
+        let input = decoded(input, code_page(&start))?;
         return Ok(File::Standard(Standard::Nem12, Box::new(input)));
     } else if text.starts_with('<') {
         match first_known_element(text) {
             Some(Markup::Html) => {
-                let bytes = read_whole(Decoded::new(input, WINDOWS_1252), limits::HTML)?;
+                let bytes = read_whole(decoded(input, WINDOWS_1252)?, limits::HTML)?;
                 return Ok(File::Table(sheet::html(&String::from_utf8_lossy(&bytes))?));
             }
             Some(Markup::Spreadsheet) => {
@@ -133,9 +133,21 @@ pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<Fil
             None => Standard::GreenButton,
         }
     } else {
-        return Ok(File::Table(csv::csv(Decoded::new(input, code_page(&start)))?));
+        return Ok(File::Table(csv::csv(decoded(input, code_page(&start))?)?));
     };
     Ok(File::Standard(format, Box::new(input)))
+}
+
+/// The text in UTF-8. `code_page` applies unless it is in UTF-8 already.
+fn decoded<R: Read>(input: R, code_page: &'static Encoding) -> Result<impl Read + use<R>, Error> {
+    /// The first name with an accent may follow years of other meters' rows.
+    const EXAMINED_BYTES: usize = 16 << 20;
+
+    let (start, input) = peek(input, EXAMINED_BYTES)?;
+    Ok(DecodeReaderBytesBuilder::new()
+        .encoding(needs_code_page(&start).then_some(code_page))
+        .utf8_passthru(true)
+        .build(input))
 }
 
 /// The first bytes, and a reader that still has them.

@@ -239,7 +239,7 @@ impl Csv<'_> {
         // One cell represents an empty row, however wide it is.
         let width = if is_blank { 1 } else { self.record.len() };
         row.cells.resize(width, String::new());
-        copy_cells(&self.record, &mut row.cells)?;
+        copy_cells(&self.record, &mut row.cells).map_err(|_| Error::NotUtf8 { line: self.line() })?;
         if is_read {
             row.line = self.line();
             row.sheet = None;
@@ -260,9 +260,9 @@ fn line(record: &ByteRecord, until: u64, returns: bool) -> u64 {
     }
 }
 
-fn copy_cells(record: &ByteRecord, cells: &mut [String]) -> Result<(), Error> {
+fn copy_cells(record: &ByteRecord, cells: &mut [String]) -> Result<(), std::str::Utf8Error> {
     // Separators and quotes are ASCII, so each cell of a text in UTF-8 has whole characters.
-    let mut rest = std::str::from_utf8(record.as_slice()).map_err(std::io::Error::other)?;
+    let mut rest = std::str::from_utf8(record.as_slice())?;
     for (text, cell) in cells.iter_mut().zip(record) {
         let own;
         (own, rest) = rest.split_at(cell.len());

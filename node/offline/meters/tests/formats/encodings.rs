@@ -4,7 +4,7 @@ use super::sheets::{HTML, TWO};
 use super::{assert_refused, edit, read, text, zip};
 
 const HEADING: &str = "Meter ID;Start;Consumption (kWh)\n";
-/// Enough rows to fill more than two of the decoder's blocks.
+/// More rows than the reader needs to recognise a table.
 const MANY: usize = 2_500;
 
 fn rows(meter: &str) -> String {
@@ -54,18 +54,12 @@ fn the_headings_choose_the_code_page_of_all_cells() {
 }
 
 #[test]
-fn a_file_that_mixes_encodings_is_refused() {
-    for (first, second) in [(UTF_8, WINDOWS_1252), (WINDOWS_1252, UTF_8)] {
-        let file = |count| {
-            let start = encoded(&format!("{HEADING}{}", rows("Zoë")), first);
-            let middle = &ascii_table(count)[HEADING.len()..];
-            [&start, middle, &encoded(&rows("Hélène"), second)].concat()
-        };
-        assert_refused(file(0), "save it as UTF-8");
-        assert_refused(
-            file(MANY),
-            &format!("line {}: the file mixes UTF-8", 2 * MANY + 4),
-        );
+fn a_file_that_leaves_utf8_is_refused_with_the_line() {
+    for count in [0, MANY] {
+        let start = format!("{HEADING}{}", rows("Zoë"));
+        let middle = &ascii_table(count)[HEADING.len()..];
+        let file = [start.as_bytes(), middle, &encoded(&rows("Hélène"), WINDOWS_1252)].concat();
+        assert_refused(file, &format!("line {} is not in UTF-8", 2 * count + 4));
     }
 }
 
