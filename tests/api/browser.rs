@@ -4,7 +4,7 @@
 use std::process::Command;
 
 use crate::cli::up::UpDirectory;
-use crate::common::{Output, Plan, gridseal, python};
+use crate::common::{Output, Plan, binary, gridseal, python};
 
 /// Runs a script in `tests/browser`. It fails without playwright, or without Chromium on the PATH.
 #[track_caller]
@@ -67,6 +67,16 @@ fn trade(nodes: u64) {
     let mut up = place.start(&["--demo-epochs", "60"]);
     up.until("Ctrl-C stops the nodes");
     walk("browser_trade.py", &[&format!("http://{}", place.api(1))]);
+}
+
+#[test]
+#[ignore = "needs Chromium: run by `.ci/run`"]
+fn external_the_page_follows_pools_corrections_and_the_loss_of_its_own_node() {
+    let place = UpDirectory::new();
+    let directory = place.path("").display().to_string();
+    let url = format!("http://{}", place.api(1));
+    let program = binary().display().to_string();
+    walk("browser_changes.py", &[&program, &directory, &url]);
 }
 
 #[test]

@@ -34,7 +34,7 @@ def diagnosis(page: Page, url: str) -> None:
     terms = {"direction": "to", "delivery": "matched", "energy": 900, "valid_from": NOON + 1, "valid_until": NOON + 1}
     call(url, "contract/add", contractId="brook", assetId="<b>weir", partnerId=METER, **terms)
     [found] = call(url, "balancing/diagnosis", assetId=METER, zone=ZONE, to=NOON + 1, **{"from": NOON})
-    missing, dates = (cause["message"] for cause in found["causes"])
+    missing, dates = (cause["message"].replace("`", "") for cause in found["causes"])
     assert "<b>weir" in missing, missing
 
     offer.get_by_role("button", name="html").click()

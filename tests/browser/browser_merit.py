@@ -144,7 +144,7 @@ def generated(page: Page, url: str, _folder: Path) -> None:
     expect(rows.filter(has_text="river")).to_contain_text("no limit–")
     expect(rows.filter(has_text="0123abcd")).to_contain_text("no limit17.0")
     page.get_by_role("link", name="weir").click()
-    shows(page, ("elm/1/riverelm/member/mill2 kWh––",), ("the rest",))
+    shows(page, ("elm/1/rivermatchedelm/member/mill2 kWh––",), ("the rest",))
 
 
 def keyboard(page: Page, url: str, _folder: Path) -> None:

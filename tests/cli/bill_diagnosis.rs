@@ -237,9 +237,9 @@ fn wrong_dates_and_missing_values_are_named_until_they_are_corrected() {
     seal(cluster);
     let said = bill(cluster, "2.00");
     for part in [
-        "warning: the PPA `mill` lacks meter values of `weir` in 1 epoch(s) between 2020-01-01 00:30+00:00 and 2020-01-01 00:45",
-        "note: the PPA `mill` starts at 2020-01-01 00:15+00:00, so it doesn't cover 1 earlier epoch(s)",
-        "note: the PPA `mill` ends at 2020-01-01 00:45+00:00, so it doesn't cover 1 later epoch(s)",
+        "warning: the PPA `mill` lacks meter values of `weir` in 1 epoch between 2020-01-01 00:30+00:00 and 2020-01-01 00:45",
+        "note: the PPA `mill` starts at 2020-01-01 00:15+00:00, so it doesn't cover 1 earlier epoch in",
+        "note: the PPA `mill` ends at 2020-01-01 00:45+00:00, so it doesn't cover 1 later epoch in",
     ] {
         assert!(said.contains(part), "{said}");
     }

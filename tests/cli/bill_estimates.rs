@@ -62,7 +62,7 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
                 "{stdout}{stderr}"
             );
             assert_eq!(
-                stderr.contains("estimated meter values of `roof` below `farm` in 2 epoch(s)"),
+                stderr.contains("estimated meter values of `roof` below `farm` in 2 epochs"),
                 is_told,
                 "{buyer}: {stderr}"
             );

@@ -262,7 +262,7 @@ fn a_lost_response_is_booked_once_and_a_delay_shows_in_the_status() {
 }
 
 #[test]
-fn only_a_development_cluster_relays_calls_and_only_those_of_its_own_trade_panel() {
+fn only_a_development_cluster_relays_calls_and_no_write_that_its_page_lacks() {
     let relay = |place: &UpDirectory, node: u64, action: &str| {
         let call = json!({"node": node, "action": action, "parameters": {"assetId": "roof"}, "local": true});
         Request {
@@ -277,7 +277,7 @@ fn only_a_development_cluster_relays_calls_and_only_those_of_its_own_trade_panel
         (code(relay(&place, 2, "contract.list")) == 200).then_some(())
     });
     assert_eq!(code(relay(&place, 4, "contract.list")), 422);
-    assert_eq!(code(relay(&place, 2, "asset.get")), 422);
+    assert_eq!(code(relay(&place, 2, "asset.upsert")), 422);
     let foreign = relay(&place, 2, "contract.list").header("sec-fetch-site", "cross-site");
     assert_eq!(code(foreign), 403);
     assert_eq!(breaks(&place, &["kill", "2"]).code, 0);

@@ -9,6 +9,7 @@ mod dial_out;
 mod founding;
 mod host_files;
 mod hosts;
+mod https_page;
 mod late_signatures;
 mod market;
 mod own_files;

@@ -136,6 +136,9 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
         .with_state(state)
 }
 
+/// How many characters of a path an error repeats.
+const MAX_QUOTED_PATH: usize = 120;
+
 /// Wraps the paths outside the route table. Where reads are private, it closes every one that isn't listed
 /// here.
 async fn serve_path(State(state): State<AppState>, request: Request, next: Next) -> Response {
@@ -171,7 +174,22 @@ async fn serve_path(State(state): State<AppState>, request: Request, next: Next)
 
 /// Answers a method that a path outside the route table doesn't take. [`serve_path`] logs it.
 async fn refuse_method(State(state): State<AppState>, request: Request) -> Response {
-    answer(&state, find(request.uri().path(), request.method()), request).await
+    const GET: &[Method] = &[Method::GET, Method::HEAD];
+    const GET_POST: &[Method] = &[Method::GET, Method::HEAD, Method::POST];
+    const POST: &[Method] = &[Method::POST];
+
+    let path = request.uri().path();
+    let allowed = match path {
+        fault_injection::PATH | fault_injection::LIVE_PATH => GET_POST,
+        relay::PATH => POST,
+        _ => GET,
+    };
+    let refusal = ApiError::Method {
+        action: path.chars().take(MAX_QUOTED_PATH).collect(),
+        allowed,
+        method: request.method().to_string(),
+    };
+    answer(&state, Err(refusal), request).await
 }
 
 /// Handles the actions under `/api/` and all unknown paths.
@@ -216,12 +234,12 @@ fn find(path: &str, method: &Method) -> Result<&'static Route, ApiError> {
     let route = routes::find(service, action)
         .filter(|_| inner.is_some() && parts.next().is_none())
         .ok_or_else(|| ApiError::NoSuchAction {
-            name: path.chars().take(120).collect(),
+            name: path.chars().take(MAX_QUOTED_PATH).collect(),
             hint: routes::similar(service, action),
         })?;
     if !route.allows(method) {
         return Err(ApiError::Method {
-            action: route.name,
+            action: route.name.to_owned(),
             allowed: route.methods.list(),
             method: method.to_string(),
         });

@@ -202,7 +202,10 @@ pub(crate) async fn compute(
         ));
     }
     if let count @ 1.. = completeness.wrong_direction.len() {
-        let message = format!("{count} meter(s) have values that contradict their `direction`");
+        let message = format!(
+            "the values of {} contradict the stated `direction`",
+            formatting::counted(count, "meter")
+        );
         obstacle.get_or_insert(("wrong_direction", message));
     }
     let invoices = pass.run.and_then(billing::Run::finish).map(|result| {

@@ -1,6 +1,8 @@
 // An asset: its balances, one journal, its contracts in merit order, late values, and the seal with its certificate.
 
-import { assetLink, clock, energy, flow, genesis, h, name, plural, read, section, span, table, to, write } from './base.js'
+import { read, write } from './api.js'
+import { assetLink, clock, energy, flow, h, name, plural, section, span, table, to } from './base.js'
+import { genesis } from './node.js'
 import { billOffer } from './bill.js'
 import { course as draw } from './chart.js'
 import { readRules, upstreams } from './directory.js'

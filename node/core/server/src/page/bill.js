@@ -1,7 +1,10 @@
 // Offers an asset's bill.
 
-import { ZONE, h, moment, readFile, section } from './base.js'
+import { readFile } from './api.js'
+import { ZONE, h, moment, section } from './base.js'
 import { fileName, save } from './download.js'
+import { showError } from './node.js'
+import { marked } from './wording.js'
 
 /** Each download's label, its `format` in the API, and how it says that the bill isn't final or confirmed. Ids are escaped, so none can imitate that. */
 const DOWNLOADS = {
@@ -48,7 +51,7 @@ async function diagnose(assetId, period, onProgress) {
 }
 
 function causeItems(causes = []) {
-  return causes.map(cause => h('li', { class: cause.warning ? 'bad' : 'soft' }, `${cause.warning ? 'Warning' : 'Note'}: ${cause.message}`))
+  return causes.map(cause => h('li', { class: cause.warning ? 'bad' : 'soft' }, cause.warning ? 'Warning: ' : 'Note: ', marked(cause.message)))
 }
 
 /** The most epochs that a bill covers. */
@@ -89,7 +92,7 @@ export function billOffer(assetId, epoch, ms) {
         report(await download(assetId, period, ending, preparing))
         report({ causes: await diagnose(assetId, period, checking) })
       } catch (error) {
-        report({ text: error.message, style: 'bad' })
+        showError(error, (text, style) => report({ text, style }))
       }
     },
   }, label)

@@ -1,12 +1,7 @@
 // Faults on purpose, in a cluster that `gridseal up` started on this machine.
 
-import { h, isFromNode, named, write } from './base.js'
-
-/** What is broken; undefined where nothing may be. */
-export async function faults() {
-  const answer = await fetch('/api/break', { signal: AbortSignal.timeout(4000) }).catch(() => undefined)
-  return answer?.ok && isFromNode(answer) ? answer.json() : undefined
-}
+import { h, named } from './base.js'
+import { command } from './node.js'
 
 // The button, and what is said afterwards.
 const NETWORK = {
@@ -42,7 +37,7 @@ export function controls(node, all, faults) {
   const act = harm => async event => {
     event.target.disabled = true
     const other = harm in NETWORK && chosen[node] ? chosen[node] : undefined
-    await write('break', { node, harm, other }).then(() => dispatchEvent(new Event('changed')), error => { said.textContent = error.message })
+    await command('break', { node, harm, other }).then(() => dispatchEvent(new Event('acted')), error => { said.textContent = error.message })
     event.target.disabled = false
   }
   const button = (harm, word) => h('button', { id: `${harm}-${node}`, onclick: act(harm) }, word)

@@ -1,6 +1,7 @@
 // Whose signatures a block still lacks.
 
-import { named, read } from './base.js'
+import { read } from './api.js'
+import { named } from './base.js'
 
 /** As `3 of 4 signatures, and those of nodes 4 and 5 are missing`. */
 export function lacking({ signatures, needed, missing }) {

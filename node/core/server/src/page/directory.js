@@ -1,8 +1,11 @@
 // The lists of all assets and all contracts that the reader may see, a page at a time.
 
-import { ROOT, assetLink, energy, flow, genesis, h, moment, number, plural, read, table, to } from './base.js'
+import { read } from './api.js'
+import { ROOT, assetLink, energy, flow, h, moment, number, plural, table, to } from './base.js'
+import { genesis } from './node.js'
 import { hasLimit, hasPrice, originOf } from './generated.js'
 import { CENT } from './money.js'
+import { deliveryOf, lifetime, statusOf } from './ppa.js'
 
 const PAGE = 100
 /** The user's own contracts are sought in batches, and only among the first of a long list. */
@@ -27,18 +30,19 @@ export const termsOf = contract => ({ ...contract, balanced: undefined })
 export const limitOf = contract => Math.min(contract.energy, contract.load_max ?? Infinity)
 
 /** A contract's status, and the time for which it holds. Only `contract.history` tells from when it is cancelled. */
-function validity({ status, valid_from: first, valid_until: last, cancelled_from: cancelled }, ms) {
-  const end = Math.min(cancelled ?? Infinity, (last ?? Infinity) + 1)
-  if (end <= (first ?? 0) || (status === 'cancelled' && cancelled === undefined)) return 'cancelled'
+function validity(contract, ms) {
+  const status = statusOf(contract, Math.floor(Date.now() / ms))
+  const { start, end } = lifetime(contract)
+  const isEndUnknown = contract.status === 'cancelled' && contract.cancelled_from === undefined
+  if (end <= start || isEndUnknown) return status
 
-  const state = status === 'cancelled' ? 'ended' : status
-  const dates = [first > 0 && `from ${moment(first * ms, ms)}`, end < Infinity && `until ${moment(end * ms, ms)}`].filter(Boolean)
-  return dates.length > 0 ? `${state}, valid ${dates.join(' ')}` : state
+  const dates = [start > 0 && `from ${moment(start * ms, ms)}`, end < Infinity && `until ${moment(end * ms, ms)}`].filter(Boolean)
+  return dates.length > 0 ? `${status}, valid ${dates.join(' ')}` : status
 }
 
 export function contractTable(contracts, ms) {
-  return table(['contract', 'seller → buyer', 'status', '#limit per epoch', '#ct/kWh'], contracts.map(one => [
-    one.contractId,
+  return table(['PPA', 'seller → buyer', 'status', '#per epoch', '#ct/kWh'], contracts.map(one => [
+    [one.contractId, h('small', { class: 'soft terms' }, deliveryOf(one))],
     one.direction === 'to' ? flow(one.assetId, one.partnerId) : flow(one.partnerId, one.assetId),
     validity(one, ms),
     hasLimit(one) ? energy(limitOf(one)) : 'no limit',

@@ -1,10 +1,13 @@
 // An epoch: who delivered to whom, what contracts delivered, and what is open.
 
-import { ROOT, assetLink, energy, flow, genesis, h, name, number, plural, quoted, read, section, span, state, table, to } from './base.js'
+import { read } from './api.js'
+import { ROOT, assetLink, energy, flow, h, name, number, plural, quoted, section, span, state, table, to } from './base.js'
+import { genesis } from './node.js'
 import { readAwaiting } from './certificate.js'
 import { flows } from './chart.js'
 import { hasPrice } from './generated.js'
 import { amount, cost, rate } from './money.js'
+import { sentence as asSentence } from './wording.js'
 
 function called(party, group) {
   if (party.outside) return group ? 'outside' : 'the grid'
@@ -33,8 +36,9 @@ function why({ assetId, late, error }, epoch) {
   if (error?.code === 'approval_missing') {
     return ['Waiting for an auditor’s approval: ', h('code', {}, `gridseal call audit.approve ${quoted(`assetId=${assetId}`)} epoch=${epoch} --key FILE`)]
   }
-  if (error?.code === 'out_of_range') return `${error.message}. Correct the oversized meter value, or cancel the oversized contract from this epoch on.`
-  return error?.message ?? (late ? 'Values arrived after sealing. Seal the epoch again to include them.' : 'Not sealed yet.')
+  if (error?.code === 'out_of_range') return `${asSentence(error.message)} Correct the oversized meter value, or cancel the oversized contract from this epoch on.`
+  if (error) return asSentence(error.message)
+  return late ? 'Values arrived after sealing. Seal the epoch again to include them.' : 'Not sealed yet.'
 }
 
 /** What contracts delivered, from sellers to buyers. */

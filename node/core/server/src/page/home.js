@@ -1,7 +1,8 @@
 // The first view of a signed-in reader: what waits for the key, then the overview or, without a role on every asset, its own assets.
 // A key that reads only one member of a community gets that member's month.
 
-import { ROOT, assetLink, h, number, read, section, table } from './base.js'
+import { read } from './api.js'
+import { ROOT, assetLink, h, number, section, table } from './base.js'
 import { communityLinks, readCommunities } from './community/community.js'
 import { marketSections, readMarkets } from './market.js'
 import { memberView } from './community/member.js'
@@ -43,8 +44,8 @@ export async function home() {
     const isWaiting = Object.values(lists).some(list => list?.length > 0)
     return { title: own.title, data: [own.data, lists], draw: () => [own.draw(), isWaiting && waiting(lists), signedIn()] }
   }
-  const draw = () => {
-    const [heading, ...rest] = page.draw()
+  const draw = state => {
+    const [heading, ...rest] = page.draw(state)
     return [heading, isSignedIn && signedIn(), communityLinks(communities), isSignedIn && waiting(lists), ...rest]
   }
   return { title: page.title, data: [page.data, lists, communities], draw }

@@ -1,12 +1,9 @@
 // Live trading, which `gridseal up` runs on request, and each node's newest certified epoch.
 
-import { h, isFromNode, moment, number, plural, read, to, write } from './base.js'
-
-/** The status of live trading; undefined where this page can't switch it. */
-export async function liveStatus() {
-  const answer = await fetch('/api/live', { signal: AbortSignal.timeout(4000) }).catch(() => undefined)
-  return answer?.ok && isFromNode(answer) ? answer.json() : undefined
-}
+import { read } from './api.js'
+import { h, moment, number, plural, to } from './base.js'
+import { command } from './node.js'
+import { marked } from './wording.js'
 
 const isOn = live => live?.state === 'trading' || live?.state === 'waiting'
 
@@ -20,7 +17,7 @@ export function horizon(live) {
 /** A button that switches live trading, and a place for the reason if that fails. */
 function switchButton(on, attributes, ...label) {
   const said = h('span', { role: 'status', class: 'bad' })
-  const send = () => write('live', { on }).then(() => dispatchEvent(new Event('changed')), error => { said.textContent = error.message })
+  const send = () => command('live', { on }).then(() => dispatchEvent(new Event('changed')), error => { said.textContent = error.message })
   return [h('button', { ...attributes, onclick: send }, ...label), said]
 }
 
@@ -33,7 +30,7 @@ export function liveSwitch(live) {
   const text = {
     off: 'Keeps the street trading, an epoch about every two seconds.',
     trading: `An epoch about every two seconds. ${progress}`,
-  }[live.state] ?? live.message
+  }[live.state] ?? marked(live.message)
   const attributes = { id: 'live-switch', role: 'switch', 'aria-checked': String(on), disabled: !on && live.state !== 'off' }
   return h('div', { id: 'live' },
     switchButton(!on, attributes, h('span', { class: 'knob', 'aria-hidden': 'true' }), 'Live trading'),

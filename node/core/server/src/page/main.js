@@ -2,9 +2,10 @@
 // `#/community/ID/MONTH`, `#/member/COMMUNITY/ID/MONTH`, `#/market/ID/LAST_EPOCH`, `#/clearing/MARKET/EPOCH`,
 // `#/assets/OFFSET`, `#/contracts/OFFSET`, `#/contracts/OFFSET/all`.
 
-import { ZONE, cluster, genesis, h, number, time } from './base.js'
+import { ZONE, h, number } from './base.js'
+import { cluster, genesis, noteReturn, readFaults, time } from './node.js'
+import { source, sourceNotice } from './source.js'
 import { asset } from './asset.js'
-import { faults } from './break.js'
 import { assets, contracts } from './directory.js'
 import { epoch } from './epoch.js'
 import { isInGesture } from './gesture.js'
@@ -18,22 +19,27 @@ import { signIn } from './access/signin.js'
 import { needsToken } from './access/token.js'
 
 const views = { '': home, before: overview, epoch, asset, assets, contracts, find, community: treasurer, member: memberView, market: marketView, clearing: clearingView }
+/** How many parts of its address a view needs. */
+const NEEDED_PARTS = { epoch: 1, asset: 1, find: 1, community: 1, member: 2, market: 1, clearing: 2 }
 const element = id => document.getElementById(id)
 const view = element('view')
+const NOT_FOUND = 'Page not found.'
 
 const say = (target, text) => { if (target.textContent !== text) target.textContent = text }
 
 async function status() {
   const line = element('health')
   try {
-    const survey = await cluster()
+    const [survey] = await Promise.all([cluster(), source()])
+    noteReturn()
     const mayBeInjected = health(survey).bad && (await genesis()).development
-    const { bad, text } = health(survey, mayBeInjected ? await faults() : undefined)
+    const { bad, text } = health(survey, mayBeInjected ? await readFaults() : undefined)
     line.className = bad ? 'bad' : 'good'
     say(line, text)
   } catch (error) {
     line.className = needsToken(error) ? '' : 'bad'
     say(line, needsToken(error) ? 'Not signed in.' : 'This node is not responding. Restart it, or open the page of another node.')
+    say(element('source'), '')
     if (needsToken(error)) show(true)
   }
   const behind = Math.max(0, Math.round((Date.now() - time.ledger) / 1000))
@@ -55,7 +61,24 @@ function fill(parts) {
   }
 }
 
+/** Reads the view of an address. */
+function readView(hash) {
+  const [kind = '', ...parts] = hash.replace(/^#?\/?/, '').split('/').map(decoded)
+  const isComplete = parts.slice(0, NEEDED_PARTS[kind]).filter(Boolean).length >= (NEEDED_PARTS[kind] ?? 0)
+  if (!Object.hasOwn(views, kind) || !isComplete) throw new Error(NOT_FOUND)
+  return views[kind](...parts.map(part => part || undefined))
+}
+
+function decoded(part) {
+  try {
+    return decodeURIComponent(part)
+  } catch {
+    throw new Error(NOT_FOUND)
+  }
+}
+
 let turn = 0
+let shown
 let drawn
 let navigating = false
 /** Draws the view of the address. A refresh draws it only if it has changed. */
@@ -66,26 +89,27 @@ async function show(isRefresh) {
   const mine = ++turn
   const hash = location.hash
   let page
+  let isSilent = false
   try {
-    const [kind = '', ...parts] = hash.replace(/^#?\/?/, '').split('/').map(decodeURIComponent)
-    if (!views[kind]) throw new Error('Page not found.')
-    page = await views[kind](...parts.map(part => part || undefined))
+    page = await readView(hash)
   } catch (error) {
     // After a timeout, no event may come that would draw the view again.
-    if (error.message === 'This node is not responding.' || ['TimeoutError', 'AbortError'].includes(error.name)) soon()
-    // What is shown may well come back.
-    if (again && !needsToken(error)) return
-    page = needsToken(error) ? signIn(error) : { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'Back to the overview'))] }
+    if (error.isSilence) soon()
+    // What is shown may well come back, but the nodes must not be drawn as they were.
+    isSilent = again && error.isSilence === true
+    if (again && !isSilent && !needsToken(error)) return
+    page = isSilent ? shown : needsToken(error) ? signIn(error) : { title: 'Nothing to show', data: error.message, draw: () => [h('h1', {}, 'Nothing to show'), h('p', {}, error.message), h('p', {}, h('a', { href: '#/' }, 'Back to the overview'))] }
   }
   if (mine !== turn) return
   navigating = false
-  const data = JSON.stringify([hash, page.data])
+  const data = JSON.stringify([hash, page.data, isSilent])
   if (again && data === drawn) return
   if (again && isInGesture()) return soon()
   drawn = data
+  shown = page
   const [focused, place] = [key(document.activeElement), controls().indexOf(document.activeElement)]
   const open = [...view.querySelectorAll('details[open][id]')].map(details => details.id)
-  fill(page.draw().flat(Infinity).filter(Boolean))
+  fill(page.draw({ isSilent }).flat(Infinity).filter(Boolean))
   document.title = `${page.title} · GridSeal`
   if (again) {
     for (const id of open) element(id)?.setAttribute('open', '')
@@ -114,6 +138,17 @@ addEventListener('hashchange', () => show(false))
 addEventListener('changed', soon)
 // The user's own action shows at once, and again when the nodes have reacted.
 addEventListener('acted', () => { show(true); soon() })
+addEventListener('source', ({ detail }) => {
+  const notice = sourceNotice(detail)
+  say(element('source'), notice)
+  // Only the page's own node sends events.
+  if (notice) soon()
+})
+// The link's target would replace the view's address.
+document.querySelector('.skip').addEventListener('click', event => {
+  event.preventDefault()
+  view.focus()
+})
 addEventListener('token', () => { listen(); status(); show(false) })
 document.addEventListener('visibilitychange', () => { listen(); soon() })
 element('find').addEventListener('submit', event => {

@@ -1,6 +1,8 @@
 // Markets: prices over time, and each clearing's curves, orders and certificate. A ct is a hundredth of the ledger's currency.
 
-import { assetLink, genesis, h, moment, number, plural, read, section, span, table } from './base.js'
+import { read } from './api.js'
+import { assetLink, h, moment, number, plural, section, span, table } from './base.js'
+import { genesis } from './node.js'
 import { readAwaiting } from './certificate.js'
 import { curves, prices } from './chart.js'
 import { CENT } from './money.js'

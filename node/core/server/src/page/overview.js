@@ -1,10 +1,13 @@
 // The overview: the nodes, and how far the newest epochs are.
 
-import { STATES, cluster, genesis, h, moment, named, number, plural, read, section, span, state, to } from './base.js'
+import { read } from './api.js'
+import { STATES, h, moment, named, number, plural, section, span, state, to } from './base.js'
 import { awaiting } from './certificate.js'
 import { diagram, moved, trades } from './epoch.js'
-import { controls, faults as ask } from './break.js'
-import { certifiedEpochs, certifiedLines, horizon, liveStatus, liveSwitch, suggestLive } from './live.js'
+import { controls } from './break.js'
+import { cluster, genesis, liveStatus, readFaults } from './node.js'
+import { marked, plain } from './wording.js'
+import { certifiedEpochs, certifiedLines, horizon, liveSwitch, suggestLive } from './live.js'
 import { marketSections, readMarkets } from './market.js'
 import { assetTable, readRules } from './directory.js'
 import { dayOf, daySection, isSealed } from './panels/day.js'
@@ -37,7 +40,7 @@ export function health({ nodes, agreed, agreement }, faults) {
   const unlisted = nodes.filter(isUnlisted)
   if (unlisted.length) said.push(`${call(unlisted)} ${one(unlisted, 'is', 'are')} not compared. Add ${one(unlisted, 'it', 'them')} to the cluster file of this page’s node.`)
   // In a healthy cluster, the signatures arrive within a moment.
-  if (said.length) return { bad: true, text: [...said, awaiting(awaitedCertificate({ nodes }))].join(' ').trim() }
+  if (said.length) return { bad: true, text: plain([...said, awaiting(awaitedCertificate({ nodes }))].join(' ').trim()) }
   const leader = nodes.find(node => node.status.leader === node.node)
   return { bad: false, text: `Healthy: ${nodes.length === 1 ? 'the node is ready' : `all ${nodes.length} nodes are ready`}${leader && nodes.length > 1 ? `, and node ${leader.node} leads` : ''}.` }
 }
@@ -125,7 +128,7 @@ export async function overview(before) {
   const [{ epoch_ms: ms, development }, nodes, served, markets = []] =
     await Promise.all([genesis(), cluster(), read('balancing.epochs', { before, limit: 96 }).catch(unlessAlarm), readMarkets().catch(unlessAlarm)])
   const epochs = served ?? []
-  const [faults, live] = development ? await Promise.all([ask(), liveStatus()]) : []
+  const [faults, live] = development ? await Promise.all([readFaults(), liveStatus()]) : []
   const end = horizon(live)
   const newest = Math.max(...nodes.nodes.map(node => node.status?.applied ?? 0))
   const all = nodes.nodes.map(({ node }) => node)
@@ -134,12 +137,12 @@ export async function overview(before) {
   const [made, certified] = await Promise.all([readTrade(nodes), certifiedEpochs(end)])
   const busiest = day && end === undefined && day.peak.summary
   const latest = !isPending && await look(busiest || (epochs.find(epoch => isSealed(epoch) && epoch.epoch < (end ?? Infinity)) ?? epochs[0]))
-  const behind = nodes.nodes.filter(node => isBehind(node, nodes)).map(({ node }) => node)
+  const behind = survey => survey.nodes.filter(node => isBehind(node, survey)).map(({ node }) => node)
   const drawEpoch = () => section(`${busiest ? 'The day’s peak' : latest.seals || latest.archived ? 'Last sealed' : 'Last measured'}: ${span(latest.epoch, ms)}`,
     latest.contracts ? h('div', { class: live?.traded > 0 && 'steady' }, trades(latest), h('p', {}, moved(latest))) : diagram(latest),
     h('p', {}, h('a', { href: to.epoch(latest.epoch) }, 'All deliveries in this epoch')))
   const lastEpoch = () => latest && unlessDrawn('epoch', [latest, busiest, live?.traded > 0], drawEpoch)
-  const draw = () => [
+  const drawWith = (nodes, faults, live, made) => [
     h('h1', {}, 'Who delivered energy to whom'),
     h('p', { class: 'soft lead' }, 'Each node computes every trade from the meter values, seals the result so that it can’t be altered, and signs it.'),
     development ? tradePanel(made, nodes, faults, ms) : section('The network', network(nodes)),
@@ -153,7 +156,7 @@ export async function overview(before) {
         'Before a node signs a result, its actors compute it a second time; they count from the node’s start.'),
       liveSwitch(live),
       h('div', { class: 'cards' }, nodes.nodes.map(node => card(node, newest, all, faults, { certified, live, ms, survey: nodes }))),
-      h('p', { id: 'agreement' }, nodes.agreement, behind.length > 0 && ` Newer results haven’t reached ${named(behind)} yet.`, ' ', awaiting(awaitedCertificate(nodes))),
+      h('p', { id: 'agreement' }, marked(nodes.agreement), behind(nodes).length > 0 && ` Newer results haven’t reached ${named(behind(nodes))} yet.`, ' ', awaiting(awaitedCertificate(nodes))),
       faults && h('p', { class: 'soft' }, 'This is a development cluster: cut a node off, stop it or make it miscalculate, and see what the others do. ',
         'From a shell: ', h('code', {}, 'gridseal break --help'))),
     markets.length > 0 && lastEpoch(),
@@ -165,6 +168,9 @@ export async function overview(before) {
         epochs.length === 96 && h('a', { class: 'button', href: `#/before/${oldest}` }, 'Earlier'),
         before && h('a', { class: 'button', href: '#/' }, 'Newest'))),
   ]
+  // The page learns about all nodes from its own one.
+  const unknown = { nodes: nodes.nodes.map(({ node, api }) => ({ node, api })), agreement: '' }
+  const draw = ({ isSilent }) => isSilent ? drawWith(unknown) : drawWith(nodes, faults, live, made)
   return { title: 'Overview', data: [nodes, epochs, faults, latest, live, certified, markets, day, isPending, made], draw }
 }
 

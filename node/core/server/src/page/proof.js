@@ -1,6 +1,7 @@
 // The controls with which a reader checks the certificate of a seal or a clearing.
 
-import { h, read } from './base.js'
+import { read } from './api.js'
+import { h } from './base.js'
 import { able, keys, verify } from './verify.js'
 
 /** The keys in the file that the reader has chosen. They apply to all later checks. */

@@ -42,7 +42,8 @@ pub(crate) enum ApiError {
     },
     #[error("{action} does not accept {method}; use {}", method_names(.allowed).join(" or "))]
     Method {
-        action: &'static str,
+        /// An action's name, or a path outside the route table.
+        action: String,
         allowed: &'static [Method],
         method: String,
     },

@@ -182,6 +182,12 @@ pub(crate) fn json(status: StatusCode, body: Value, now: Timestamp) -> Response 
     response(status, Body::from(body.to_string()), now)
 }
 
+/// Another node's response, unchanged. It is labelled as JSON even if it is a bill's table or page, which a
+/// browser then never renders.
+pub(crate) fn relayed(status: StatusCode, body: Bytes, now: Timestamp) -> Response {
+    response(status, body.into(), now)
+}
+
 /// Holds the permit until the client has read the text.
 fn document(media: &'static str, text: String, permit: Permit, now: Timestamp) -> Response {
     struct Held {

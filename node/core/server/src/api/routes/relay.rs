@@ -1,7 +1,7 @@
-//! `/api/relay`: passes a call of the web page's trade panel on to another node of a development cluster.
+//! `/api/relay`: passes a call of the web page on to another node of a development cluster.
 //!
-//! A browser lets the page call only the node that served it. The panel needs every node's own result, and a
-//! node that takes writes while the page's node is cut off. The target is always a node of the cluster file,
+//! A browser lets the page call only the node that served it. The page needs every node's own result, and a
+//! node with a majority while its own one is cut off. The target is always a node of the cluster file,
 //! and the call carries no credentials.
 
 use axum::Json;
@@ -12,23 +12,24 @@ use axum::http::request::Parts;
 use axum::response::Response;
 use ledger::NodeId;
 use protocol::Call as _;
-use protocol::request::{balancing, contract};
+use protocol::request::{balancing, contract, meritorder};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::api::http::spec::Access;
 use crate::api::http::{ApiError, AppState, csrf, response};
 use crate::client;
 
 pub(crate) const PATH: &str = "/api/relay";
 
-/// The actions that the trade panel uses. No others are relayed.
-const ACTIONS: [&str; 6] = [
-    balancing::SealedBalance::NAME,
+/// The writes that the page makes. No others are relayed.
+const WRITES: [&str; 6] = [
     balancing::SetSettlements::NAME,
     balancing::SealEpoch::NAME,
-    contract::List::NAME,
+    balancing::Correct::NAME,
     contract::Add::NAME,
-    contract::Cancel::NAME,
+    contract::Replace::NAME,
+    meritorder::Set::NAME,
 ];
 
 #[derive(Deserialize)]
@@ -61,10 +62,10 @@ async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> 
     csrf::may_write(&request.headers)?;
     csrf::may_write_unsigned(&request.method, &request.headers, hosts)?;
 
-    let Some(call) = call.filter(|call| ACTIONS.contains(&call.action.as_str())) else {
+    let Some(call) = call.filter(|call| is_relayed(&call.action)) else {
         let expected = format!(
-            "JSON with node, action and parameters; the actions are {}",
-            ACTIONS.join(", ")
+            "JSON with node, action and parameters; the action is a read, or one of {}",
+            WRITES.join(", ")
         );
         return Err(ApiError::invalid("body", "something else".to_owned(), expected));
     };
@@ -83,20 +84,21 @@ async fn relay(state: &AppState, request: &Parts, call: Option<RelayedCall>) -> 
 
     let mut relayed = client::ApiRequest::new(&call.action, &call.parameters);
     relayed.local = call.local;
-    let (status, body) = match target.transmit(0, &relayed, None).await {
+    match target.transmit(0, &relayed, None).await {
         // A response without the ledger's time is a proxy's.
         Ok(Ok(raw)) if raw.now.is_some() => {
-            let answer = client::ApiResponse::of(raw, target.address(0));
-            (
-                StatusCode::from_u16(answer.status).unwrap_or(StatusCode::BAD_GATEWAY),
-                answer.body,
-            )
+            let status = StatusCode::from_u16(raw.status).unwrap_or(StatusCode::BAD_GATEWAY);
+            Ok(response::relayed(status, raw.body, state.now()))
         }
         _ => {
             let message = format!("node {} didn't respond, so the outcome is unknown", call.node);
             let body = json!({"error": {"code": "outcome_unknown", "message": message}});
-            (StatusCode::GATEWAY_TIMEOUT, body)
+            Ok(response::json(StatusCode::GATEWAY_TIMEOUT, body, state.now()))
         }
-    };
-    Ok(response::json(status, body, state.now()))
+    }
+}
+
+fn is_relayed(action: &str) -> bool {
+    let is_read = super::all().any(|route| route.name == action && route.access != Access::Write);
+    is_read || WRITES.contains(&action)
 }

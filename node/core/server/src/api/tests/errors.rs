@@ -452,7 +452,7 @@ fn the_documented_error_codes_equal_the_returned_ones() {
             hint: None,
         },
         ApiError::Method {
-            action: "asset.get",
+            action: name(),
             allowed: &[],
             method: name(),
         },

@@ -85,13 +85,24 @@ fn an_unsupported_method_is_refused_with_the_allowed_ones() {
             }
         }
     }
-    // A POST to a path that isn't an action gets 404, not 405.
-    is_error(
-        &client.raw("POST", "/healthz", &[], ""),
-        404,
-        "unknown_action",
-        None,
-    );
+    for (method, path, allowed) in [
+        ("POST", "/healthz", "GET, HEAD"),
+        ("DELETE", "/readyz", "GET, HEAD"),
+        ("OPTIONS", "/metrics", "GET, HEAD"),
+        ("POST", "/", "GET, HEAD"),
+        ("PUT", "/page/main.js", "GET, HEAD"),
+        ("POST", "/api/openapi.json", "GET, HEAD"),
+        ("POST", "/api/events", "GET, HEAD"),
+        ("PUT", "/api/break", "GET, HEAD, POST"),
+        ("PUT", "/api/live", "GET, HEAD, POST"),
+        ("GET", "/api/relay", "POST"),
+    ] {
+        let got = client.raw(method, path, &[], "");
+        is_error(&got, 405, "method_not_allowed", None);
+        assert_eq!(got.headers["allow"], allowed, "{method} {path}");
+    }
+    let unknown = client.raw("POST", "/nothing", &[], "");
+    is_error(&unknown, 404, "unknown_action", None);
 }
 
 /// Encodes the parameters as a query string.

@@ -1,8 +1,7 @@
-// Signing in to a jointly founded cluster, and downloads with its token.
+// Signing in to a jointly founded cluster.
 
-import { fromNode, h, moment, section } from '../base.js'
-import { save } from '../download.js'
-import { claims, hasToken, request, setToken } from './token.js'
+import { h, moment, section } from '../base.js'
+import { claims, setToken } from './token.js'
 
 function submit(event) {
   event.preventDefault()
@@ -34,19 +33,3 @@ export function signedIn() {
     h('p', { class: 'soft' }, 'Signed in as ', h('code', {}, key), ` until ${moment(expires)}.`),
     h('button', { id: 'sign-out', onclick: () => setToken('') }, 'Sign out'))
 }
-
-async function download(link) {
-  const answer = fromNode(await request(link.href))
-  if (!answer.ok) throw new Error((await answer.json()).error.message)
-  const name = link.pathname.split('/').at(-1).replace(/(\.json)?$/, '.json')
-  save(await answer.blob(), link.download || name)
-}
-
-// A link can't send a header, so a view's links to the API are fetched and saved instead.
-document.addEventListener('click', event => {
-  const link = event.target.closest('main a[href^="/api/"]')
-  if (!link || !hasToken()) return
-  event.preventDefault()
-  document.getElementById('download-failed')?.remove()
-  download(link).catch(error => link.after(h('span', { id: 'download-failed', class: 'bad', role: 'alert' }, ` (failed: ${error.message})`)))
-})

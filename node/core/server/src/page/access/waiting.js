@@ -1,7 +1,11 @@
 // What waits for the signed-in key's confirmation or approval, each with the command that gives it. The page itself can't sign.
 
-import { assetLink, energy, flow, genesis, h, moment, plural, quoted, read, section, span, table } from '../base.js'
+import { read } from '../api.js'
+import { assetLink, energy, flow, h, moment, plural, quoted, section, span, table } from '../base.js'
+import { genesis } from '../node.js'
 import { rate } from '../money.js'
+import { deliveryOf } from '../ppa.js'
+import { marked } from '../wording.js'
 
 export async function readWaiting() {
   const [{ epoch_ms: ms }, lists] = await Promise.all([genesis(), read('access.pending')])
@@ -18,11 +22,10 @@ function approve(id, ...options) {
 function terms(proposal, ms) {
   const { delivery, price, notice, valid_from: first, valid_until: last } = proposal
   return [
-    `${delivery === 'firm' ? '' : 'up to '}${energy(proposal.energy)} per epoch (${delivery})`,
+    `${delivery === 'firm' ? '' : 'up to '}${energy(proposal.energy)} per epoch (${deliveryOf(proposal)})`,
     rate(price),
     Number.isInteger(first) && `from ${moment(first * ms)}`,
     Number.isInteger(last) ? `until ${moment((last + 1) * ms)}` : 'without an end',
-    proposal.share && `a share of ${proposal.share}`,
     proposal.load_min > 0 && `no booking below ${energy(proposal.load_min)}`,
     Number.isInteger(proposal.load_max) && `at most ${energy(proposal.load_max)} per epoch`,
     Number.isInteger(proposal.energy_total) && `at most ${energy(proposal.energy_total)} in all`,
@@ -40,7 +43,7 @@ function proposalRow(proposal, ms) {
 }
 
 function actionRow({ digest, summary, signers, expires }) {
-  return [summary, plural(signers.length, 'signature'), moment(expires), approve(digest)]
+  return [marked(summary), plural(signers.length, 'signature'), moment(expires), approve(digest)]
 }
 
 function sealRow({ assetId, epoch }, ms) {

@@ -1,6 +1,7 @@
 // What the treasurer's and the member's views of a community share. Days and months are the community's, whatever the browser's time zone.
 
-import { h, read, section } from '../base.js'
+import { read } from '../api.js'
+import { h, section } from '../base.js'
 
 const address = (...parts) => `#/${parts.filter(Boolean).map(encodeURIComponent).join('/')}`
 export const toCommunity = (community, month) => address('community', community, month)

@@ -1,6 +1,7 @@
 // Reads that take a node seconds, such as a community's month. They run in the background, and views draw what is known.
 
-import { h, read } from '../base.js'
+import { read } from '../api.js'
+import { h } from '../base.js'
 
 /** How long a view waits for a first result before it shows the progress. */
 const WAIT_MS = 1500

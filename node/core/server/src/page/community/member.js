@@ -1,6 +1,7 @@
 // A member's view: its month in the community, and its invoices. The node decides what belongs to it.
 
-import { h, plural, read, readFile, section, table } from '../base.js'
+import { read, readFile } from '../api.js'
+import { h, plural, section, table } from '../base.js'
 import { fileName, save } from '../download.js'
 import { stacked } from '../chart.js'
 import { checkMonth, communityName, dayRange, monthName, monthPicker, readCommunity, shortId, toCommunity, toMember } from './community.js'

@@ -1,6 +1,7 @@
 // The treasurer's view of a community: which meters lack which days, and the billing runs.
 
-import { h, moment, number, plural, read, section, table } from '../base.js'
+import { read } from '../api.js'
+import { h, moment, number, plural, section, table } from '../base.js'
 import { checkMonth, communityName, dayRange, memberLink, monthName, monthPicker, readCommunity, toCommunity } from './community.js'
 import { computed, placeholder } from './computed.js'
 

@@ -1,6 +1,7 @@
 // An asset's sales and purchases in the order in which they are served, with what each delivered under a seal.
 
-import { read } from '../base.js'
+import { read } from '../api.js'
+import { ZONE } from '../base.js'
 import { termsOf } from '../directory.js'
 
 /** The most contracts of each owner's side that are read, and the most statements and replaced versions. */
@@ -45,7 +46,16 @@ function surplus(seal, statements) {
   return untraded.reduce((sum, { from, to, energy }) => sum + energy * (isUpstream(to) - isUpstream(from)), 0)
 }
 
-/** Reads the merit order of an epoch. Each contract has `other`, its other side, and `wh` and `amount` if a seal tells them. */
+/** The node's words on each PPA that lacks a meter value, by id. A seal counts such a value as 0, and can't tell the difference. */
+async function readGaps(assetId, epoch) {
+  const diagnoses = await read('balancing.diagnosis', { assetId, from: epoch, to: epoch, zone: ZONE })
+  return new Map(diagnoses.map(({ contractId, causes }) => [contractId, causes.find(cause => cause.code === 'missing_values')?.message]))
+}
+
+/**
+ * Reads the merit order of an epoch. Each contract has `other`, its other side, and `wh` and `amount` if a seal tells them. One that
+ * delivered nothing and lacks a meter value has a `gap`.
+ */
 export async function readOrder(assetId, epoch, rules, seal, firstStatements) {
   const lists = await Promise.all([
     read('meritorder.get', { assetId, epoch, limit: MOST_CONTRACTS }),
@@ -66,6 +76,12 @@ export async function readOrder(assetId, epoch, rules, seal, firstStatements) {
       hasEnded: contract.status === 'cancelled' || (contract.valid_until ?? epoch) < epoch,
     }
   })
+  const idle = contracts.filter(one => one.wh === 0 && one.status === 'active' && !one.hasEnded && (one.valid_from ?? 0) <= epoch)
+  if (idle.length > 0) {
+    const gaps = await readGaps(assetId, epoch)
+    for (const contract of idle) contract.gap = gaps.get(contract.contractId)
+  }
+
   // A seal lists the asset's own contracts in the order in which it served them, followed by those that have ended.
   const turns = [...served.values()].filter(one => one.reason !== 'ended').map(one => one.contractId)
   const places = lists[0].map(one => turns.indexOf(one.versionId ?? one.contractId)).filter(place => place >= 0)

@@ -1,7 +1,10 @@
 // Lets the user of a development cluster move a seller's PPAs, and seal the epoch with the new order.
 
-import { h, read, to, write } from '../base.js'
+import { readLatest, write } from '../api.js'
+import { h, to } from '../base.js'
 import { OF_COMMUNITY } from '../generated.js'
+import { showError } from '../node.js'
+import { places } from '../ppa.js'
 
 /** The state of the user's last step. It outlasts redraws, and belongs to one asset and epoch. */
 let step = {}
@@ -16,15 +19,15 @@ async function perform({ assetId, epoch }, busyText, work) {
     dispatchEvent(new Event('acted'))
   }
   report({ isBusy: true, text: busyText, kind: 'soft' })
-  report(await work().catch(error => ({ text: error.message, kind: 'bad' })))
+  await work().then(report, error => showError(error, (text, kind) => report({ text, kind })))
 }
 
 /** Why the page leaves this seller's order alone, if it does. */
 export function whyFixed({ assetId, contracts }) {
   if (OF_COMMUNITY.test(assetId)) return 'The community’s file sets this order.'
-  const shared = contracts.filter(one => one.isOwn && one.isSale && !one.hasEnded && one.delivery === 'shared')
-  const hasPool = new Set(shared.map(one => one.priority)).size < shared.length
-  return hasPool ? 'Some of these PPAs share their energy as a pool, which a new order would split.' : undefined
+  const sales = contracts.filter(one => one.isOwn && one.isSale && !one.hasEnded)
+  const hasPool = places(sales).length < sales.length
+  return hasPool ? 'The PPAs of a pool have one place, which a new order would split.' : undefined
 }
 
 /** The seller can't move a sale that its buyer owns, and a firm one delivers in any place. */
@@ -33,7 +36,7 @@ export const isMovable = contract => contract.isOwn && contract.delivery !== 'fi
 /** Puts a sale directly before or after another one. */
 async function move({ assetId, epoch }, id, side, neighbour) {
   // A sale that is left out would keep its number, and could tie with another, so ended and future ones are listed too.
-  const sales = (await read('meritorder.get', { assetId, epoch })).filter(one => one.direction === 'to').map(one => one.contractId)
+  const sales = (await readLatest('meritorder.get', { assetId, epoch })).filter(one => one.direction === 'to').map(one => one.contractId)
   if (!sales.includes(id) || !sales.includes(neighbour)) throw new Error('The PPAs have changed meanwhile. Try again.')
   const mol = sales.filter(other => other !== id)
   mol.splice(mol.indexOf(neighbour) + (side === 'after'), 0, id)

@@ -1,6 +1,7 @@
 // A day of a development cluster: its totals, and the epoch in which contracts delivered the most.
 
-import { energy, h, moment, read, section, span, to } from '../base.js'
+import { read } from '../api.js'
+import { energy, h, moment, section, span, to } from '../base.js'
 import { gridFlows } from '../epoch.js'
 import { hasPrice } from '../generated.js'
 import { CENT, cost } from '../money.js'

@@ -1,6 +1,7 @@
 // The drawing of the nodes and their links. Where faults may be injected, a click cuts or mends.
 
-import { h, write } from '../base.js'
+import { h } from '../base.js'
+import { command, showError } from '../node.js'
 import { differs, isBehind, isCut, isIsolated, isUnlisted, role } from './standing.js'
 
 function svg(name, attributes, ...children) {
@@ -28,13 +29,14 @@ const placed = ({ x, y }) => `left: ${x}%; top: ${y}%`
 
 /** Why the last click had no effect. */
 const failure = h('p', { role: 'status', class: 'bad' })
+const say = (textContent, className) => Object.assign(failure, { textContent, className })
 
-const injecting = commands => async () => {
+const injecting = orders => async () => {
   failure.textContent = ''
   try {
-    for (const command of commands) await write('break', command)
+    for (const order of orders) await command('break', order)
   } catch (error) {
-    failure.textContent = error.message
+    showError(error, say)
   }
   dispatchEvent(new Event('acted'))
 }

@@ -1,10 +1,11 @@
 // What each node has sealed of the panel's trade, side by side.
 
-import { assetLink, h, name, named, read, span } from '../base.js'
+import { read, readAt } from '../api.js'
+import { assetLink, h, name, named, span } from '../base.js'
 import { awaiting } from '../certificate.js'
-import { CENT, cost } from '../money.js'
+import { amount as cents } from '../money.js'
 import { able, keys, signedClaims } from '../verify.js'
-import { callNode } from './booking.js'
+import { isOfTrade, readPpas } from './booking.js'
 import { awaitedCertificate, differs, isUnlisted, reachesMajority } from './standing.js'
 
 const kwh = wh => `${(wh / 1000).toLocaleString()} kWh`
@@ -39,13 +40,16 @@ async function signatureOf(node, seals, digests) {
   return signature
 }
 
-/** What other contracts of these seals' assets delivered, by pair. Without it, the figures of a second trade wouldn't add up. */
-function otherDeliveries(seals, prices) {
-  // A statement between the seller and the buyer is in both seals.
+/** The statements of contracts that these seals cover. One between the seller and the buyer is in both seals. */
+function contractStatements(seals) {
   const statements = new Map(seals.flatMap(seal => seal.transactions).map(one => [one.id, one]))
+  return [...statements.values()].filter(one => one.kind === 'contract')
+}
+
+/** What other contracts delivered, by pair. Without it, the figures of a second trade wouldn't add up. */
+function otherDeliveries(statements) {
   const pairs = new Map()
-  for (const { kind, contractId, from, to, energy, back } of statements.values()) {
-    if (kind !== 'contract' || Object.hasOwn(prices, contractId)) continue
+  for (const { from, to, energy, back } of statements) {
     const [seller, buyer, wh] = back ? [to, from, -energy] : [from, to, energy]
     const key = JSON.stringify([seller, buyer])
     pairs.set(key, { seller, buyer, wh: wh + (pairs.get(key)?.wh ?? 0) })
@@ -53,23 +57,30 @@ function otherDeliveries(seals, prices) {
   return [...pairs.values()].filter(one => one.wh !== 0)
 }
 
-async function readResult(node, { seller, buyer, epoch, prices }) {
-  const versions = assetId => callNode(node, 'balancing.sealedBalance', { assetId, epoch }, true).catch(error => {
+async function readResult(node, trade) {
+  const { seller, buyer, epoch } = trade
+  const readThere = (action, parameters) => readAt(node, action, parameters)
+  const versions = assetId => readThere('balancing.sealedBalance', { assetId, epoch }).catch(error => {
     if (error.code !== 'unknown_asset') throw error
     return []
   })
   const [sold, bought] = await Promise.all([seller, buyer].map(versions))
   if (!sold.length || !bought.length) return { verdict: 'behind' }
-  // Each version of a seal has the change since the one before.
-  const served = sold.flatMap(seal => seal.contracts).filter(one => Object.hasOwn(prices, one.contractId))
+
+  // Read after the seals, so that every version in them is known, whoever has changed the PPA.
+  const ppas = (await readPpas(readThere, seller)).filter(ppa => isOfTrade(ppa, trade))
+  const ids = new Set(ppas.flatMap(ppa => ppa.versions).map(version => version.contractId))
   const seals = [sold[0], bought[0]].sort((a, b) => b.block - a.block)
+  const statements = contractStatements(seals)
+  const own = statements.filter(one => ids.has(one.contractId))
+
   const digests = seals.map(one => one.digest).join()
   return {
     digests,
     block: seals[0].block,
-    wh: served.reduce((sum, one) => sum + one.energy, 0),
-    amount: served.reduce((sum, one) => sum + cost(one.energy, prices[one.contractId]), 0),
-    others: otherDeliveries(seals, prices),
+    wh: own.reduce((sum, one) => sum + (one.back ? -one.energy : one.energy), 0),
+    amount: own.reduce((sum, one) => sum + one.value, 0),
+    others: otherDeliveries(statements.filter(one => !ids.has(one.contractId))),
     rests: [sold[0], bought[0]].map(({ assetId, upstream, energy }) => ({ assetId, upstream, energy })),
     signature: await signatureOf(node, seals, digests),
   }
@@ -113,7 +124,7 @@ function column({ node, verdict, digests, wh, amount, others, rests, signature }
   return h('div', { class: `result ${kind}`, id: `result-${node}` },
     h('h3', {}, `Node ${node} `, h('span', { class: `badge ${kind}` }, label)),
     digests ? [
-      h('p', { class: 'figure' }, h('b', {}, kwh(wh)), ' ', h('span', {}, `for ${(amount / CENT).toLocaleString(undefined, { maximumFractionDigits: 2 })} ct`)),
+      h('p', { class: 'figure' }, h('b', {}, kwh(wh)), ' ', h('span', {}, `for ${cents(amount)}`)),
       others.map(one => h('p', {}, `${one.seller}: ${kwh(one.wh)} to ${one.buyer} in another trade`)),
       rests.filter(one => one.energy !== 0).map(one => h('p', {}, rest(one))),
       code('Seal', digests.split(',')[0]),

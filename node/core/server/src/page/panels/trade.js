@@ -3,14 +3,16 @@
 
 import { h } from '../base.js'
 import { CENT } from '../money.js'
+import { showError } from '../node.js'
 import { book } from './booking.js'
-import { keepTrade, keptTrade } from './kept.js'
+import { keepTrades, keptTrades } from './kept.js'
 import { network } from './network.js'
+import { chosenEpoch, hold, offerEpochs, periodList } from './period.js'
 import { readResults, resultColumns } from './results.js'
 import { awaitedCertificate } from './standing.js'
 
-/** The last trade that this tab has sealed. */
-let trade
+/** The `seller`, `buyer` and `epoch` of each trade that this tab has sealed. The last one is shown. */
+let trades = []
 
 const input = (id, attributes) => h('input', { id: `trade-${id}`, required: true, autocomplete: 'off', ...attributes })
 const party = (id, value) => input(id, { value, maxlength: 128, spellcheck: 'false', autocapitalize: 'none' })
@@ -32,12 +34,13 @@ function wanted() {
   const text = key => inputs[key].value.trim().normalize()
   const scaled = (key, factor) => Math.round(inputs[key].valueAsNumber * factor)
   return {
-    seller: text('seller'), buyer: text('buyer'), price: scaled('price', CENT),
+    seller: text('seller'), buyer: text('buyer'), epoch: chosenEpoch(), price: scaled('price', CENT),
     energy: scaled('energy', 1000), fedIn: scaled('fedIn', 1000), drawn: scaled('drawn', 1000),
   }
 }
 
-const isCorrection = ({ seller, buyer }) => trade?.seller === seller && trade?.buyer === buyer
+const isSame = (one, other) => ['seller', 'buyer', 'epoch'].every(field => one[field] === other[field])
+const isCorrection = values => trades.some(trade => isSame(trade, values))
 const relabel = () => { button.textContent = isCorrection(wanted()) ? 'Correct and seal again' : 'Trade and seal' }
 
 /** Whether to scroll to the results once they are drawn. On a phone, they are below the screen. */
@@ -52,13 +55,16 @@ async function submit(event) {
   // A disabled button would lose the keyboard's focus.
   button.setAttribute('aria-disabled', 'true')
   say('Sealing …', 'soft')
+  const { seller, buyer, epoch } = values
+  hold(epoch)
   try {
-    trade = await book(values, isCorrection(values) ? trade.epoch : undefined)
-    await keepTrade(trade, fields)
+    await book(values)
+    trades = [...trades.filter(trade => !isSame(trade, values)), { seller, buyer, epoch }]
+    await keepTrades(trades, fields)
     isFresh = true
     say('Sealed.', 'soft')
   } catch (error) {
-    say(error.message, 'bad')
+    showError(error, say)
   }
   button.removeAttribute('aria-disabled')
   relabel()
@@ -71,24 +77,25 @@ const form = h('form', { onsubmit: submit, oninput: () => { say('', ''); relabel
   h('div', { class: 'fields' },
     field('Seller', 'seller'), field('Buyer', 'buyer'),
     field('Sells up to', 'energy', 'kWh'), field('Price', 'price', 'ct/kWh'),
-    field('Seller’s meter: fed in', 'fedIn', 'kWh'), field('Buyer’s meter: used', 'drawn', 'kWh')),
+    field('Seller’s meter: fed in', 'fedIn', 'kWh'), field('Buyer’s meter: used', 'drawn', 'kWh'),
+    h('label', { class: 'period' }, 'Delivered in the epoch', periodList)),
   h('div', { class: 'steps' }, button, said))
 const [drawing, outcome] = [h('div', {}), h('div', { class: 'outcome' })]
 const panel = h('section', { id: 'trade', 'aria-labelledby': 's-trade' }, form, drawing, outcome)
 
-/** Brings back the trade from before a reload, and its values in the form. */
+/** Brings back the trades from before a reload, and the last one's values in the form. */
 async function restore() {
-  const kept = await keptTrade()
-  if (trade || !kept) return
-  trade = kept.trade
+  const kept = await keptTrades()
+  if (trades.length > 0 || !kept) return
+  trades = kept.trades
+  hold(trades.at(-1).epoch)
   for (const [key, field] of Object.entries(inputs)) field.value = kept.fields[key] ?? field.value
-  relabel()
 }
 
 /** The last trade with each node's result, if there is one. */
 export async function readTrade(survey) {
-  if (!trade) await restore()
-  const asked = trade
+  if (trades.length === 0) await restore()
+  const asked = trades.at(-1)
   if (!asked) return undefined
   const results = await readResults(asked, survey)
   // This page's node sends no event when another node signs or catches up.
@@ -97,10 +104,13 @@ export async function readTrade(survey) {
 }
 
 export function tradePanel(made, survey, faults, ms) {
+  offerEpochs(ms, trades.map(trade => trade.epoch))
+  relabel()
+
   const hint = faults && survey.nodes.length > 1 ? 'Click a node or a link to cut or mend it.' : ''
   drawing.replaceChildren(h('h2', {}, 'The network ', h('small', { class: 'soft' }, hint)), ...network(survey, faults))
   outcome.replaceChildren(...made ? resultColumns(made.trade, made.results, survey, faults, ms) : [])
-  if (isFresh && made?.trade === trade) {
+  if (isFresh && made?.trade === trades.at(-1)) {
     isFresh = false
     requestAnimationFrame(() => outcome.scrollIntoView({ block: 'nearest' }))
   }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use billing::{Account, Certificate, Month};
+use formatting::counted;
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
@@ -260,7 +261,7 @@ fn signed_record(finished: &Finished, invoices: &Invoices, allow_missing: bool) 
     if missing > 0 && !allow_missing {
         return Err(new_obstacle(
             "missing_values",
-            format!("{missing} meter(s) lack values"),
+            format!("values are missing for {}", counted(missing, "meter")),
         ));
     }
 

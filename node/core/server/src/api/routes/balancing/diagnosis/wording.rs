@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use billing::money::decimal;
+use formatting::{counted, plural};
 use ledger::{AssetId, ContractId, Role};
 use proofs::epoch_text;
 use protocol::id_text::{command_line, quoted_id, shell_option};
@@ -281,8 +282,9 @@ pub(super) fn notes(
     ] {
         if count > 0 {
             let message = format!(
-                "the PPA {id} {verb} at {}, so it doesn't cover {count} {order} epoch(s) in which {asset} drew or fed in energy",
-                time(epoch)
+                "the PPA {id} {verb} at {}, so it doesn't cover {count} {order} epoch{} in which {asset} drew or fed in energy",
+                time(epoch),
+                plural(count)
             );
             causes.push(Cause::note(Cause::DATES, message));
         }
@@ -334,8 +336,8 @@ fn names(all: impl ExactSizeIterator<Item = impl Display>) -> String {
 
 fn during(epochs: &EpochSet, time: ShowTime<'_>) -> String {
     format!(
-        "in {} epoch(s) between {} and {}",
-        epochs.len(),
+        "in {} between {} and {}",
+        counted(epochs.len(), "epoch"),
         time(epochs.span().start),
         time(epochs.span().end)
     )
