@@ -1,29 +1,17 @@
-// Addresses, and what moves: `#/`, `#/before/EPOCH`, `#/epoch/EPOCH/GROUP`, `#/asset/ID/EPOCH/VERSION`, `#/find/TEXT`,
-// `#/community/ID/MONTH`, `#/member/COMMUNITY/ID/MONTH`, `#/market/ID/LAST_EPOCH`, `#/clearing/MARKET/EPOCH`,
-// `#/assets/OFFSET`, `#/contracts/OFFSET`, `#/contracts/OFFSET/all`.
+// Draws the view of the address, and keeps it and the nodes' health up to date.
 
 import { ZONE, h, number } from './base.js'
 import { cluster, genesis, noteReturn, readFaults, time } from './node.js'
 import { source, sourceNotice } from './source.js'
-import { asset } from './asset.js'
-import { assets, contracts } from './directory.js'
-import { epoch } from './epoch.js'
 import { isInGesture } from './gesture.js'
-import { find, health, overview } from './overview.js'
+import { health } from './overview.js'
+import { readView } from './routes.js'
 import { subscribe } from './events.js'
-import { home } from './home.js'
-import { clearingView, marketView } from './market.js'
-import { memberView } from './community/member.js'
-import { treasurer } from './community/treasurer.js'
 import { signIn } from './access/signin.js'
 import { needsToken } from './access/token.js'
 
-const views = { '': home, before: overview, epoch, asset, assets, contracts, find, community: treasurer, member: memberView, market: marketView, clearing: clearingView }
-/** How many parts of its address a view needs. */
-const NEEDED_PARTS = { epoch: 1, asset: 1, find: 1, community: 1, member: 2, market: 1, clearing: 2 }
 const element = id => document.getElementById(id)
 const view = element('view')
-const NOT_FOUND = 'Page not found.'
 
 const say = (target, text) => { if (target.textContent !== text) target.textContent = text }
 
@@ -58,22 +46,6 @@ function fill(parts) {
     if (part === next) next = next.nextSibling
     else if (next) next.before(part)
     else view.append(part)
-  }
-}
-
-/** Reads the view of an address. */
-function readView(hash) {
-  const [kind = '', ...parts] = hash.replace(/^#?\/?/, '').split('/').map(decoded)
-  const isComplete = parts.slice(0, NEEDED_PARTS[kind]).filter(Boolean).length >= (NEEDED_PARTS[kind] ?? 0)
-  if (!Object.hasOwn(views, kind) || !isComplete) throw new Error(NOT_FOUND)
-  return views[kind](...parts.map(part => part || undefined))
-}
-
-function decoded(part) {
-  try {
-    return decodeURIComponent(part)
-  } catch {
-    throw new Error(NOT_FOUND)
   }
 }
 

@@ -66,6 +66,7 @@ const FILES: &[(&str, &str, &str)] = &[
     embed!("panels/trade.js", SCRIPT),
     embed!("ppa.js", SCRIPT),
     embed!("proof.js", SCRIPT),
+    embed!("routes.js", SCRIPT),
     embed!("source.js", SCRIPT),
     embed!("verify.js", SCRIPT),
     embed!("wording.js", SCRIPT),
