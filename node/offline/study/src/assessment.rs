@@ -5,11 +5,12 @@ use std::ops::Range;
 
 use formatting::abridged_list;
 
-use crate::indicators::{self, ratio};
+use crate::indicators;
 use crate::input::community::terms::Ppa;
 use crate::input::community::timed::Pricing;
 use crate::input::community::{Community, Delivery, SharingPrice};
 use crate::input::price_rule::PriceRule;
+use crate::ratio::ratio;
 use crate::trade::outcome::NetFlow;
 use crate::trade::{self, Inputs};
 use crate::{Account, CommunityError, Error, Outcome, Study};

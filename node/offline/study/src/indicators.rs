@@ -1,11 +1,6 @@
-//! Sums and ratios of accounts, and the fairness of savings (docs/reference/study-results.md, "Results").
+//! Sums of accounts, and the fairness of savings (docs/reference/study-results.md, "Results").
 
 use crate::Account;
-
-/// Returns `part / whole`, or `None` if there is no whole.
-pub(crate) fn ratio(part: i64, whole: i64) -> Option<f64> {
-    (whole > 0).then(|| part as f64 / whole as f64)
-}
 
 /// Returns the Gini index of the savings: 0 if all are equal, towards 1 if one member has all. `None` if any
 /// is negative or all are 0.

@@ -19,6 +19,7 @@ mod input;
 mod operation;
 mod output;
 mod prepared;
+mod ratio;
 mod replay;
 mod source;
 mod table;

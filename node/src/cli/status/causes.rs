@@ -225,7 +225,8 @@ mod tests {
     use crate::cli::support::leader::example_status;
 
     fn injected(nodes: &Value, links: &Value) -> Causes {
-        let report = json!({"nodes": nodes, "links": links, "here": 1}).to_string();
+        let report = json!({"nodes": nodes, "links": links, "delays": [], "recent_faults": true, "here": 1})
+            .to_string();
         Causes {
             faults: Some(serde_json::from_str(&report).expect("a report")),
             ..Causes::default()

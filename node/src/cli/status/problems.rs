@@ -48,7 +48,7 @@ pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off:
         .filter(|status| !is_removed(status.node))
         .collect();
     let reference = reference(&members);
-    let mut problems = too_old::problems(&members);
+    let mut problems = Vec::from_iter(too_old::members(&members).into_iter().map(old_release));
     for status in &members {
         problems.extend(hung_disk(status));
         problems.extend(reference.and_then(|reference| key(status, reference)));
@@ -275,25 +275,24 @@ fn skew(status: &Status) -> Option<Problem> {
     Some(Problem::new(status.node, Failure::Refused, &what, remedy))
 }
 
+fn old_release(node: u64) -> Problem {
+    let what = "runs a release older than 0.12.0, and stops at the first log entry that it can't read";
+    let remedy = "install this release on it and start it again; it keeps its data";
+    Problem::new(node, Failure::Refused, what, remedy)
+}
+
 fn lag(status: &Status) -> Option<Problem> {
-    let time = &status.time;
-    let lag_ms = time.lag_ms.filter(|ms| ms.abs() > LAG_MS)?;
-    let blockers: Vec<String> = time.jump_blocked_by.iter().map(u64::to_string).collect();
-    let remedy = match &blockers[..] {
-        _ if lag_ms < 0 => {
-            "it never runs backwards, so it stands still until they reach it; check the clocks".to_owned()
-        }
-        [] => "check that the leader reaches this node".to_owned(),
-        nodes => format!(
-            "it catches up only at double speed until all members have run this build; upgrade, start or remove node {}",
-            nodes.join(", ")
-        ),
+    let lag_ms = status.time.lag_ms.filter(|ms| ms.abs() > LAG_MS)?;
+    let remedy = if lag_ms < 0 {
+        "it never runs backwards, so it stands still until they reach it; check the clocks"
+    } else {
+        "check that the leader reaches this node"
     };
     let what = format!(
         "has a ledger whose time is {} the majority's clocks",
         offset(-lag_ms)
     );
-    Some(Problem::new(status.node, Failure::Refused, &what, &remedy))
+    Some(Problem::new(status.node, Failure::Refused, &what, remedy))
 }
 
 /// The nodes whose settings are not the most common ones.
@@ -491,10 +490,10 @@ mod tests {
         assert!(texts(&statuses, &[]).starts_with("Node 2 has a clock that is 3.0 days behind"));
         for (lag_ms, part) in [
             (7_200_000, "2.0 h behind"),
-            (7_200_000, "remove node 3"),
+            (7_200_000, "the leader reaches this node"),
             (-61_000, "stands still"),
         ] {
-            statuses[0]["time"] = json!({"lag_ms": lag_ms, "skew_ms": null, "jump_blocked_by": [3]});
+            statuses[0]["time"] = json!({"lag_ms": lag_ms, "skew_ms": null, "jump_blocked_by": []});
             assert!(texts(&statuses, &[]).contains(part), "{part}");
         }
     }

@@ -6,24 +6,15 @@ use std::collections::BTreeSet;
 
 use protocol::response::node::status::Status;
 
-use super::problems::Problem;
-use crate::cli::Failure;
-
-/// One problem for each member that any of these nodes reports as too old.
-pub(super) fn problems(statuses: &[&Status]) -> Vec<Problem> {
+/// The members that any of these nodes reports as too old.
+pub(super) fn members(statuses: &[&Status]) -> BTreeSet<u64> {
     let mut nodes = BTreeSet::new();
     for status in statuses {
         let members = status.voters.iter().chain(&status.learners);
         let is_too_old = |node: &u64| status.member(*node).is_some_and(|member| member.too_old);
         nodes.extend(members.copied().filter(is_too_old));
     }
-
-    let what = "runs a release older than 0.12.0, and stops at the first log entry that it can't read";
-    let remedy = "install this release on it and start it again; it keeps its data";
     nodes
-        .into_iter()
-        .map(|node| Problem::new(node, Failure::Refused, what, remedy))
-        .collect()
 }
 
 #[cfg(test)]
@@ -40,10 +31,10 @@ mod tests {
                 json!({"node": 3, "key": "k3", "peer": null, "unreachable": null, "too_old": too_old});
             example_status(&json!({"node": node, "members": [member], "missing": ["a leader"]}))
         };
-        assert!(super::problems(&[&status(1, false), &status(2, false)]).is_empty());
+        assert!(super::members(&[&status(1, false), &status(2, false)]).is_empty());
 
         let statuses = [&status(1, true), &status(2, true), &status(4, false)];
-        assert_eq!(super::problems(&statuses).len(), 1);
+        assert_eq!(super::members(&statuses).len(), 1);
 
         let problems = find(&statuses, &[], &[], &[]);
         let first = &problems[0];
@@ -56,6 +47,6 @@ mod tests {
     fn a_node_of_release_0_12_0_reports_nobody() {
         let member = json!({"node": 3, "key": "k3", "peer": null, "unreachable": null});
         let status = example_status(&json!({"members": [member]}));
-        assert!(super::problems(&[&status]).is_empty());
+        assert!(super::members(&[&status]).is_empty());
     }
 }

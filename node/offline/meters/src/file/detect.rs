@@ -124,7 +124,11 @@ pub(crate) fn open<'a>(input: &'a mut dyn Read, options: &Options) -> Result<Fil
         match first_known_element(text) {
             Some(Markup::Html) => {
                 let bytes = read_whole(decoded(input, WINDOWS_1252)?, limits::HTML)?;
-                return Ok(File::Table(sheet::html(&String::from_utf8_lossy(&bytes))?));
+                let text = std::str::from_utf8(&bytes).map_err(|error| {
+                    let line = memchr::memchr_iter(b'\n', &bytes[..error.valid_up_to()]).count() as u64 + 1;
+                    Error::NotUtf8 { line }
+                })?;
+                return Ok(File::Table(sheet::html(text)?));
             }
             Some(Markup::Spreadsheet) => {
                 return Ok(File::Table(sheet::spreadsheet_xml(&mut input, options)?));

@@ -261,11 +261,8 @@ fn line(record: &ByteRecord, until: u64, returns: bool) -> u64 {
 }
 
 fn copy_cells(record: &ByteRecord, cells: &mut [String]) -> Result<(), std::str::Utf8Error> {
-    // Separators and quotes are ASCII, so each cell of a text in UTF-8 has whole characters.
-    let mut rest = std::str::from_utf8(record.as_slice())?;
     for (text, cell) in cells.iter_mut().zip(record) {
-        let own;
-        (own, rest) = rest.split_at(cell.len());
+        let own = std::str::from_utf8(cell)?;
         text.clear();
         // Files that were joined have a byte order mark before each part.
         text.push_str(own.strip_prefix('\u{feff}').unwrap_or(own));

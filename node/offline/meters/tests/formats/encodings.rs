@@ -64,6 +64,17 @@ fn a_file_that_leaves_utf8_is_refused_with_the_line() {
 }
 
 #[test]
+fn no_other_encoding_passes_for_utf8_after_its_start() {
+    let start = format!("{HEADING}{}", rows("Zoë"));
+    // The first two cells together would be one character.
+    let file = [start.as_bytes(), b"JOS\xc9;\xa9;1\n"].concat();
+    assert_refused(file, "line 4 is not in UTF-8");
+
+    let html = edit(HTML, "AT0099990000000000000000000000001", "Zoë");
+    assert_refused([html.as_bytes(), b"M\xfcller"].concat(), "is not in UTF-8");
+}
+
+#[test]
 fn utf16_needs_its_byte_order_mark() {
     let table = format!("{HEADING}{}", rows("Hélène"));
     for unit in [u16::to_le_bytes, u16::to_be_bytes] {

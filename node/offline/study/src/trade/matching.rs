@@ -7,8 +7,8 @@
 
 use super::outcome::Outcome;
 use super::quarter::{Position, prorate};
-use crate::indicators::ratio;
 use crate::input::community::Community;
+use crate::ratio::ratio;
 use crate::table::Column;
 
 /// One member's watt-hours.

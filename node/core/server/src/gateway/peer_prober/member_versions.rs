@@ -210,7 +210,9 @@ mod tests {
         versions.note_answer(4, report(6));
         let too_old = Err(RequestError::MemberTooOld { nodes: vec![4] });
         assert_eq!(versions.check_version(8), too_old);
-        assert_eq!(versions.check(&Action::AdoptRules { rules: 5 }), too_old);
+
+        let not_newest = RequestError::MemberTooOld { nodes: vec![2, 3, 4] };
+        assert_eq!(versions.check(&Action::AdoptRules { rules: 5 }), Err(not_newest));
     }
 
     #[test]

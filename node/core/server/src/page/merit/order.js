@@ -54,7 +54,7 @@ async function readGaps(assetId, epoch) {
 
 /**
  * Reads the merit order of an epoch. Each contract has `other`, its other side, and `wh` and `amount` if a seal tells them. One that
- * delivered nothing and lacks a meter value has a `gap`.
+ * delivered nothing and lacks a meter value has a `gap`, unless that `isUnchecked`.
  */
 export async function readOrder(assetId, epoch, rules, seal, firstStatements) {
   const lists = await Promise.all([
@@ -78,8 +78,9 @@ export async function readOrder(assetId, epoch, rules, seal, firstStatements) {
   })
   const idle = contracts.filter(one => one.wh === 0 && one.status === 'active' && !one.hasEnded && (one.valid_from ?? 0) <= epoch)
   if (idle.length > 0) {
-    const gaps = await readGaps(assetId, epoch)
-    for (const contract of idle) contract.gap = gaps.get(contract.contractId)
+    // The order is worth showing even if the node can't tell.
+    const gaps = await readGaps(assetId, epoch).catch(() => undefined)
+    for (const contract of idle) Object.assign(contract, { gap: gaps?.get(contract.contractId), isUnchecked: !gaps })
   }
 
   // A seal lists the asset's own contracts in the order in which it served them, followed by those that have ended.

@@ -28,6 +28,7 @@ const small = text => text && h('small', { class: 'soft' }, text)
 function whyIdle(contract, epoch, ms) {
   if (contract.valid_from > epoch) return `begins ${moment(contract.valid_from * ms, ms)}`
   if (contract.status !== 'active') return `it is ${contract.status}`
+  if (contract.isUnchecked && contract.reason === 'exhausted') return 'none was left or needed, or a meter value is missing'
   return contract.gap ? 'a meter value is missing' : REASONS[contract.reason]
 }
 
