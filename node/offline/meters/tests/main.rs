@@ -17,6 +17,7 @@ mod guesses;
 mod houses;
 mod layout_files;
 mod layouts;
+mod meter_names;
 mod once;
 mod one_edit;
 mod peers;

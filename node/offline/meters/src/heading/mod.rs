@@ -72,6 +72,11 @@ pub(crate) fn flow_of_title(text: &str) -> Option<Flow> {
     Quantity::of(&said).map(Quantity::flow)
 }
 
+/// Whether a heading is just `meter`. Its cells are names, even if they look like directions or dates.
+pub(crate) fn is_plain_meter(heading: &str) -> bool {
+    heading.trim().eq_ignore_ascii_case("meter")
+}
+
 /// What one heading says.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Heading {

@@ -11,7 +11,7 @@ use crate::base::error::Error;
 use crate::base::number::{Decimal, DecimalMark, is_number, is_present, split_unit};
 use crate::base::timestamp::ParsedTime;
 use crate::base::unit::Unit;
-use crate::heading::Heading;
+use crate::heading::{Heading, is_plain_meter};
 use crate::input::csv::Row;
 use crate::layout::known::KnownLayout;
 use crate::layout::shape::{Daily, Trend};
@@ -105,6 +105,11 @@ impl<'a> Candidate<'a> {
     /// Whether a column's heading has one of these words.
     pub(super) fn has_word(&self, column: usize, words: &[&str]) -> bool {
         words.iter().any(|word| self.headings[column].is(word))
+    }
+
+    /// Whether a column's heading says that it names meters.
+    pub(super) fn names_meters(&self, column: usize) -> bool {
+        self.headings[column].is_meter() || is_plain_meter(&self.names[column])
     }
 
     pub(super) fn is_empty(&self, column: usize) -> bool {

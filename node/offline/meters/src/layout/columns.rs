@@ -141,9 +141,7 @@ fn compare_flow_with_title(table: &Candidate<'_>, title: &Title, only: &mut Seri
 /// Asks for the only column's direction. If the meters' names give directions, it asks for each meter's,
 /// since one direction for the column would override them.
 fn ask_for_flow(table: &Candidate<'_>, descriptors: &Descriptors, doubt: Doubt) -> Error {
-    let meter = descriptors
-        .meter
-        .filter(|column| table.headings[*column].is_meter());
+    let meter = descriptors.meter.filter(|column| table.names_meters(*column));
     let names: Vec<String> = meter
         .iter()
         .flat_map(|column| table.texts(*column))

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::Candidate;
 use super::clean;
-use crate::heading::Heading;
+use crate::heading::{Heading, is_plain_meter};
 use crate::options::Role;
 
 /// Codes for the direction of energy are few: two of active energy, and at most six of reactive energy.
@@ -172,7 +172,7 @@ fn is_whose(table: &Candidate<'_>, column: usize, when: &BTreeSet<usize>) -> boo
     let ids: BTreeSet<_> = head.iter().map(|row| row.get(column)).collect();
 
     // After an exchange, two meters never share a time. Numbers under this heading may be readings.
-    let has_meter_ids = table.names[column].eq_ignore_ascii_case("meter") && !table.is_numeric(column);
+    let has_meter_ids = is_plain_meter(&table.names[column]) && !table.is_numeric(column);
     ids.len() == 1 || times.len() < head.len() || has_meter_ids
 }
 
@@ -183,7 +183,9 @@ fn register_by_cells(table: &Candidate<'_>, when: &BTreeSet<usize>, meter: Optio
     };
     let found = table.columns().find(|column| {
         let heading = &table.headings[*column];
+        let has_names = meter == Some(*column) && table.names_meters(*column);
         !when.contains(column)
+            && !has_names
             && table.role(*column).is_none()
             && !heading.is_quality()
             && !heading.is_meter()

@@ -305,9 +305,8 @@ fn is_unclear(table: &Candidate<'_>, one: &Series, meter: Option<usize>) -> bool
         let name = Heading::read(cell);
         name.flow().is_some() || name.is_derived() || table.options.registers.contains_key(cell)
     };
-    let is_named = |column: usize| {
-        table.headings[column].is_meter() && table.texts(column).into_iter().all(explains_itself)
-    };
+    let is_named =
+        |column: usize| table.names_meters(column) && table.texts(column).into_iter().all(explains_itself);
     let is_negative = |cell: &str| cell.trim().starts_with('-') && is_number(cell);
 
     !heading.is_amount()

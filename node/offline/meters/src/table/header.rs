@@ -8,7 +8,7 @@ use crate::base::text::words;
 use crate::base::timestamp::ParsedTime;
 use crate::base::unit::{unit, watt_seconds};
 use crate::base::zone;
-use crate::heading::Heading;
+use crate::heading::{Heading, is_plain_meter};
 use crate::input::csv::Row;
 use crate::input::time_format;
 use crate::layout::{Sample, Title, clean, has_day_columns, is_stamp, known};
@@ -53,7 +53,9 @@ fn names_flow(row: &Row, columns: &[usize]) -> bool {
 /// The first column in which `next` has a date or a time and `row` has none: `row` may be the last row of a
 /// heading.
 pub(super) fn stamp_below(row: &Row, next: &Row) -> Option<usize> {
-    let has_time = |column: &usize| ParsedTime::parse(cell(next, *column), None).is_some();
+    let has_time = |column: &usize| {
+        !is_plain_meter(cell(row, *column)) && ParsedTime::parse(cell(next, *column), None).is_some()
+    };
     let columns: Vec<usize> = (0..next.cells.len()).filter(has_time).collect();
     // A long number may be an id, so it counts only if nothing else is there.
     let column = columns

@@ -8,10 +8,10 @@ use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Point};
 use crate::base::energy::Flow;
 use crate::base::error::Error;
-use crate::heading::Heading;
 use crate::heading::exclusions::{Exclusion, is_volume};
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::Measure;
+use crate::heading::{Heading, is_plain_meter};
 use crate::layout::candidate::Candidate;
 use crate::layout::descriptors::Descriptors;
 use crate::layout::registers::{Registers, RowMeaning, RowType};
@@ -95,6 +95,7 @@ pub(in crate::layout) fn registers(
     }
 
     note_ambiguous(&registers, notes);
+    note_names_of_media(table, descriptors, &registers, &types, notes);
     ask_about_remainders(table, descriptors, series, &types)?;
     ask_about_totals(table, descriptors, &registers, &types)?;
     if !table.is_series {
@@ -125,6 +126,34 @@ fn note_ambiguous(registers: &Registers, notes: &mut Notes) {
             format!("{text} is {}", flow_name(flow).replace('-', " ")),
             Advice::layout(format!("registers = {{ {} = \"{opposite}\" }}", quoted(text))),
         ));
+    }
+}
+
+/// Records the guess that a meter with a name like `gas` counts no electricity, if only its name says so.
+fn note_names_of_media(
+    table: &Candidate<'_>,
+    descriptors: &Descriptors,
+    registers: &Registers,
+    types: &BTreeSet<RowType>,
+    notes: &mut Notes,
+) {
+    let has_names = descriptors
+        .meter
+        .is_some_and(|column| is_plain_meter(&table.names[column]));
+    if !has_names {
+        return;
+    }
+
+    for row in types.difference(&registers.gas) {
+        if let Ok(RowMeaning::Nothing {
+            what,
+            reason: Exclusion::OtherMedium,
+        }) = registers.counts(row)
+            && what == row.meter
+        {
+            let guess = format!("the meter {what} counts gas, water or heat");
+            notes.decide(Assumption::guess(Point::Registers(vec![what]), guess));
+        }
     }
 }
 

@@ -10,6 +10,7 @@ use super::{day_rows, periods};
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Point};
 use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime, at};
+use crate::heading::is_plain_meter;
 use crate::input::time_format;
 use crate::layout::candidate::Candidate;
 use crate::layout::{DAY, HOUR, MINUTE, is_nonzero};
@@ -257,10 +258,11 @@ pub(in crate::layout) fn stated_label(table: &Candidate<'_>, column: usize) -> O
 pub(in crate::layout) fn find(table: &Candidate<'_>) -> Found {
     let mut found = Found::default();
     for column in table.columns() {
-        if !matches!(
-            table.role(column),
-            None | Some(Column::Role(Role::Start | Role::End | Role::Date))
-        ) {
+        let may_have_times = match table.role(column) {
+            None => !is_plain_meter(&table.names[column]),
+            Some(role) => matches!(role, Column::Role(Role::Start | Role::End | Role::Date)),
+        };
+        if !may_have_times {
             continue;
         }
 
