@@ -194,7 +194,8 @@ fn call_warns_of_likely_mistakes_and_books_what_was_written() {
 #[test]
 fn a_forwarder_warns_once_of_its_default_epoch_length() {
     let cluster = Plan::nodes(1).start();
-    let meter = "[[meter]]\nid = 'm'\ntopic = 'm'\nunit = 'Wh'\nregisters = [{ direction = 'drawn' }]";
+    let meter =
+        "[[meter]]\nid = 'm'\ntopic = 'm'\nunit = 'Wh'\nmax_kw = 100\nregisters = [{ direction = 'drawn' }]";
     for (top, warns) in [
         ("", true),
         ("", false),

@@ -10,6 +10,19 @@ use super::parties::{FIRST, check_responses, run, run_json, start};
 use crate::common::Output;
 use crate::common::parties::Party;
 
+/// Takes the changelog's upgrade step: each meter without a limit states the former default.
+pub(super) fn state_limits(node: &Party) {
+    let file = node.dir.join("forward.toml");
+    let text = fs::read_to_string(&file).expect("the forwarder's file");
+    let mut config: toml::Table = text.parse().expect("TOML");
+
+    for meter in config["meter"].as_array_mut().expect("meters") {
+        let meter = meter.as_table_mut().expect("a meter");
+        meter.entry("max_kw").or_insert(100.into());
+    }
+    fs::write(file, config.to_string()).expect("written");
+}
+
 /// Seals these epochs, and returns the asset's bill for them.
 pub(super) fn bill(node: &Party, asset: &str, first: u64, last: u64) -> Value {
     let period = format!("--from {first} --to {last}");
@@ -48,6 +61,7 @@ fn a_forwarder_remembers_its_sources_and_its_mark() {
             let text = fs::read_to_string(node.dir.join(file)).expect(file);
             fs::write(node.dir.join(file), text.replace("tele/barn", "tele/shed")).expect(file);
         }
+        state_limits(node);
         forward_later_messages(node);
 
         let [stored, delivered, after_edit] = [FIRST + 3, FIRST + 4, FIRST + 108].map(|epoch| {
@@ -85,6 +99,8 @@ fn a_forwarder_delivers_its_stored_backlog_and_continues() {
     with_node("forward.tar.gz", |nodes| {
         start(nodes);
         let [node] = &*nodes;
+
+        state_limits(node);
 
         // The input is empty, so all totals come from the folder.
         run(node, "forward --stdin");

@@ -52,6 +52,7 @@ registers = [{ direction = "fed-in", path = "ENERGY.Total" }]
 [[meter]]
 id = "dairy"
 unit = "Wh"
+max_kw = 100
 time = "ts"
 registers = [
     { direction = "drawn", topic = "dairy/a", path = "totals.0" },
@@ -62,12 +63,14 @@ registers = [
 id = "plug"
 topic = "plug"
 unit = "Wmin"
+max_kw = 100
 registers = [{ direction = "drawn" }]
 
 [[meter]]
 id = "turbine"
 topic = "turbine"
 unit = "MWh"
+max_kw = 100
 registers = [{ direction = "fed-in" }]
 END
 offset=$((offset + 2 * 3600))

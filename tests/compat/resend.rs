@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 
 use super::differences::assert_unchanged;
-use super::forward::bill;
+use super::forward::{bill, state_limits};
 use super::market::with_node;
 use super::parties::{FIRST, run, run_json, start};
 
@@ -20,6 +20,7 @@ fn a_forwarder_resends_the_totals_that_it_has_kept() {
 
             // The input is empty, so all totals come from the folder.
             fs::rename(node.dir.join(state), node.dir.join("forward-data")).expect(state);
+            state_limits(node);
             run(node, "forward --stdin");
 
             assert_unchanged(

@@ -16,7 +16,7 @@ mkdir node
 one_node >node/cluster.toml
 cat >node/forward.toml <<'END'
 epoch_seconds = 900
-meter = [{ id = "barn", topic = "barn", unit = "Wh", time = "time", registers = [{ direction = "fed-in", path = "total" }] }]
+meter = [{ id = "barn", topic = "barn", unit = "Wh", max_kw = 100, time = "time", registers = [{ direction = "fed-in", path = "total" }] }]
 END
 at node keys init
 start node

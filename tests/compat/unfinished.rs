@@ -120,6 +120,7 @@ fn a_half_booked_reading_is_completed_without_booking_energy_twice() {
 /// Starts the nodes, and returns the forwarder's command and the address of its metrics.
 fn prepare_forwarder(nodes: &mut [Party; 2]) -> (impl Fn() -> Command + use<>, String) {
     start(nodes);
+    super::forward::state_limits(&nodes[0]);
     let (dir, metrics) = (nodes[0].dir.clone(), free_address().expect("a free port"));
     let file = dir.join("forward.toml");
     let text = fs::read_to_string(&file).expect("the forwarder's file");

@@ -47,7 +47,7 @@ cat >node/forward.toml <<'TOML'
 data = "site"
 metrics = "127.0.86.1:23001"
 mqtt = { url = "mqtt://127.0.86.1:23000" }
-meter = [{ id = "mill", topic = "mill", unit = "Wh", time = "t", registers = [{ direction = "fed-in", path = "wh" }] }]
+meter = [{ id = "mill", topic = "mill", unit = "Wh", max_kw = 100, time = "t", registers = [{ direction = "fed-in", path = "wh" }] }]
 TOML
 set_clock -4
 at node keys init --keep-log

@@ -130,7 +130,7 @@ fn meter(id: &str, has_time: bool) -> String {
         ("", "")
     };
     format!(
-        "[[meter]]\nid = '{id}'\ntopic = '{id}'\nunit = 'Wh'\n{time}\nregisters = [{{ direction = '{direction}'{path} }}]\n"
+        "[[meter]]\nid = '{id}'\ntopic = '{id}'\nunit = 'Wh'\nmax_kw = 100\n{time}\nregisters = [{{ direction = '{direction}'{path} }}]\n"
     )
 }
 

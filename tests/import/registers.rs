@@ -28,7 +28,7 @@ impl Node {
     fn forward(&self, label: &str, readings: &[(u64, u64)]) -> Option<i32> {
         let folder = self.0.path("site");
         let config = format!(
-            "[[meter]]\nid = 'm'\ntopic = 'm'\nunit = 'Wh'\ntime = 't'\nregisters = [{{ direction = 'drawn', path = 'wh', label = '{label}' }}]"
+            "[[meter]]\nid = 'm'\ntopic = 'm'\nunit = 'Wh'\nmax_kw = 100\ntime = 't'\nregisters = [{{ direction = 'drawn', path = 'wh', label = '{label}' }}]"
         );
         let lines: Vec<_> = readings
             .iter()

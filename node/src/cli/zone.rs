@@ -32,7 +32,7 @@ impl ZoneOption {
 
 /// Reads an IANA zone or an offset. An offset of whole hours becomes an IANA zone too, such as `Etc/GMT-1`.
 pub(super) fn parse(text: &str) -> Result<TimeZone, &'static str> {
-    let zone = meters::named_zone(text).filter(|zone| !zone.is_unknown());
+    let zone = formatting::zone::named(text);
     zone.ok_or("expected a time zone such as Europe/Berlin, or an offset such as UTC+1")
 }
 

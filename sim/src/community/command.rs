@@ -90,8 +90,8 @@ pub(crate) fn execute(
     }
     let mut outputs = Vec::from_iter(html.clone());
     outputs.extend(output.args.log.clone());
-    outputs.extend(settings.fault_free_cache.clone());
     overwrite::check(&scenario.inputs, outputs)?;
+    overwrite::check_inputs(&scenario.inputs, settings.fault_free_cache.as_slice())?;
     can_write(html.as_deref())?;
 
     if !json {

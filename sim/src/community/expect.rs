@@ -138,7 +138,9 @@ fn read_quantity(
 }
 
 pub(super) fn find_member(name: &str, members: &[study::Member]) -> Result<usize, String> {
-    let position = members.iter().position(|member| member.name == name);
+    let position = members
+        .iter()
+        .position(|member| formatting::name::is_same(&member.name, name));
     position.ok_or_else(|| {
         let names = format_names(members.iter().map(|member| &member.name));
         format!("unknown member {name:?}; expected one of {names}")

@@ -12,6 +12,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
+from . import _native
 from ._errors import StudyError
 
 EPOCH_SECONDS = 900
@@ -75,10 +76,17 @@ def to_pandas(data: Any) -> pd.DataFrame:
     return pd.DataFrame(columns)
 
 
+def pandas_zone(zone: str | None) -> str:
+    """Returns a zone as pandas spells it. The programs also know names in any case, and offsets such as `UTC+1`."""
+    if not isinstance(zone, str):
+        return zone or "UTC"
+    return _native.standard_zone(zone) or zone
+
+
 def to_times(epochs: Any, zone: str | None) -> pd.DatetimeIndex:
     """Returns the starts of epochs."""
     seconds = np.asarray(epochs, np.int64) * EPOCH_SECONDS
-    return pd.DatetimeIndex(seconds.astype("datetime64[s]"), tz="UTC").tz_convert(zone or "UTC")
+    return pd.DatetimeIndex(seconds.astype("datetime64[s]"), tz="UTC").tz_convert(pandas_zone(zone))
 
 
 def to_epoch(name: str, moment: Any, first: int, zone: str | None) -> int:
@@ -87,7 +95,7 @@ def to_epoch(name: str, moment: Any, first: int, zone: str | None) -> int:
         return first + int(moment)
     try:
         time = pd.Timestamp(moment)
-        seconds = (time if time.tz else time.tz_localize(zone or "UTC")).timestamp()
+        seconds = (time if time.tz else time.tz_localize(pandas_zone(zone))).timestamp()
     except (TypeError, ValueError) as error:
         raise StudyError(f"`{name}` is {moment!r}: {error}") from None
     if seconds % EPOCH_SECONDS:
@@ -214,14 +222,14 @@ class Reader:
         if self.options.time_zone is None:
             self.assume(f"times without a zone are taken as {zone}", f'gridseal.Frame(…, time_zone="{zone}")')
         try:
-            local = times.tz_localize(zone, ambiguous="NaT", nonexistent="NaT")
+            local = times.tz_localize(pandas_zone(zone), ambiguous="NaT", nonexistent="NaT")
         except (KeyError, TypeError, ValueError):
             raise self.invalid(f'unknown time zone {zone!r}; expected an IANA name such as "Europe/Vienna"') from None
         if local.hasnans and keys is not None:
             # In rows that are in order, a time's first occurrence is the one before the clocks go back.
             rows = pd.DataFrame({"key": keys, "time": times})
             if rows[local.notna()].groupby("key")["time"].is_monotonic_increasing.all():
-                local = times.tz_localize(zone, ambiguous=~rows.duplicated().to_numpy(), nonexistent="NaT")
+                local = times.tz_localize(pandas_zone(zone), ambiguous=~rows.duplicated().to_numpy(), nonexistent="NaT")
         remedy = f"clocks in {zone} skip or repeat that time. Give the times an offset, or name a zone without DST"
         self.refuse(self._time, local.isna(), remedy)
         return local

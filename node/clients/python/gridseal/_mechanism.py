@@ -6,7 +6,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 import pandas as pd
 
-from ._frames import EPOCH_SECONDS, is_frame
+from ._frames import EPOCH_SECONDS, is_frame, pandas_zone
 from ._named_trades import TradeReader
 
 
@@ -57,11 +57,12 @@ def adapt(
     mechanism: Mechanism, name: str, zone: str | None, warnings: list[str]
 ) -> tuple[Callable[..., Any], Callable[..., Any]]:
     """Returns the functions that the extension calls: for a quarter-hour's trades, and to read one by its names."""
-    reader = TradeReader(name, zone or "UTC", warnings)
+    local_zone = pandas_zone(zone)
+    reader = TradeReader(name, local_zone, warnings)
 
     def call(variant: str, epoch: int, *fields: Any) -> Any:
         reader.variant, reader.epoch = variant, epoch
-        trades = mechanism(Quarter(zone or "UTC", variant, epoch, *fields))
+        trades = mechanism(Quarter(local_zone, variant, epoch, *fields))
         if trades is None:
             raise TypeError("it returned None; return [] if there are no trades")
         return trades if isinstance(trades, list) or not is_frame(trades) else reader.read(trades)

@@ -13,7 +13,7 @@ import pandas as pd
 from . import _native
 from ._convert import StrPath, to_frame, to_toml
 from ._errors import StudyError, warn
-from ._frames import EPOCH_SECONDS, KINDS, Reader, split_unit
+from ._frames import EPOCH_SECONDS, KINDS, Reader, pandas_zone, split_unit
 
 if TYPE_CHECKING:
     from ._native import _Meters
@@ -48,7 +48,8 @@ def read_meters(
     frame = to_frame(columns)
     if frame.empty:
         raise StudyError("; ".join(notes))
-    frame["time"] = pd.to_datetime(frame["time"] * EPOCH_SECONDS, unit="s", utc=True).dt.tz_convert(time_zone or "UTC")
+    zone = pandas_zone(time_zone)
+    frame["time"] = pd.to_datetime(frame["time"] * EPOCH_SECONDS, unit="s", utc=True).dt.tz_convert(zone)
     frame.attrs["notes"] = notes
     warn(warnings)
     return frame

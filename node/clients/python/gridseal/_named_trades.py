@@ -21,6 +21,7 @@ from ._frames import (
     flatten,
     is_frame,
     misnamed,
+    pandas_zone,
     split_unit,
 )
 
@@ -132,7 +133,7 @@ def _is_start(time: Any, epoch: int, zone: str) -> bool:
     time, start = pd.Timestamp(time), epoch * EPOCH_SECONDS
     if time.tzinfo:
         return bool(time.timestamp() == start)
-    return bool(time == pd.Timestamp(start, unit="s", tz=zone).tz_localize(None))
+    return bool(time == pd.Timestamp(start, unit="s", tz=pandas_zone(zone)).tz_localize(None))
 
 
 def _other_time(name: str, value: Any) -> ValueError:

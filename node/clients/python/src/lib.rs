@@ -116,6 +116,12 @@ fn plain_toml(text: &str) -> PyResult<String> {
         .map_err(|error| StudyError::new_err(error.to_string()))
 }
 
+/// Returns the spelling of a time zone that pandas knows, if there is such a zone.
+#[pyfunction]
+fn standard_zone(name: &str) -> Option<String> {
+    formatting::zone::standard_name(name)
+}
+
 /// Reads meter files.
 #[pyfunction]
 fn read_meters(
@@ -201,6 +207,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("VERSION", env!("CARGO_PKG_VERSION"))?;
     module.add_function(wrap_pyfunction!(read_community, module)?)?;
     module.add_function(wrap_pyfunction!(plain_toml, module)?)?;
+    module.add_function(wrap_pyfunction!(standard_zone, module)?)?;
     module.add_function(wrap_pyfunction!(read_meters, module)?)?;
     module.add_function(wrap_pyfunction!(run, module)?)?;
     module.add_class::<backtest::FinishedStudy>()?;

@@ -16,7 +16,6 @@
 
 mod billed;
 mod calendar;
-pub mod currency;
 mod entries;
 mod error;
 mod invoice;
@@ -36,6 +35,7 @@ mod version_1;
 pub use billed::Billed;
 pub use calendar::{ALWAYS, Calendar, Month, Span};
 pub use error::Error;
+pub use formatting::currency;
 pub use invoice::{
     Account, Amounts, Correction, Day, Details, Energy, Entry, Gap, Invoice, Item, Line, Row, Trade, Vat,
 };

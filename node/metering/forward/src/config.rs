@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use jiff::fmt::temporal::DateTimeParser;
 use jiff::tz::TimeZone;
 use ledger::AssetId;
 use ledger::model::estimate::is_mark;
@@ -13,8 +12,6 @@ use site::Definition;
 
 use crate::error::Error;
 use crate::payload::Unit;
-
-const DEFAULT_MAX_KW: f64 = 100.0;
 
 /// A checked configuration.
 #[derive(Debug)]
@@ -193,6 +190,8 @@ impl File {
                 *path = folder.join(&path);
             }
         }
+        self.check_limits()?;
+
         let mut registers = Vec::new();
         let mut labels = BTreeSet::new();
         let mut places = BTreeSet::new();
@@ -232,6 +231,22 @@ impl File {
             registers,
         })
     }
+
+    /// Energy above a meter's limit isn't counted, so no default would be safe.
+    fn check_limits(&self) -> Result<(), String> {
+        let unlimited = self.meter.iter().filter(|meter| meter.max_kw.is_none());
+        let ids = Vec::from_iter(unlimited.map(|meter| format!("{:?}", meter.id)));
+        if ids.is_empty() {
+            return Ok(());
+        }
+
+        Err(format!(
+            "`max_kw` is missing for the meter{} {}. Add it to each [[meter]], a little above the highest real power, \
+             because energy at a higher power isn't counted. Up to release 0.12.0, the default was max_kw = 100",
+            formatting::plural(ids.len()),
+            formatting::list(&ids)
+        ))
+    }
 }
 
 impl Meter {
@@ -263,14 +278,14 @@ impl Meter {
             self.time.is_some() || self.time_zone.is_none(),
             "`time_zone` needs `time`",
         )?;
-        let max_kw = self.max_kw.unwrap_or(DEFAULT_MAX_KW);
+        let max_kw = self.max_kw.unwrap_or_default();
         require(
             (0.001..=1e7).contains(&max_kw),
             "`max_kw` must be from 0.001 to 10000000",
         )?;
         let zone = self.time_zone.as_ref().map(|name| {
-            let zone = DateTimeParser::new().parse_time_zone(name);
-            zone.map_err(|_| format!("unknown `time_zone` {name:?}; expected a name such as Europe/Berlin, or an offset such as +01:00"))
+            let zone = formatting::zone::named(name);
+            zone.ok_or_else(|| format!("unknown `time_zone` {name:?}; expected a name such as Europe/Berlin, or an offset such as +01:00"))
         });
         Ok(Source {
             definition: Definition {

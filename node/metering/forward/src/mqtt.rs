@@ -38,6 +38,10 @@ const MAX_CANCELLED: usize = 10_000;
 const EVICTIONS: u32 = 3;
 const EVICTED_WITHIN: Duration = Duration::from_secs(30);
 
+const SESSION_LOST: &str = "the broker has no session for this forwarder, so the messages since the last connection are lost. \
+                            Their energy is spread over that time as an estimate. Unless `client_id` or the broker is new, \
+                            make the broker keep sessions, as Mosquitto does with `persistence true`";
+
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
 enum Lost {
@@ -170,6 +174,9 @@ async fn session(
         match event {
             Some(Event::Incoming(Packet::ConnAck(accepted))) => {
                 *accepted_at = Some(Instant::now());
+                if !accepted.session_present && recorder.has_readings() && !recorder.is_dry_run() {
+                    recorder.problem("session_lost", None, 5, |_| SESSION_LOST.to_owned());
+                }
                 queue.empty_at = (!accepted.session_present).then(Instant::now);
                 for topic in recorder.former_topics().filter(|_| accepted.session_present) {
                     queue.other_cancellations += 1;

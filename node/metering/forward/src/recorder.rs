@@ -107,6 +107,12 @@ impl Recorder {
         self.inputs.iter().any(|input| !input.has_time())
     }
 
+    /// Whether any register has had a reading, in this run or an earlier one.
+    pub(crate) fn has_readings(&self) -> bool {
+        self.registers()
+            .any(|register| self.site.newest_ms(register).is_some())
+    }
+
     pub(crate) fn knows(&self, topic: &[u8]) -> bool {
         self.topics.contains_key(topic)
     }

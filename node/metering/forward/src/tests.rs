@@ -10,7 +10,7 @@ use super::*;
 use crate::input::Arrival;
 
 const METER: &str =
-    "[[meter]]\nid = 'm'\ntopic = 'a b'\nunit = 'Wh'\nregisters = [{ direction = 'drawn' }]\n";
+    "[[meter]]\nid = 'm'\ntopic = 'a b'\nunit = 'Wh'\nmax_kw = 100\nregisters = [{ direction = 'drawn' }]\n";
 
 fn config(text: &str) -> Result<Config, Error> {
     Config::parse(Path::new("f.toml"), text)
@@ -145,11 +145,15 @@ fn a_wrong_file_is_explained() {
         (METER.repeat(2), "same label"),
         (METER.replace("'m'", "'n'") + METER, "count twice"),
         (format!("replace_folders = ['old']\n{METER}"), "`replace_folders`"),
-        (format!("{METER}max_kw = nan"), "`max_kw`"),
+        (METER.replace("100", "nan"), "`max_kw` must be"),
+        (
+            (METER.replace("'m'", "'n'") + METER).replace("max_kw = 100", ""),
+            "`max_kw` is missing for the meters \"n\", \"m\"",
+        ),
         (format!("{METER}time = 't'"), "needs a `path`"),
         (
             format!("{METER}[mqtt]\nurl = 'localhost'"),
-            "line 7: expected mqtt://",
+            "line 8: expected mqtt://",
         ),
         (
             format!("{METER}[mqtt]\nurl = 'mqtt://[::1]'\nca = 'ca.pem'"),

@@ -53,7 +53,7 @@ pub use draft::Draft;
 pub use file::records::Records;
 pub use options::{Column, Options, RegisterKind, Role, Values};
 pub use output::Value;
-pub use output::coverage::{Clock, Coverage};
+pub use output::coverage::{Clock, Coverage, Gaps};
 pub use output::report::{Report, Skipped};
 pub use saved::Layout;
 

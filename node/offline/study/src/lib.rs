@@ -73,6 +73,22 @@ pub enum Error {
         /// The first of them.
         first: meters::Problem,
     },
+    /// The results would replace or delete files that no study has written.
+    #[error(
+        "{}: the results would replace or delete {}, which no study has written; nothing was written. Choose another \
+         folder for the results, or move what is yours",
+        folder.display(),
+        formatting::list(names)
+    )]
+    ForeignFiles {
+        /// The folder of the results.
+        folder: PathBuf,
+        /// The files in it.
+        names: Vec<String>,
+    },
+    /// The results would be wrong for reasons that nobody has accepted.
+    #[error("{}", input::gaps::in_one_message(.0))]
+    Causes(Vec<causes::Report>),
     /// The caller stopped the study.
     #[error("the study was interrupted")]
     Interrupted,
@@ -112,7 +128,7 @@ impl Assessment<'_> {
     /// Writes the tables, the report and the manifest into a folder, which is created if necessary.
     pub fn write(&self, folder: &Path) -> Result<(), Error> {
         std::fs::create_dir_all(folder).map_err(|error| Error::File(folder.to_owned(), error.into()))?;
-        output::overwrite::check(self.study, folder)?;
+        let claim = output::overwrite::Claim::new(self.study, folder)?;
         manifest::remove(folder)?;
         let meter_values = std::thread::scope(|scope| {
             let digest = scope.spawn(|| manifest::meter_values_digest(self.study));
@@ -122,7 +138,8 @@ impl Assessment<'_> {
             Ok::<_, Error>(digest.join().expect("a hashing thread panicked"))
         })?;
         let text = Manifest::new(self.study, folder, meter_values)?.text();
-        manifest::write(folder, manifest::FILE, &text)
+        manifest::write(folder, manifest::FILE, &text)?;
+        claim.finish()
     }
 }
 

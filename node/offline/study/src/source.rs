@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::input::community::Community;
 use crate::input::meter_table::MeterTable;
 use crate::input::timeline::Timeline;
-use crate::input::variant;
+use crate::input::{names, variant};
 use crate::prepared::{PreparedStudy, Supplied};
 use crate::trade::stepping::SteppedMarket;
 use crate::{CommunityError, Error, MeterValues, Study};
@@ -70,8 +70,9 @@ impl Source {
         let open = || {
             // Checks the whole file.
             variant::read(&self.text)?;
+            let text = names::as_declared(&self.text);
             let mut community: Community =
-                toml::from_str(&self.text).map_err(|error| CommunityError::from_toml(&error, &self.text))?;
+                toml::from_str(&text).map_err(|error| CommunityError::from_toml(&error, &text))?;
             supplied.apply(&mut community);
             let mut values = self.values(&community)?;
             let timeline = Timeline::new(community.time_zone.as_deref(), values.epochs())?;

@@ -9,7 +9,7 @@ use protocol::spec::{Param, Unit};
 use protocol::{request, schema};
 
 use crate::cli::support::epoch_clock::{EpochClock, LAST};
-use server::base::quantity::{Quantity, QuantityError};
+use formatting::quantity::{self, Quantity, QuantityError};
 
 const EPOCH: &str = "an epoch's number, `last` for the last one that has ended, or a time such as 2026-12-01T12:00+01:00 (UTC without an offset)";
 
@@ -106,7 +106,11 @@ pub(super) fn convert(action: &str, parameter: &str, clock: Option<EpochClock>) 
     let Some(quantity) = param.unit.and_then(quantity_of) else {
         return Ok(parameter.to_owned());
     };
-    match quantity.parse(text) {
+    let value = match quantity {
+        Quantity::Price => quantity::price(text),
+        _ => quantity.parse(text),
+    };
+    match value {
         Ok(value) => Ok(format!("{name}={value}")),
         Err(QuantityError::Malformed(_)) => Err(format!("expected {}", form(quantity))),
         Err(error) => Err(error.to_string()),
@@ -136,6 +140,7 @@ mod tests {
         for (action, given, sent) in [
             (SET, "drawn=-1.5kWh", "drawn=-1500"),
             (SET, "drawn=1.0010 kWh", "drawn=1001"),
+            (SET, "drawn=1,5\u{a0}kWh", "drawn=1500"),
             (SET, "drawn=7Wh", "drawn=7"),
             (ADD, "energy_total=2MWh", "energy_total=2000000"),
             (ADD, "price=20ct", "price=200000"),
@@ -179,7 +184,8 @@ mod tests {
             (SET, "drawn=20ct", "an energy"),
             (SET, "drawn=2kW", "an energy"),
             (SET, "drawn=2mWh", "an energy"),
-            (SET, "drawn=1,5kWh", "1.5kWh"),
+            (SET, "drawn=1,500kWh", "\"1500 kWh\""),
+            (ADD, "price=120EUR", "a price"),
             (SET, "drawn=99999999999999999MWh", "an energy"),
             (SET, "drawn=0.0004kWh", "whole number of watt-hours"),
             (ADD, "price=1kWh", "a price"),

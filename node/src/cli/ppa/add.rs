@@ -19,7 +19,7 @@ use super::{place, resealing};
 use crate::cli::printed_commands::{command_line, quoted};
 use crate::cli::support::ppas;
 use crate::cli::{Failure, text};
-use server::base::quantity;
+use formatting::quantity;
 
 /// Add a PPA, behind all others of its seller and its buyer in the merit order.
 ///

@@ -17,7 +17,7 @@ use super::wording::{cents, kwh, say};
 use super::{resealing, rivals};
 use crate::cli::printed_commands::{command_line, quoted};
 use crate::cli::{Failure, text};
-use server::base::quantity;
+use formatting::quantity;
 use server::client::ApiResponse;
 
 /// The length of an id, in characters.

@@ -1,7 +1,7 @@
 //! Reads the limit of an epoch, which is an energy or a power. No I/O.
 
 use crate::cli::Failure;
-use server::base::quantity::{self, Quantity, QuantityError};
+use formatting::quantity::{self, Quantity, QuantityError};
 
 const HOUR_MS: i128 = 3_600_000;
 
@@ -19,7 +19,10 @@ impl Limit {
             Err(QuantityError::Malformed(power)) => quantity::energy(text)
                 .map(Limit::WattHours)
                 .map_err(|why| format!("{why}, or {}", power.form())),
-            _ => Err("expected a power in whole watts and without a minus sign, such as 10kW".to_owned()),
+            Ok(_) | Err(QuantityError::Fractional(_)) => {
+                Err("expected a power in whole watts and without a minus sign, such as 10kW".to_owned())
+            }
+            Err(doubt) => Err(doubt.to_string()),
         }
     }
 
@@ -46,7 +49,7 @@ mod tests {
     use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 
     use super::*;
-    use server::base::quantity::price;
+    use formatting::quantity::price;
 
     #[test]
     fn a_price_is_the_same_in_every_unit() {
@@ -64,7 +67,7 @@ mod tests {
         ] {
             assert_eq!(price(text), Ok(120_000), "{text}");
         }
-        assert_eq!(["12,5ct", "12.5CT"].map(price), [Ok(125_000); 2]);
+        assert_eq!(["12,5ct", "12.5CT"].map(price), [Ok(125_000), Ok(125_000)]);
         for text in [
             "120",
             "120EUR",
@@ -123,8 +126,7 @@ mod tests {
                 .parse()
                 .expect("only numbers are accepted");
             assert!((value * 1000.0 - millionths as f64).abs() < 0.01, "{number}");
-            let is_power = millionths >= 0 && !number.contains(',');
-            assert_eq!(power, is_power.then_some(Limit::Watts(millionths)));
+            assert_eq!(power, (millionths >= 0).then_some(Limit::Watts(millionths)));
             accepted += 1;
         }
         assert!(accepted > 250, "{accepted}");

@@ -1,4 +1,5 @@
-//! The currencies of ISO 4217 and their decimals, including recently withdrawn ones, which old data uses.
+//! The currencies of ISO 4217 and their decimals, including recently withdrawn ones, which old data uses,
+//! and the symbols and words for money.
 
 /// Codes by their number of decimals. Those without a minor unit, such as gold's, are left out.
 const CODES: [(u32, &str); 4] = [
@@ -17,6 +18,9 @@ const CODES: [(u32, &str); 4] = [
     (3, "BHD IQD JOD KWD LYD OMR TND"),
     (4, "CLF UYW"),
 ];
+
+/// Currencies that are written `$`.
+const DOLLARS: [&str; 8] = ["USD", "AUD", "CAD", "NZD", "SGD", "HKD", "TWD", "MXN"];
 
 fn find(text: &str) -> Option<(&'static str, u32)> {
     let text = text.trim();
@@ -38,6 +42,48 @@ pub fn code(text: &str) -> Option<&'static str> {
 /// Returns the decimals of amounts in `currency`, from 0 to 4. A name that is not a code, such as `€`, has 2.
 pub fn decimals(currency: &str) -> u32 {
     find(currency).map_or(2, |(_, decimals)| decimals)
+}
+
+/// Returns the currency that a symbol or a word stands for. Any dollar is `$`.
+pub fn of_word(word: &str) -> Option<&'static str> {
+    Some(match word.trim().to_lowercase().as_str() {
+        "€" | "eur" | "euro" | "euros" => "EUR",
+        "chf" | "rp" | "fr" | "fr." | "sfr" | "franken" => "CHF",
+        "£" | "gbp" | "p" | "pound" | "pounds" => "GBP",
+        "usd" | "us$" => "USD",
+        "$" | "dollar" | "dollars" => "$",
+        _ => return None,
+    })
+}
+
+/// Returns the currency of a symbol, a word or a code.
+pub fn named(unit: &str) -> Option<&'static str> {
+    of_word(unit).or_else(|| code(unit))
+}
+
+/// Whether a currency that was [`named`] is the one that a file declares as its `own`.
+pub fn is_same(named: &str, own: &str) -> bool {
+    let own = of_word(own).map_or_else(|| own.trim().to_uppercase(), str::to_owned);
+    let is_dollar = |code: &str| code.contains('$') || DOLLARS.contains(&code);
+    named == own || (named == "$" && is_dollar(&own)) || (own == "$" && is_dollar(named))
+}
+
+/// Whether a unit in lower case is a hundredth of a currency.
+pub fn is_cent(unit: &str) -> bool {
+    matches!(unit, "ct" | "c" | "cent" | "cents" | "p" | "rp")
+}
+
+/// Whether a unit in lower case is the whole unit of a currency that has a symbol, and is worth about a euro.
+pub fn is_major(unit: &str) -> bool {
+    matches!(unit, "€" | "eur" | "euro" | "chf" | "£" | "gbp" | "$" | "usd")
+}
+
+/// Returns the power of ten that converts a unit of money, in lower case, to millionths of its currency.
+pub(crate) fn millionths_exponent(unit: &str) -> Option<usize> {
+    if is_cent(unit) {
+        return Some(4);
+    }
+    named(unit).map(|_| 6)
 }
 
 #[cfg(test)]

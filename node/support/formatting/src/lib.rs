@@ -1,9 +1,15 @@
-//! Lists, plurals, decimals and shell words for messages and documents.
+//! Lists, plurals, decimals and shell words for messages and documents. The modules read what users type:
+//! quantities, currencies, time zones and names.
 //!
 //! An invoice is verified by rendering it again, so the output of these functions must never change. The
 //! simulator's checkers don't use them, because they share no code with what they check.
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
+
+pub mod currency;
+pub mod name;
+pub mod quantity;
+pub mod zone;
 
 use std::fmt::Display;
 

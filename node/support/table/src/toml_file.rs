@@ -3,10 +3,13 @@
 use std::io::{self, Read};
 use std::path::Path;
 
+use toml_parser::Source;
+use toml_parser::lexer::TokenKind;
+
 /// Parsing takes up to a hundred times a file's size in memory.
 const MAX_BYTES: u64 = 8 << 20;
 
-/// Reads a file, and drops its byte order mark.
+/// Reads a file, and drops its byte order mark. No-break spaces between its words become plain ones.
 pub fn read(path: impl AsRef<Path>) -> io::Result<String> {
     read_from(&mut std::fs::File::open(path)?)
 }
@@ -31,7 +34,36 @@ pub fn read_from(file: &mut dyn Read) -> io::Result<String> {
         let message = format!("line {line} is not text in UTF-8: save the file as UTF-8");
         return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
-    Ok(text.into_owned())
+    Ok(with_plain_spaces(&text))
+}
+
+/// Replaces the spaces that TOML doesn't know, which text from web pages has, outside strings and comments.
+fn with_plain_spaces(text: &str) -> String {
+    let is_special = |c: char| c.is_whitespace() && !c.is_ascii();
+    if !text.contains(is_special) {
+        return text.to_owned();
+    }
+
+    // Each byte of such a space becomes a plain one, so that tokens have the same place in both texts.
+    let mut plain = String::new();
+    for c in text.chars() {
+        if is_special(c) {
+            plain += &" ".repeat(c.len_utf8());
+        } else {
+            plain.push(c);
+        }
+    }
+
+    let mut result = String::new();
+    for token in Source::new(&plain).lex() {
+        let source = if token.kind() == TokenKind::Whitespace {
+            &plain
+        } else {
+            text
+        };
+        result += &source[token.span().start()..token.span().end()];
+    }
+    result
 }
 
 #[cfg(test)]
@@ -58,6 +90,13 @@ mod tests {
         ] {
             assert_eq!(decoded(bytes).as_deref(), Ok(text));
         }
+    }
+
+    #[test]
+    fn a_no_break_space_is_a_space_between_words_and_stays_in_a_string() {
+        let text = "\u{a0}a\u{202f}=\u{a0}'x\u{a0}y' #\u{a0}z\n";
+        let expected = "  a   =  'x\u{a0}y' #\u{a0}z\n";
+        assert_eq!(decoded(text.as_bytes()).as_deref(), Ok(expected));
     }
 
     #[test]

@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use formatting::short_decimal;
-use server::base::quantity;
+use formatting::quantity::{self, Figure, Quantity};
+use formatting::{currency, short_decimal};
 
 use crate::faults::scaled;
 
@@ -34,11 +34,7 @@ pub(crate) struct AllowedBill {
 /// Reads the `AMOUNT` of an expectation. It may end with the scenario's currency, if that has one.
 pub(crate) fn read_allowed_bill(text: &str, currency: Option<&str>) -> Result<AllowedBill, String> {
     let (amount, allowed) = read_relation(text);
-    let number = match currency {
-        Some(currency) => amount.strip_suffix(currency).unwrap_or(amount).trim_end(),
-        None => amount,
-    };
-    let Some(millionths) = read_signed(number, "", 6) else {
+    let Some((millionths, places)) = read_money(amount, currency) else {
         let example = match currency {
             Some(currency) => format!("such as `0.96` or `-1.50 {currency}`"),
             None => "without a currency, such as `0.96` or `-1.50`".to_owned(),
@@ -46,11 +42,26 @@ pub(crate) fn read_allowed_bill(text: &str, currency: Option<&str>) -> Result<Al
         return Err(format!("invalid amount `{amount}`; expected one {example}"));
     };
 
-    let (_, decimals) = number.split_once('.').unwrap_or_default();
     Ok(AllowedBill {
         millionths: allowed(millionths),
-        places: decimals.trim_end().len().max(2) as u32,
+        places: places.clamp(2, 6) as u32,
     })
+}
+
+/// Reads an amount as millionths, and returns the decimals to which it was written too.
+fn read_money(text: &str, own_currency: Option<&str>) -> Option<(i64, usize)> {
+    // A community's currency may have a name that no table knows.
+    let figure = Figure::read(
+        own_currency
+            .and_then(|own| text.strip_suffix(own))
+            .unwrap_or(text),
+    )?;
+    if let Some(named) = figure.currency()
+        && !currency::is_same(named, own_currency?)
+    {
+        return None;
+    }
+    Some((figure.exact(Quantity::Money).ok()?, figure.money_places()))
 }
 
 /// Reads the `ENERGY` of an expectation as the allowed watt-hours.

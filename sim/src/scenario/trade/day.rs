@@ -47,7 +47,7 @@ impl Day {
 
         let date = read_day_value(day.get_ref()).map_err(|what| Mistake::at(day, what))?;
         let name = zone.get_ref();
-        if jiff::tz::TimeZone::get(&meters::iana_zone(name)).is_err() {
+        if formatting::zone::named(name).is_none() {
             let what = format!(
                 "unknown time zone {name:?}; expected a name such as \"Europe/Vienna\", or \"UTC-6\""
             );

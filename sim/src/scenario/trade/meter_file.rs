@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use formatting::name::is_same;
 use meters::{Draft, Layout, Report};
 use toml::Value;
 
@@ -87,7 +88,7 @@ impl MeterFile<'_> {
 
         let meter = selection.only_meter(self.series, &report)?;
         let gaps = match self.series {
-            Some(label) if label != meter => vec![selection.gaps(day)],
+            Some(label) if !is_same(label, meter) => vec![selection.gaps(day)],
             _ => report.covered.gaps(meter, &day.quarters),
         };
 
@@ -204,7 +205,7 @@ fn warnings(report: &Report) -> Vec<String> {
 
 impl Selection {
     fn add(&mut self, value: &meters::Value, series: Option<&str>, day: &Day) {
-        if series.is_some_and(|series| series != &*value.meter && series != &*value.label) {
+        if series.is_some_and(|series| !is_same(series, &value.meter) && !is_same(series, &value.label)) {
             if self.other_labels.len() < MAX_LISTED && !self.other_labels.contains(&value.label) {
                 self.other_labels.push(Arc::clone(&value.label));
             }

@@ -261,7 +261,7 @@ fn read_ppa_energy(value: &Value) -> Result<i64, String> {
 
 fn read_price(value: &Value) -> Result<i64, String> {
     let text = value.as_str().unwrap_or_default();
-    match server::base::quantity::price(text) {
+    match formatting::quantity::price(text) {
         Ok(price) if (-MAX_PRICE..=MAX_PRICE).contains(&price) => Ok(price),
         _ => Err(format!(
             "`price` is {value}; expected up to 10000 cents per kWh, such as \"20ct\" or \"200EUR/MWh\""
@@ -303,7 +303,7 @@ fn read_ppa(id: String, entry: &PpaEntry, trade: &Trade) -> Result<Ppa, String> 
 /// Also checks that a shared PPA fits its seller's pool, as `gridseal ppa add` does.
 fn read_share(entry: &PpaEntry, trade: &Trade) -> Result<Option<u32>, String> {
     let read = |value: &Value| {
-        let share = server::base::quantity::share(value.as_str().unwrap_or_default());
+        let share = formatting::quantity::share(value.as_str().unwrap_or_default());
         share.map_err(|why| format!("`share` is {value}; {why}, in quotes"))
     };
     let share = entry.share.as_ref().map(read).transpose()?;

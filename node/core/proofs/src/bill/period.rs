@@ -42,7 +42,7 @@ fn expected(field: &'static str, what: impl Into<String>) -> PeriodError {
 }
 
 fn time_zone(name: &str) -> Result<TimeZone, PeriodError> {
-    let zone = TimeZone::get(name).ok().filter(|zone| zone.iana_name().is_some());
+    let zone = formatting::zone::named(name).filter(|zone| zone.iana_name().is_some());
     zone.ok_or_else(|| expected("zone", "an IANA time zone such as Europe/Berlin or UTC"))
 }
 

@@ -5,7 +5,6 @@ pub mod config;
 pub(crate) mod epoch_set;
 pub mod help;
 pub mod output;
-pub mod quantity;
 pub mod seams;
 
 pub(crate) use gridseal_client::https;

@@ -1,40 +1,9 @@
 //! Looks up time zones, and infers a file's zone from its language and its meter ids.
 
-use jiff::tz::{Offset, TimeZone};
+pub use formatting::zone::{iana_name as iana_zone, named};
+use jiff::tz::TimeZone;
 
 use crate::base::timestamp::ParsedTime;
-
-/// The zone that a layout or a summary names: `Europe/Vienna`, or a fixed offset such as `UTC+10`.
-pub fn named(name: &str) -> Option<TimeZone> {
-    let known = TimeZone::get(&iana_zone(name)).ok();
-    known.or_else(|| fixed_offset(name).map(TimeZone::fixed))
-}
-
-/// Translates an offset of whole hours to its IANA zone, whose sign is the opposite: `UTC-6` is `Etc/GMT+6`.
-/// Other names stay.
-pub fn iana_zone(name: &str) -> String {
-    match fixed_offset(name).map(Offset::seconds) {
-        Some(seconds) if seconds % 3_600 == 0 => format!("Etc/GMT{:+}", -seconds / 3_600),
-        _ => name.to_owned(),
-    }
-}
-
-/// Parses `UTC-6`, `GMT+1`, `+01:00` or `-0330`.
-fn fixed_offset(name: &str) -> Option<Offset> {
-    let name = name.to_ascii_uppercase();
-    let number = name
-        .strip_prefix("UTC")
-        .or(name.strip_prefix("GMT"))
-        .unwrap_or(&name)
-        .trim();
-    if !number.starts_with(['+', '-', '\u{2212}']) {
-        return None;
-    }
-
-    let offset = ParsedTime::parse(&format!("00:00:00{number}"), None)?.offset?;
-    let is_in_use = (-12 * 3_600..=14 * 3_600).contains(&offset.seconds()) && offset.seconds() % 900 == 0;
-    is_in_use.then_some(offset)
-}
 
 /// The name of the zone that is always so many seconds ahead of UTC: `UTC-6`, `UTC+9:30`.
 pub(crate) fn of_offset(seconds: i64) -> String {
@@ -170,51 +139,4 @@ pub(crate) fn of_meter(meter: &str) -> Option<&'static str> {
         "64" if digits && meter.len() == 18 => "Europe/Helsinki",
         _ => return None,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use jiff::Timestamp;
-    use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
-
-    use super::{fixed_offset, iana_zone, named};
-
-    #[test]
-    fn random_text_is_left_alone_or_names_a_zone_with_its_offset() {
-        const STARTS: [&str; 6] = ["", "UTC", "UTC+", "gmt -", "+", "\u{2212}"];
-        const PARTS: [&str; 12] = [
-            "0",
-            "1",
-            "08",
-            "14",
-            "30",
-            ":45",
-            ":",
-            "-",
-            " ",
-            ".",
-            "\u{e9}",
-            "99999999999",
-        ];
-        let mut random = StdRng::seed_from_u64(1);
-        let mut accepted = 0;
-
-        for _ in 0..5_000 {
-            let mut name = STARTS[random.random_range(0..STARTS.len())].to_owned();
-            for _ in 0..random.random_range(0..5) {
-                name.push_str(PARTS[random.random_range(0..PARTS.len())]);
-            }
-
-            let Some(offset) = fixed_offset(&name) else {
-                assert_eq!(iana_zone(&name), name);
-                continue;
-            };
-            let zone = named(&name).expect(&name);
-            assert_eq!(zone.to_offset(Timestamp::UNIX_EPOCH), offset, "{name}");
-            assert!(offset.seconds() <= 0 || name.contains('+'), "{name}");
-            accepted += 1;
-        }
-
-        assert!(accepted > 100, "{accepted}");
-    }
 }

@@ -179,16 +179,22 @@ impl Coverage {
 
     /// Takes in what another file has.
     pub fn join(&mut self, other: &Self) {
+        self.join_as(other, Arc::clone);
+    }
+
+    /// Like [`Self::join`], with the id that `spelling` gives each meter.
+    pub fn join_as(&mut self, other: &Self, spelling: impl Fn(&Arc<str>) -> Arc<str>) {
+        let series_id = |(meter, label): &SeriesId| (spelling(meter), Arc::clone(label));
         for (meter, epochs) in &other.spread {
-            self.add_spread(meter, epochs);
+            self.add_spread(&spelling(meter), epochs);
         }
         for (meter, ways) in &other.meters {
-            let own = self.meters.entry(Arc::clone(meter)).or_default();
+            let own = self.meters.entry(spelling(meter)).or_default();
             own.iter_mut().zip(ways).for_each(|(own, other)| own.join(other));
         }
-        self.drawing.extend(other.drawing.iter().cloned());
+        self.drawing.extend(other.drawing.iter().map(series_id));
         for (series, epochs) in &other.negative {
-            self.negative.entry(series.clone()).or_default().join(epochs);
+            self.negative.entry(series_id(series)).or_default().join(epochs);
         }
     }
 
@@ -209,8 +215,17 @@ impl Coverage {
     /// The parts of a time in which a meter has no values; twice if it lacks others in what it fed in than in
     /// what it drew.
     pub fn gaps(&self, meter: &str, time: &Range<u64>) -> Vec<Vec<Range<u64>>> {
+        let Gaps { drawn, fed_in } = self.gaps_by_direction(meter, time);
+        let mut all = vec![drawn, fed_in];
+        all.dedup();
+        all.retain(|gaps| !gaps.is_empty());
+        all
+    }
+
+    /// The parts of a time in which a meter has no values, for each direction in which it has any energy.
+    pub fn gaps_by_direction(&self, meter: &str, time: &Range<u64>) -> Gaps {
         let Some([mut drawn, mut fed_in, idle]) = self.meters.get(meter).cloned() else {
-            return Vec::new();
+            return Gaps::default();
         };
 
         let first: SeriesId = (meter.into(), "".into());
@@ -226,20 +241,27 @@ impl Coverage {
             }
         }
 
-        let ways = [drawn, fed_in].into_iter().filter(|way| way.range().is_some());
-        let mut all: Vec<_> = ways
-            .map(|mut known| {
-                known.join(&idle);
-                gaps(&known, time)
-            })
-            .collect();
-        if all.is_empty() {
-            all.push(gaps(&idle, time));
+        let has_fed_in = fed_in.range().is_some();
+        let mut found = Gaps::default();
+        if drawn.range().is_some() || !has_fed_in {
+            drawn.join(&idle);
+            found.drawn = gaps(&drawn, time);
         }
-        all.dedup();
-        all.retain(|gaps| !gaps.is_empty());
-        all
+        if has_fed_in {
+            fed_in.join(&idle);
+            found.fed_in = gaps(&fed_in, time);
+        }
+        found
     }
+}
+
+/// The epochs in which a meter has no values.
+#[derive(Debug, Default)]
+pub struct Gaps {
+    /// In what it drew. A meter without any energy has its gaps here.
+    pub drawn: Vec<Range<u64>>,
+    /// In what it fed in.
+    pub fed_in: Vec<Range<u64>>,
 }
 
 /// The parts of a time that lie between these epochs.

@@ -313,6 +313,15 @@ impl Deduplicator {
         }
     }
 
+    /// Files the values of each meter under the id that `spelling` gives it.
+    pub(crate) fn respell(&mut self, spelling: impl Fn(&Arc<str>) -> Arc<str>) {
+        for (meter, sources) in std::mem::take(&mut self.meters) {
+            let all = self.meters.entry(spelling(&meter)).or_default();
+            all.extend(sources);
+            all.sort_by_key(|source| source.file);
+        }
+    }
+
     /// From a meter's first value to the end of its last; `None` if it has none.
     pub(crate) fn epochs(&self, meter: &str) -> Option<Range<u64>> {
         let series = || {

@@ -6,9 +6,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use formatting::abridged_list;
+use formatting::name::Spellings;
 use meters::{Clock, Coverage};
 
 use crate::input::community::Community;
+use crate::input::community::assignment::meters_of;
 use crate::input::community::terms::Member;
 use crate::input::deduplication::Deduplicator;
 use crate::input::meter_values::{self, MeterValues};
@@ -131,7 +133,10 @@ impl MeterTable {
     /// Returns the members' values, and reads the community's series from `folder`.
     pub(crate) fn values(&self, community: &Community, folder: &Path) -> Result<MeterValues, Error> {
         let clock = Clock::of(community.time_zone.as_deref());
-        let by_meter = self.rows_by_meter(&clock)?;
+        let served = community.served_meters();
+        let wanted = community.member.iter().flat_map(meters_of);
+        let spellings = wanted.chain(served.keys().map(String::as_str)).collect();
+        let by_meter = self.rows_by_meter(&spellings, &clock)?;
         let epoch = |row: &usize| self.epoch[*row].unsigned_abs();
         let extent = |id: &str| {
             let rows = by_meter.get(id)?;
@@ -206,7 +211,11 @@ impl MeterTable {
     }
 
     /// Checks each row, and returns the rows of each meter that has any, in the order of time.
-    fn rows_by_meter(&self, clock: &Clock) -> Result<BTreeMap<&str, Vec<usize>>, CommunityError> {
+    fn rows_by_meter<'a>(
+        &'a self,
+        spellings: &Spellings<'a>,
+        clock: &Clock,
+    ) -> Result<BTreeMap<&'a str, Vec<usize>>, CommunityError> {
         let count = self.meter.len();
         if [&self.epoch, &self.used, &self.made]
             .iter()
@@ -236,7 +245,7 @@ impl MeterTable {
         let mut by_id = BTreeMap::new();
         for (id, mut rows) in self.ids.iter().zip(rows).filter(|(_, rows)| !rows.is_empty()) {
             rows.sort_by_key(|row| self.epoch[*row]);
-            if by_id.insert(id.as_str(), rows).is_some() {
+            if by_id.insert(spellings.get(id).unwrap_or(id), rows).is_some() {
                 return Err(invalid(format!("two meters have the id {id}")));
             }
         }

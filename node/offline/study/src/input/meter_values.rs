@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use formatting::abridged_list;
+use formatting::name::Spellings;
 use meters::{Clock, CounterEnds, Coverage, Seams};
 
 use crate::input::community::Community;
@@ -110,11 +111,18 @@ impl MeterValues {
         (values.sources).add_meter_files(folder, paths.iter().map(|(path, _)| path));
         let names = names(paths.iter().map(|(path, _)| path.as_path()), folder);
         let mut readings = Deduplicator::default();
-        let mut covered = Coverage::default();
-        let files = values.read_files((&paths, &names), Some(&wanted), &mut covered)?;
+        let mut as_in_files = Coverage::default();
+        let spellings = Spellings::from_iter(wanted.iter().copied());
+        let files = values.read_files((&paths, &names), Some(&spellings), &mut as_in_files)?;
         for (index, file) in files.into_iter().enumerate() {
             readings.add_file(file, index, entries[index]);
         }
+
+        let as_declared = |id: &Arc<str>| spellings.get(id).map_or_else(|| Arc::clone(id), Arc::from);
+        let mut covered = Coverage::default();
+        covered.join_as(&as_in_files, as_declared);
+        readings.respell(as_declared);
+
         let ids: BTreeSet<Arc<str>> = covered.meters().cloned().collect();
         let assignment = community.assign_meters(
             |meter| readings.epochs(meter),
@@ -293,7 +301,7 @@ impl MeterValues {
     pub(super) fn read_files(
         &mut self,
         (paths, names): (&[(PathBuf, Arc<meters::Layout>)], &[String]),
-        wanted: Option<&BTreeSet<&str>>,
+        wanted: Option<&Spellings>,
         covered: &mut Coverage,
     ) -> Result<Vec<FileValues>, Error> {
         let forecast = Seams::forecast(&Vec::from_iter(
@@ -339,13 +347,14 @@ impl MeterValues {
         &mut self,
         (path, name): (&Path, &str),
         layout: &meters::Layout,
-        wanted: Option<&BTreeSet<&str>>,
+        wanted: Option<&Spellings>,
         covered: &mut Coverage,
     ) -> Result<(FileValues, CounterEnds), Error> {
         let input = std::fs::File::open(path).map_err(|error| Error::File(path.to_owned(), error.into()))?;
         let mut file = FileValues::default();
-        let mut take =
-            |value: &meters::Value| file.add(value, |meter| wanted.is_none_or(|ids| ids.contains(meter)));
+        let mut take = |value: &meters::Value| {
+            file.add(value, |meter| wanted.is_none_or(|ids| ids.get(meter).is_some()))
+        };
         let mut summary = layout
             .read_or_draft(&name_of(path), input, || meters::Draft::reopen(path), &mut take)
 .map_err(|error| match error {

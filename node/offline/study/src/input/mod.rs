@@ -2,7 +2,6 @@
 
 mod common_period;
 pub(crate) mod community;
-mod currency;
 mod deduplication;
 pub(crate) mod error;
 pub(crate) mod layout_syntax;
@@ -10,6 +9,7 @@ pub(crate) mod limits;
 pub(crate) mod market_files;
 pub(crate) mod meter_table;
 pub(crate) mod meter_values;
+pub(crate) mod names;
 mod parallel;
 pub(crate) mod price_rule;
 pub(crate) mod quantity;
@@ -21,7 +21,6 @@ pub(crate) mod served_meters;
 pub(crate) mod sources;
 mod sweep;
 pub(crate) mod tariff;
-mod thousands;
 pub(crate) mod timeline;
 pub(crate) mod trade_files;
 pub(crate) mod variant;

@@ -6,6 +6,7 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use serde::{Deserialize, Serialize};
+use unicode_normalization::UnicodeNormalization as _;
 
 use crate::{CommunityError, Error, digest};
 
@@ -100,11 +101,23 @@ fn without_dots(path: &Path) -> PathBuf {
 
 /// Returns the files that a path with wildcards matches, in order. There is at least one.
 pub(crate) fn expand_glob(folder: &Path, path: &Path) -> Result<Vec<PathBuf>, Error> {
-    let pattern = Path::new(&glob::Pattern::escape(&folder.to_string_lossy())).join(path);
     let invalid = |message: String| CommunityError::about(&path.to_string_lossy(), message);
-    let paths = glob::glob(&pattern.to_string_lossy())
-        .map_err(|error| invalid(format!("{}: {error}", pattern.display())))?;
-    let mut paths: Vec<PathBuf> = paths.filter_map(Result::ok).collect();
+    let matches = |path: &Path| {
+        let pattern = Path::new(&glob::Pattern::escape(&folder.to_string_lossy())).join(path);
+        let paths = glob::glob(&pattern.to_string_lossy())
+            .map_err(|error| invalid(format!("{}: {error}", pattern.display())))?;
+        Ok::<_, CommunityError>(Vec::from_iter(paths.filter_map(Result::ok)))
+    };
+
+    // A Mac writes the accents in a file's name as characters of their own, and keyboards don't.
+    let mut paths = matches(path)?;
+    let typed = path.to_string_lossy();
+    for form in [String::from_iter(typed.nfc()), String::from_iter(typed.nfd())] {
+        if paths.is_empty() {
+            paths = matches(Path::new(&form))?;
+        }
+    }
+
     paths.sort();
     if paths.is_empty() {
         return Err(invalid(format!("no file matches {}", folder.join(path).display())).into());

@@ -26,8 +26,10 @@ pub(crate) struct Timeline {
 
 /// Looks up a community's `time_zone`.
 pub(crate) fn zone(name: &str) -> Result<jiff::tz::TimeZone, CommunityError> {
-    jiff::tz::TimeZone::get(name).map_err(|_| {
-        let message = format!("unknown time zone {name:?}; expected an IANA name such as \"Europe/Vienna\"");
+    formatting::zone::named(name).ok_or_else(|| {
+        let message = format!(
+            "unknown time zone {name:?}; expected an IANA name such as \"Europe/Vienna\", or an offset such as \"UTC+1\""
+        );
         CommunityError::about(name, message)
     })
 }

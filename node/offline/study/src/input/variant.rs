@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use toml::{Table, Value};
 
 use crate::input::community::Community;
+use crate::input::quantity::{currency, spelling};
 use crate::input::sweep::Sweep;
-use crate::input::{currency, limits};
+use crate::input::{limits, names};
 use crate::{CommunityError, Error};
 
 /// The community under one way of trading.
@@ -52,7 +53,7 @@ const ONLY_REORDERED: &str = "listing named agreements in another order doesn't 
 
 /// Reads a community's file: the baseline, the community as described, and its variants.
 pub(crate) fn read(text: &str) -> Result<Vec<Variant>, Error> {
-    let warnings = super::thousands::check(text)?;
+    let warnings = spelling::check(text)?;
     let mut variants = expand(text, no_empty_blocks)?;
     for variant in &mut variants {
         variant.community.check_time_zone()?;
@@ -83,6 +84,7 @@ fn no_empty_blocks(change: &Table) -> Result<(), CommunityError> {
 }
 
 fn expand(text: &str, check_change: fn(&Table) -> Result<(), CommunityError>) -> Result<Vec<Variant>, Error> {
+    let text = &*names::as_declared(text);
     let parsed = |error: toml::de::Error| CommunityError::from_toml(&error, text);
     let mut file: Table = toml::from_str(text).map_err(parsed)?;
     let changes = take_list(&mut file, "variant")?;

@@ -154,7 +154,14 @@ pub(super) fn time_zone(community: &Community) -> Result<(String, TimeZone), Com
         let message = "months are billed in local time; add a line such as time_zone = \"Europe/Berlin\" after the community's name";
         CommunityError::new(message).at("name")
     })?;
-    Ok((name.to_owned(), timeline::zone(name)?))
+
+    // The nodes look the stored name up in the IANA's database.
+    let zone = timeline::zone(name)?;
+    if zone.iana_name().is_none() {
+        let message = "a cluster can't bill by this offset; expected a zone such as \"Asia/Kolkata\", or whole hours such as \"UTC+1\"";
+        return Err(CommunityError::new(message).at("time_zone"));
+    }
+    Ok((formatting::zone::iana_name(name), zone))
 }
 
 /// Checks the form, the length and the check digits (ISO 13616) of the IBAN under `key`.

@@ -1,46 +1,112 @@
-//! Keeps results from replacing or deleting the files that they were computed from.
+//! Keeps results from replacing or deleting the study's inputs, or any file that no study has written.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{line_quarters, manifest, used_series};
+use super::manifest::{self, Manifest};
+use super::{line_quarters, used_series, used_trades};
 use crate::input::community::trades::USED_TABLE;
 use crate::{Error, Study};
 
-/// The tables that a study or its certification writes or removes.
-const TABLES: [&str; 8] = [
+/// Lists the files of a run while it writes them and they have no manifest, so that the next run can replace
+/// those of an interrupted one.
+const UNFINISHED: &str = "manifest.partial";
+
+/// The tables and the other files that a study writes or removes, and that its manifest lists.
+const TABLES: [&str; 6] = [
     "variants",
     "members",
     "quarters",
     "flows",
     "member_quarters",
     line_quarters::NAME,
-    USED_TABLE,
-    manifest::BILLS,
 ];
-/// The other such files.
-const FILES: [&str; 7] = [
+const FILES: [&str; 4] = [
     manifest::FILE,
     manifest::TERMS,
     manifest::REPORT,
-    manifest::ORDERS,
     used_series::FILE,
-    "certificates.ndjson",
-    "certificates.partial",
 ];
+/// The files of a certification, besides its bills. They can outlive the manifest that they belong to.
+const CERTIFICATION: [&str; 3] = [manifest::ORDERS, "certificates.ndjson", "certificates.partial"];
 
-/// Refuses a folder of results in which an input of the study has the name of a result.
-pub(crate) fn check(study: &Study, folder: &Path) -> Result<(), Error> {
-    let mut outputs = Vec::from(FILES.map(|name| folder.join(name)));
-    for table in TABLES {
-        outputs.extend(["csv", "parquet"].map(|extension| folder.join(table).with_extension(extension)));
-    }
-    for attached in &study.values.sources.attached {
-        outputs.extend(attached.file_name().map(|name| folder.join(name)));
+/// A folder whose results may be replaced. If it is dropped, the folder stays marked as unfinished.
+pub(crate) struct Claim {
+    marker: PathBuf,
+}
+
+impl Claim {
+    /// Refuses a folder in which an input of the study, or another file of the user's, has the name of a
+    /// result.
+    pub(crate) fn new(study: &Study, folder: &Path) -> Result<Claim, Error> {
+        let mut listed = Vec::from(FILES.map(str::to_owned));
+        listed.extend(TABLES.into_iter().flat_map(table_files));
+        let mut unlisted = Vec::from(CERTIFICATION.map(str::to_owned));
+        unlisted.extend(table_files(manifest::BILLS));
+        for attached in &study.values.sources.attached {
+            unlisted.extend(
+                attached
+                    .file_name()
+                    .map(|name| name.to_string_lossy().into_owned()),
+            );
+        }
+
+        let trades = table_files(USED_TABLE);
+        let names = listed.iter().chain(&unlisted).chain(&trades);
+        check_inputs(study, &Vec::from_iter(names.map(|name| folder.join(name))))?;
+
+        let earlier = earlier_results(folder);
+        if used_trades::exists(study) {
+            listed.extend(trades);
+        }
+        if earlier.is_empty() {
+            listed.extend(unlisted);
+        }
+        let foreign = listed
+            .iter()
+            .filter(|name| !earlier.contains(*name) && folder.join(name).is_file());
+        let foreign = Vec::from_iter(foreign.cloned());
+        if !foreign.is_empty() {
+            return Err(Error::ForeignFiles {
+                folder: folder.to_owned(),
+                names: foreign,
+            });
+        }
+
+        let claimed = BTreeSet::from_iter(earlier.into_iter().chain(listed));
+        manifest::write(folder, UNFINISHED, &Vec::from_iter(claimed).join("\n"))?;
+        Ok(Claim {
+            marker: folder.join(UNFINISHED),
+        })
     }
 
+    /// Removes the mark, once the manifest lists the results.
+    pub(crate) fn finish(self) -> Result<(), Error> {
+        std::fs::remove_file(&self.marker).map_err(|error| Error::File(self.marker, error.into()))
+    }
+}
+
+fn table_files(table: &str) -> [String; 2] {
+    ["csv", "parquet"].map(|extension| format!("{table}.{extension}"))
+}
+
+/// The names of the files that the last study in a folder has written.
+fn earlier_results(folder: &Path) -> BTreeSet<String> {
+    let unfinished = manifest::read(folder, UNFINISHED).unwrap_or_default();
+    let mut names = BTreeSet::from_iter(unfinished.lines().map(str::to_owned));
+
+    let text = manifest::read(folder, manifest::FILE).unwrap_or_default();
+    if let Ok(Manifest { files, .. }) = serde_json::from_str(&text) {
+        names.extend(files.into_keys());
+        names.insert(manifest::FILE.to_owned());
+    }
+    names
+}
+
+fn check_inputs(study: &Study, outputs: &[PathBuf]) -> Result<(), Error> {
     let inputs = study.input_files();
-    let Some(input) = overwritten_input(&inputs, &outputs) else {
+    let Some(input) = overwritten_input(&inputs, outputs) else {
         return Ok(());
     };
     let why = io::Error::other(

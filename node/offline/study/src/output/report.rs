@@ -61,7 +61,7 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
     let zone = community
         .time_zone
         .as_deref()
-        .and_then(|zone| TimeZone::get(zone).ok())
+        .and_then(formatting::zone::named)
         .unwrap_or(TimeZone::UTC);
     let day = |epoch: u64| {
         let at = Timestamp::from_second(epoch.cast_signed() * meters::EPOCH_SECONDS)

@@ -94,13 +94,25 @@ impl<'a> Inputs<'a> {
             return self.with_plan(market, plan, community);
         };
 
-        // A joint plan can be worse than the owners' own if their trading is restricted, so both are traded
-        // and compared (docs/reference/battery-planning.md).
-        let own = self.with_plan(market.clone(), fallback, community)?;
-        let joint = self.with_plan(market, plan, community)?;
+        // A joint plan that isn't proved optimal can be worse than simple schedules, so all are traded and
+        // compared (docs/reference/battery-planning.md).
+        let idle = batteries::idle(&fallback, community, self.values, market.prices())?;
+        let idle_wh = self.metered_wh + idle.throughput();
+        magnitude::check(community, self.values, market.prices(), idle_wh)?;
+
         // Unserved energy comes first, because it lowers the bills.
         let rank = |market: &Market| (market.batteries.unserved(), self.trade(market).outcome.bill());
-        Ok(if rank(&own) < rank(&joint) { own } else { joint })
+        let mut best = self.with_plan(market.clone(), plan, community)?;
+        let mut best_rank = rank(&best);
+        for substitute in [fallback, Arc::new(idle)] {
+            let other = self.with_plan(market.clone(), substitute, community)?;
+            let other_rank = rank(&other);
+            if other_rank < best_rank {
+                best = other;
+                best_rank = other_rank;
+            }
+        }
+        Ok(best)
     }
 
     /// Gives a market what the community's lines make of a plan.

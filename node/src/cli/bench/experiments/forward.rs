@@ -173,7 +173,7 @@ impl Forwarder {
         for number in 0..meters {
             let _ = writeln!(
                 text,
-                "[[meter]]\nid = '{}'\ntopic = 'meter/{number}'\nunit = 'Wh'\ntime = 'time'\n\
+                "[[meter]]\nid = '{}'\ntopic = 'meter/{number}'\nunit = 'Wh'\nmax_kw = 100\ntime = 'time'\n\
                  registers = [{{ direction = 'drawn', path = 'total', label = '{LABEL}' }}]",
                 meter(number)
             );

@@ -26,7 +26,7 @@ use crate::cli::support::wait_notice::noting_missing_leader;
 use crate::cli::support::{client, period, seal_right, sealing};
 use crate::cli::zone::ZoneOption;
 use crate::cli::{Failure, refusals, text};
-use server::base::quantity;
+use formatting::quantity;
 use server::client::{ApiRequest, Client};
 use server::outln;
 

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use formatting::quantity::Quantity;
 use jiff::civil::Date;
 use market::battery::Battery;
 use serde::de::Error as _;
-use serde::de::value::StringDeserializer;
 use serde::{Deserialize, Deserializer};
 use toml::Value;
 
@@ -15,7 +15,7 @@ use super::period::Times;
 use super::timed::Conditions;
 use crate::CommunityError;
 use crate::input::limits;
-use crate::input::quantity::{Share, WHOLE, WattHours};
+use crate::input::quantity::{self, Share, WHOLE, WattHours};
 
 /// A `[[battery]]` block. Each member that it names has one such battery.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -73,11 +73,11 @@ impl TryFrom<Value> for Control {
 
 pub(super) fn watts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i64, D::Error> {
     let value = Value::deserialize(deserializer)?;
-    // A power has the number of the energy of one hour.
-    let hour = value.as_str().map(|text| format!("{text}h"));
-    let energy = hour.and_then(|text| WattHours::deserialize(StringDeserializer::<D::Error>::new(text)).ok());
+    let watts = value
+        .as_str()
+        .and_then(|text| quantity::read(Quantity::Power, text));
     let invalid = || D::Error::custom(format!("{value} is invalid; expected a power such as \"5 kW\""));
-    energy.map(|energy| energy.0).ok_or_else(invalid)
+    watts.filter(|watts| *watts >= 0).ok_or_else(invalid)
 }
 
 /// An entry of `trips`: a recurring time during which a car is not plugged in.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use formatting::currency::{is_cent, is_major};
 use serde::Deserialize;
 
 use super::meter::Meter;
@@ -11,7 +12,7 @@ use super::period::{Period, Times};
 use super::rate::Rate;
 use super::timed::{KeyChange, Pricing, Rates, TimedRates};
 use super::{Delivery, NO_CAP, SharingKey, SharingPrice};
-use crate::input::quantity::{Factor, MonthlyFee, Price, Share, WHOLE, WattHours, millionths_in};
+use crate::input::quantity::{Factor, MonthlyFee, Price, Share, WHOLE, WattHours};
 
 /// A `[[series]]` block: a column of prices or CO2 intensities in a file.
 #[derive(Clone, Debug, Deserialize)]
@@ -40,7 +41,7 @@ impl SeriesBlock {
     }
 
     pub(crate) fn measure_of(unit: &str, currency: &str) -> Option<(Measure, i64)> {
-        let unit = unit.to_lowercase().replace(' ', "");
+        let unit = unit.to_lowercase().replace(char::is_whitespace, "");
         let (amount, energy) = unit.split_once('/')?;
         let kwh = match energy {
             "kwh" => 1,
@@ -51,11 +52,9 @@ impl SeriesBlock {
             "g" => (Measure::Co2, WHOLE),
             "kg" => (Measure::Co2, 1_000),
             "t" => (Measure::Co2, 1),
-            _ => match millionths_in(amount) {
-                Some(millionths) => (Measure::Price, WHOLE / millionths as i64),
-                None if amount == currency.trim().to_lowercase() => (Measure::Price, 1),
-                None => return None,
-            },
+            _ if is_cent(amount) => (Measure::Price, 100),
+            _ if is_major(amount) || amount == currency.trim().to_lowercase() => (Measure::Price, 1),
+            _ => return None,
         };
         Some((measure, divisor * kwh))
     }

@@ -1,9 +1,10 @@
 //! Checks that all prices are in the community's currency; a study does not convert currencies.
 
+use formatting::currency::{is_same, of_word};
+use formatting::quantity::Figure;
 use toml::{Table, Value};
 
 use crate::CommunityError;
-use crate::input::quantity::money_unit;
 
 /// Keys whose values are prices.
 const PRICES: [&str; 11] = [
@@ -19,27 +20,6 @@ const PRICES: [&str; 11] = [
     "imbalance_buy",
     "imbalance_sell",
 ];
-/// Currencies that are written `$`.
-const DOLLARS: [&str; 8] = ["USD", "AUD", "CAD", "NZD", "SGD", "HKD", "TWD", "MXN"];
-
-/// The currency that a unit or a name stands for. `None` for anything else, such as `ct`: a hundredth of any
-/// currency.
-pub(super) fn code(unit: &str) -> Option<&'static str> {
-    Some(match unit.trim().to_lowercase().as_str() {
-        "€" | "eur" | "euro" | "euros" => "EUR",
-        "chf" | "rp" | "fr" | "fr." | "sfr" | "franken" => "CHF",
-        "£" | "gbp" | "p" | "pound" | "pounds" => "GBP",
-        "usd" | "us$" => "USD",
-        "$" | "dollar" | "dollars" => "$",
-        _ => return None,
-    })
-}
-
-pub(super) fn is_same(price: &str, currency: &str) -> bool {
-    let currency = code(currency).map_or_else(|| currency.trim().to_uppercase(), str::to_owned);
-    let is_dollar = |code: &str| code.contains('$') || DOLLARS.contains(&code);
-    price == currency || (price == "$" && is_dollar(&currency)) || (currency == "$" && is_dollar(price))
-}
 
 /// Checks the prices in the file of one variant.
 pub(crate) fn check(file: &Table, currency: &str) -> Result<(), CommunityError> {
@@ -51,11 +31,8 @@ pub(crate) fn check(file: &Table, currency: &str) -> Result<(), CommunityError> 
 /// The currency that a price, or the unit of a series, names.
 fn currency_of(key: &str, text: &str) -> Option<&'static str> {
     match key {
-        "unit" => code(text.split('/').next()?),
-        _ if PRICES.contains(&key) => {
-            let unit = money_unit(text)?;
-            code(&unit).or_else(|| billing::currency::code(&unit))
-        }
+        "unit" => of_word(text.split('/').next()?),
+        _ if PRICES.contains(&key) => Figure::read(text)?.currency(),
         _ => None,
     }
 }

@@ -1,5 +1,13 @@
-//! Parses prices, energy amounts, shares and CO2 intensities with units: `24.5 ct`, `2 kWh`, `30 %`.
+//! The prices, energies, shares and CO2 intensities of a community file: `24.5 ct`, `2 kWh`, `30 %`.
+//!
+//! They follow the grammar of [`formatting::quantity`], and are rounded, because programs write computed
+//! figures. `spelling` refuses misleading ones separately, so that the terms of certified results stay
+//! readable.
 
+pub(super) mod currency;
+pub(super) mod spelling;
+
+use formatting::quantity::{Figure, Quantity};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
@@ -41,15 +49,16 @@ impl Default for Factor {
 
 impl Factor {
     fn parse(text: &str) -> Option<Self> {
-        let millionths = match split_unit(text)? {
-            (number, unit) if unit == "%" => number * 1e4,
-            // A larger number is more likely a percentage without its sign.
-            (number, unit) if unit.is_empty() && number <= 10.0 => number * 1e6,
-            _ => return None,
+        let figure = Figure::read(text)?;
+        // A larger bare number is more likely a percentage without its sign.
+        let millionths = if figure.has_no_unit() && figure.number() <= 10.0 {
+            (figure.number() * 1e6).round() as i64
+        } else {
+            figure.rounded(Quantity::Percentage)?
         };
-        whole(millionths)
-            .filter(|factor| (0..=1_000 * WHOLE).contains(factor))
-            .map(Self)
+        (0..=1_000 * WHOLE)
+            .contains(&millionths)
+            .then_some(Self(millionths))
     }
 
     /// Multiplies an amount, rounding halves away from zero. Saturates.
@@ -58,72 +67,30 @@ impl Factor {
     }
 }
 
-impl MonthlyFee {
-    fn parse(text: &str) -> Option<Self> {
-        let (number, unit) = split_unit(text)?;
-        let money = unit.strip_suffix("/month").unwrap_or(&unit);
-        whole(number * millionths_in_any(money)?).map(Self)
-    }
-}
-
-/// Millionths of the currency in a unit of money, which is given in lower case.
-pub(crate) fn millionths_in(money: &str) -> Option<f64> {
-    match money {
-        "ct" | "c" | "cent" | "cents" | "p" | "rp" => Some(10_000.0),
-        "€" | "eur" | "euro" | "chf" | "£" | "gbp" | "$" | "usd" => Some(1_000_000.0),
-        _ => None,
-    }
-}
-
-/// Like [`millionths_in`], and accepts any ISO 4217 code. `currency::check` compares it with the community's.
-fn millionths_in_any(money: &str) -> Option<f64> {
-    millionths_in(money).or_else(|| billing::currency::code(money).map(|_| 1_000_000.0))
-}
-
-/// `24,5 ct/kWh` is 24.5 and `ct/kwh`.
-fn split_unit(text: &str) -> Option<(f64, String)> {
-    let text = text.trim();
-    let end = text
-        .find(|c: char| !matches!(c, '0'..='9' | '.' | ',' | '-' | '+'))
-        .unwrap_or(text.len());
-    let (number, unit) = text.split_at(end);
-    if number.matches(['.', ',']).count() > 1 {
+/// Reads a figure that has a unit.
+pub(crate) fn read(quantity: Quantity, text: &str) -> Option<i64> {
+    let figure = Figure::read(text)?;
+    if figure.has_no_unit() {
         return None;
     }
-    let number = number.replace(',', ".").parse().ok()?;
-    Some((number, unit.to_lowercase().replace(' ', "")))
+    figure.rounded(quantity)
 }
 
-/// The money in the unit of a price: `eur` in `245 EUR/MWh`.
-pub(crate) fn money_unit(price: &str) -> Option<String> {
-    let (_, unit) = split_unit(price)?;
-    unit.split('/').next().map(str::to_owned)
+impl MonthlyFee {
+    fn parse(text: &str) -> Option<Self> {
+        read(Quantity::MonthlyFee, text).map(Self)
+    }
 }
 
 impl Price {
     fn parse(text: &str) -> Option<Self> {
-        let (number, unit) = split_unit(text)?;
-        let (money, energy) = unit.split_once('/').unwrap_or((&unit, "kwh"));
-        let millionths = millionths_in_any(money)?;
-        let per_kwh = match energy {
-            "kwh" => 1.0,
-            "mwh" => 0.001,
-            _ => return None,
-        };
-        whole(number * millionths * per_kwh).map(Self)
+        read(Quantity::Price, text).map(Self)
     }
 }
 
 impl WattHours {
     fn parse(text: &str) -> Option<Self> {
-        let (number, unit) = split_unit(text)?;
-        let watt_hours = match unit.as_str() {
-            "wh" => 1.0,
-            "kwh" => 1_000.0,
-            "mwh" => 1_000_000.0,
-            _ => return None,
-        };
-        whole(number * watt_hours).filter(|amount| *amount >= 0).map(Self)
+        read(Quantity::Energy, text).filter(|wh| *wh >= 0).map(Self)
     }
 }
 
@@ -131,30 +98,29 @@ impl Share {
     fn parse(text: &str) -> Option<Self> {
         let share = match text.split_once('/') {
             Some((part, whole)) => part.trim().parse::<f64>().ok()? / whole.trim().parse::<f64>().ok()?,
-            None => match split_unit(text)? {
-                (number, unit) if unit == "%" => number / 100.0,
-                (number, unit) if unit.is_empty() => number,
-                _ => return None,
-            },
+            None => Self::as_fraction(&Figure::read(text)?)?,
         };
+
         // Rounded down, so that thirds don't come to more than all.
-        let millionths = whole((share * 1_000_000.0 + 1e-6).floor())?;
-        let millionths = u32::try_from(millionths).ok()?;
-        (millionths <= 1_000_000).then_some(Self(millionths))
+        let millionths = (share * 1e6 + 1e-6).floor();
+        (0.0..=1e6)
+            .contains(&millionths)
+            .then_some(Self((millionths as i32).unsigned_abs()))
+    }
+
+    fn as_fraction(figure: &Figure) -> Option<f64> {
+        if figure.has_no_unit() {
+            return Some(figure.number());
+        }
+        figure.rounded(Quantity::Percentage)?;
+        Some(figure.number() / 100.0)
     }
 }
 
 impl Intensity {
     fn parse(text: &str) -> Option<Self> {
-        match split_unit(text)? {
-            (number, unit) if matches!(unit.as_str(), "g" | "g/kwh" | "kg/mwh") => whole(number).map(Self),
-            _ => None,
-        }
+        read(Quantity::Intensity, text).map(Self)
     }
-}
-
-fn whole(number: f64) -> Option<i64> {
-    (number.abs() < 1e15).then(|| number.round() as i64)
 }
 
 /// A TOML value; a bare number is accepted here so that the error can suggest a unit.
@@ -230,6 +196,8 @@ mod tests {
             ("0.245 €", 245_000),
             ("245 EUR/MWh", 245_000),
             ("-3ct", -30_000),
+            ("25\u{a0}ct", 250_000),
+            ("33.333333333333336 ct", 333_333),
         ] {
             assert_eq!(Price::parse(text), Some(Price(millionths)), "{text}");
         }

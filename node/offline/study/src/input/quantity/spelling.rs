@@ -1,8 +1,9 @@
-//! Refuses quantities like `"1,500 Wh"`, whose mark may separate thousands or decimals. `"1.500 kWh"` is a
+//! Refuses quantities that may mean something else, such as `"1,500 Wh"` and `"2 mWh"`. `"1.500 kWh"` is a
 //! common way to write a fraction, so it is read as one, with a warning.
 
 use std::collections::BTreeSet;
 
+use formatting::quantity::{Figure, QuantityError, Readings};
 use toml::{Table, Value};
 
 use crate::CommunityError;
@@ -14,7 +15,7 @@ const NAMES: [&str; 8] = [
 
 /// Checks a community file with its variants and sweeps, and returns the warnings. Invalid TOML is left to
 /// the caller.
-pub(super) fn check(text: &str) -> Result<BTreeSet<String>, CommunityError> {
+pub(crate) fn check(text: &str) -> Result<BTreeSet<String>, CommunityError> {
     let mut warnings = BTreeSet::new();
     check_value(
         "",
@@ -32,51 +33,31 @@ fn check_value(key: &str, value: &Value, warnings: &mut BTreeSet<String>) -> Res
         Value::Table(table) => table
             .iter()
             .try_for_each(|(key, value)| check_value(key, value, warnings)),
-        Value::String(text) if !NAMES.contains(&key) => {
-            let Some([large, small]) = readings(key, text) else {
-                return Ok(());
-            };
-            let unit = text.trim_matches(|c: char| !c.is_alphabetic()).to_lowercase();
-            if text.contains(',') || ["wh", "w"].contains(&unit.as_str()) {
-                let message =
-                    format!("{text:?} could be thousands or a fraction: write {large:?} or {small:?}");
-                return Err(CommunityError::about(text, message));
-            }
-            warnings.insert(format!(
-                "{text:?} is read as {small:?}; for thousands, write {large:?}"
-            ));
-            Ok(())
-        }
+        Value::String(text) if !NAMES.contains(&key) => check_text(key, text, warnings),
         _ => Ok(()),
     }
 }
 
-/// Both readings in an unambiguous spelling, if both are plausible.
-fn readings(key: &str, text: &str) -> Option<[String; 2]> {
-    let (whole, rest) = text.trim().split_once(['.', ','])?;
-    let (digits, unit) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
-    if digits.len() != 3 || !(1..1_000).contains(&whole.parse::<i16>().ok()?.unsigned_abs()) {
-        return None;
-    }
-    let plain = unit.to_lowercase().replace(' ', "");
-    let (amount, per) = plain.split_once('/').unwrap_or((&plain, ""));
-    // `1.125 kWh` is how TOML and programs write a fraction, but they add no zeros to it.
-    let may_group = text.contains(',') || digits.ends_with('0') && billing::currency::decimals(amount) < 3;
-    let is_ambiguous = match amount {
-        "wh" | "w" => true,
-        "kwh" | "mwh" | "kw" | "mw" | "g" | "kg" => may_group,
-        // No kilowatt-hour costs a thousand of these.
-        "ct" | "c" | "cent" | "cents" | "p" | "rp" | "€" | "eur" | "euro" | "chf" | "£" | "gbp" | "$"
-        | "usd" => may_group && (per == "mwh" || key.contains("monthly")),
-        _ => may_group && billing::currency::code(amount).is_some(),
+fn check_text(key: &str, text: &str, warnings: &mut BTreeSet<String>) -> Result<(), CommunityError> {
+    let Some(figure) = Figure::read(text).filter(Figure::has_known_unit) else {
+        return Ok(());
     };
-    let fraction = digits
-        .strip_suffix('0')
-        .map_or(format!("{digits}0"), str::to_owned);
-    is_ambiguous.then(|| {
-        [
-            format!("{whole}{digits}{unit}"),
-            format!("{whole}.{fraction}{unit}"),
-        ]
-    })
+    let is_price = !key.contains("monthly");
+
+    figure.check(is_price).map_err(|doubt| {
+        let message = match doubt {
+            QuantityError::Ambiguous(Readings { thousands, fraction }) => {
+                format!("{text:?} could be thousands or a fraction: write {thousands:?} or {fraction:?}")
+            }
+            _ => format!("{text:?} is invalid: {doubt}"),
+        };
+        CommunityError::about(text, message)
+    })?;
+
+    if let Some(Readings { thousands, fraction }) = figure.readings(is_price) {
+        warnings.insert(format!(
+            "{text:?} is read as {fraction:?}; for thousands, write {thousands:?}"
+        ));
+    }
+    Ok(())
 }

@@ -10,6 +10,7 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
+use formatting::name::comparable;
 use meters::Problem;
 
 use crate::Error;
@@ -65,7 +66,11 @@ pub(crate) struct Names(BTreeMap<String, u32>);
 impl Names {
     pub(crate) fn new<'a>(names: impl Iterator<Item = &'a String> + Clone) -> Self {
         let aliases = names.clone().map(|name| guarded(name)).zip(0..);
-        Self(aliases.chain(names.cloned().zip(0..)).collect())
+        let all = aliases.chain(names.cloned().zip(0..));
+        Self(
+            all.map(|(name, index)| (comparable(&name).into_owned(), index))
+                .collect(),
+        )
     }
 
     pub(crate) fn of_members(community: &Community) -> Self {
@@ -74,7 +79,7 @@ impl Names {
 
     pub(crate) fn find(&self, cell: Cell) -> Option<u32> {
         match cell {
-            Cell::Text(name) => self.0.get(name).copied(),
+            Cell::Text(name) => self.0.get(&*comparable(name)).copied(),
             Cell::Whole(number) => self.0.get(&number.to_string()).copied(),
             _ => None,
         }

@@ -2,7 +2,6 @@
 
 use crate::CommunityError;
 use crate::input::community::terms::{Measure, SeriesBlock};
-use crate::input::currency;
 
 /// Currencies of power exchanges. Unlike other codes, which may be words or areas, they count anywhere in a
 /// heading.
@@ -141,7 +140,7 @@ pub(super) fn check(
         let words = words(&text);
         let named = currencies(caption);
         let is_own = |code: &str| {
-            currency::is_same(code, own_currency)
+            billing::currency::is_same(code, own_currency)
                 || currencies(&format!("({own_currency})"))
                     .iter()
                     .any(|(_, own)| has(own, code))

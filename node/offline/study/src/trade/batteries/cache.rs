@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::{Plan, planning};
+use super::{Plan, doubts, planning};
 use crate::CommunityError;
 use crate::input::community::Community;
 use crate::input::community::lines::Tree;
@@ -13,9 +13,16 @@ use crate::input::timeline::Timeline;
 /// The latest plan, which the next variant uses if it differs only in how members trade.
 #[derive(Default)]
 pub(in crate::trade) struct LastPlan {
-    /// Each plan is kept with the variant that it was made for.
-    unlimited: Mutex<Option<(Community, Arc<Plan>)>>,
+    unlimited: Mutex<Option<Planned>>,
+    /// With the variant that it was made for.
     limited: Mutex<Option<(Community, Arc<Plan>)>>,
+}
+
+/// A plan, and what it was made for.
+struct Planned {
+    community: Community,
+    is_doubtful: bool,
+    plan: Arc<Plan>,
 }
 
 impl LastPlan {
@@ -30,19 +37,28 @@ impl LastPlan {
             return Ok(Arc::default());
         }
 
+        let reach = planning::reach(community);
+        let is_doubtful =
+            reach.is_some() && (community.has_lines() || !doubts::of(community, prices).is_empty());
         let mut last = self.unlimited.lock().unwrap_or_else(PoisonError::into_inner);
-        let fits = |(other, _): &(Community, _)| {
+        let fits = |last: &Planned| {
+            let other = &last.community;
             other.is_same_without_trading_and_lines(community)
                 && other.member_terms().eq(community.member_terms())
-                && planning::reach(other) == planning::reach(community)
+                && planning::reach(other) == reach
+                && last.is_doubtful == is_doubtful
         };
 
         // A plan that doesn't fit is freed before the next is made.
         let plan = match last.take().filter(fits) {
-            Some((_, plan)) => plan,
-            None => Arc::new(planning::plan(community, values, prices)?),
+            Some(last) => last.plan,
+            None => Arc::new(planning::plan(community, values, prices, is_doubtful)?),
         };
-        *last = Some((community.clone(), Arc::clone(&plan)));
+        *last = Some(Planned {
+            community: community.clone(),
+            is_doubtful,
+            plan: Arc::clone(&plan),
+        });
         Ok(plan)
     }
 

@@ -369,6 +369,7 @@ impl Plan {
             is_joint: unlimited.is_joint,
             is_in_turn: unlimited.is_in_turn,
             fallback: None,
+            substitute: unlimited.substitute,
             is_nonconvex: unlimited.is_nonconvex,
             adjusted: unlimited.adjusted,
             limited: Some(Limited {

@@ -24,6 +24,7 @@ use super::quarter::Quarter;
 use super::totals::Totals;
 use crate::input::tariff::cost;
 pub(super) use cache::LastPlan;
+pub(super) use planning::idle;
 
 /// One member's battery.
 #[derive(Clone)]
@@ -53,15 +54,24 @@ pub(crate) struct Plan {
     is_joint: bool,
     /// Whether all owners of such batteries were planned in turn, and none as one customer.
     is_in_turn: bool,
-    /// If the terms keep an owner from trading freely: the owners' own schedules, to be used if they do
-    /// better.
+    /// If the joint schedules may not be optimal: those of `own-bill`, to be used if they do better.
     pub(super) fallback: Option<Arc<Plan>>,
+    /// What the batteries with the control `community` do in place of the joint schedules.
+    substitute: Option<Substitute>,
     /// Whether an optimising battery meets prices other than 0 ≤ sell ≤ buy.
     is_nonconvex: bool,
     /// The watt-hours by which rounding has changed schedules from files.
     adjusted: u64,
     /// Present if the schedules are within the limits of lines.
     limited: Option<dispatch::Limited>,
+}
+
+/// Simple schedules that a joint plan must not be worse than.
+#[derive(Clone, Copy)]
+enum Substitute {
+    OwnBill,
+    /// Stationary batteries rest, and cars and flexible loads run as in the baseline.
+    Idle,
 }
 
 impl Unit {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{Plan, Unit, doubts};
+use super::{Plan, Substitute, Unit, doubts};
 use crate::input::community::Community;
 use crate::input::community::battery::{BatteryBlock, Control};
 use crate::input::tariff::PriceTable;
@@ -188,6 +188,15 @@ impl Plan {
             outcome.warnings.push(format!(
                 "the schedules of batteries with the control `community` may not be optimal, and no `battery_gap` bounds what they miss, because {}",
                 doubts.join(", and ")
+            ));
+        }
+        if let Some(substitute) = self.substitute {
+            let what = match substitute {
+                Substitute::OwnBill => "follow the schedules of `own-bill`",
+                Substitute::Idle => "shift no energy",
+            };
+            outcome.notes.push(format!(
+                "In some variants, the batteries with the control `community` {what}, because the joint plan does worse"
             ));
         }
         if self.has_lines() {

@@ -11,7 +11,7 @@ use crate::input::community::battery::BatteryBlock;
 use crate::input::limits;
 use crate::trade::batteries::reach::Reach;
 use crate::trade::batteries::turns::{self, Claims, Store};
-use crate::trade::batteries::{Plan, Unit, trips};
+use crate::trade::batteries::{Plan, Substitute, Unit, trips};
 use crate::trade::lines::ChargeRange;
 
 /// Indexes of units, keyed by whether their owners can trade on each day of the timeline.
@@ -37,7 +37,12 @@ impl Planner<'_> {
     /// Improves the schedules of the batteries that the community controls. Those whose owners can trade on
     /// the same days are planned together, and those whose owners trade only through agreements then in turn.
     /// Those whose owners never can trade keep their schedules.
-    pub(super) fn for_community(&self, reach: &Reach, plan: &mut Plan) -> Result<(), CommunityError> {
+    pub(super) fn for_community(
+        &self,
+        reach: &Reach,
+        is_doubtful: bool,
+        plan: &mut Plan,
+    ) -> Result<(), CommunityError> {
         let groups = self.groups(reach, &plan.units);
         plan.is_joint = true;
         let joint = || groups.values().flatten().map(|unit| &plan.units[*unit]);
@@ -53,13 +58,9 @@ impl Planner<'_> {
             .collect();
         limits::check_battery_kinds(kinds.len(), &self.values.epochs())?;
 
-        let has_dates = groups.keys().any(|days| days.contains(&false));
-        let is_restricted = has_dates || joint().any(|unit| !reach.is_unrestricted(unit.member));
-        // The owners' own schedules may then give lower bills. A table's trades are made for one set of
-        // schedules, so there is no choice with a table.
-        if is_restricted && !reach.has_table {
-            plan.fallback = Some(Arc::new(plan.clone()));
-        }
+        // A table's trades are made for one set of schedules, so there is no choice with a table.
+        let has_choice = (is_doubtful || plan.is_nonconvex) && !reach.has_table;
+        let own_bill = has_choice.then(|| plan.clone());
 
         let takes_turns = |unit: &usize| reach.members[plan.units[*unit].member].takes_turns();
         let mut in_turn = Vec::from_iter(groups.values().flatten().copied().filter(takes_turns));
@@ -77,6 +78,16 @@ impl Planner<'_> {
                 plan.units[store.unit] = self.unit(block, store.owner, store.schedule)?;
             }
         }
+
+        plan.fallback = own_bill.map(|own_bill| {
+            Arc::new(Plan {
+                // Schedules that replace these are cheaper, so the bound holds for them too.
+                gap: plan.gap,
+                is_in_turn: plan.is_in_turn,
+                substitute: Some(Substitute::OwnBill),
+                ..own_bill
+            })
+        });
         Ok(())
     }
 

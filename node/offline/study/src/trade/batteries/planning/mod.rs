@@ -13,7 +13,7 @@ use meters::Clock;
 
 use super::reach::Reach;
 use super::trips::EndCharge;
-use super::{Plan, Unit, loads, trips};
+use super::{Plan, Substitute, Unit, loads, trips};
 use crate::CommunityError;
 use crate::input::community::Community;
 use crate::input::community::battery::{BatteryBlock, Control};
@@ -69,11 +69,13 @@ pub(super) fn reach(community: &Community) -> Option<Reach> {
     is_joint.then(|| Reach::of(community))
 }
 
-/// Returns the schedules of all of a variant's batteries, before any lines act.
+/// Returns the schedules of all of a variant's batteries, before any lines act. `is_doubtful` says whether
+/// the terms may keep joint schedules from being optimal.
 pub(super) fn plan(
     community: &Community,
     values: &MeterValues,
     table: &PriceTable,
+    is_doubtful: bool,
 ) -> Result<Plan, CommunityError> {
     let planner = Planner::new(community, values, table)?;
     let units = planner.for_members()?;
@@ -86,7 +88,37 @@ pub(super) fn plan(
     };
 
     if let Some(reach) = reach(community) {
-        planner.for_community(&reach, &mut plan)?;
+        planner.for_community(&reach, is_doubtful, &mut plan)?;
+    }
+    Ok(plan)
+}
+
+/// Returns the plan in which the batteries that the community controls shift no energy. The others keep the
+/// schedules that they have in `own_bill`.
+pub(in crate::trade) fn idle(
+    own_bill: &Plan,
+    community: &Community,
+    values: &MeterValues,
+    table: &PriceTable,
+) -> Result<Plan, CommunityError> {
+    let planner = Planner::new(community, values, table)?;
+    let mut plan = own_bill.clone();
+    plan.substitute = Some(Substitute::Idle);
+
+    for unit in &mut plan.units {
+        let block = &planner.blocks[unit.block];
+        if !block.serves_community() {
+            continue;
+        }
+
+        let steps = unit.schedule.len();
+        let schedule = if block.is_stationary() {
+            vec![0; steps]
+        } else {
+            battery::charge_on_arrival(planner.battery(unit.block, unit.member), steps)
+                .map_err(|error| planner.error(unit.block, unit.member, &error))?
+        };
+        *unit = planner.unit(unit.block, unit.member, schedule)?;
     }
     Ok(plan)
 }
