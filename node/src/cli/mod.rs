@@ -11,6 +11,7 @@ mod bench;
 mod bill;
 mod r#break;
 mod call;
+mod causes;
 mod children;
 mod community;
 mod completions;

@@ -26,6 +26,9 @@ use super::proof::{
     Cleared, ContractProof, Encoded, EpochProof, Fills, Pending, Proof, Sealed, Signed, confirmation_bytes,
 };
 
+/// The maximum length of an accepted cause's name.
+const MAX_NAME_BYTES: usize = 40;
+
 /// The reason why a proof is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
@@ -69,12 +72,13 @@ pub(super) fn check(proof: &Proof, trust: &Trust) -> Result<Checked, Invalid> {
     let blocks = check_chains(proof, cluster, trust)?;
     check_epochs(proof, cluster, &blocks)?;
     check_contracts(&proof.contracts, cluster)?;
+    check_findings(proof)?;
 
     // The reference is computed from the content, so any change to that invalidates the confirmations.
     let reference = proof.reference();
     let Some(confirmers) = signers(&proof.confirmations, |_| confirmation_bytes(reference)) else {
         return Err(Invalid(
-            "the voters confirmed another bill: its asset, period, zone, block, seals, clearings, caveats or terms were changed"
+            "the voters confirmed another bill: its asset, period, zone, block, seals, clearings, caveats, causes or terms were changed"
                 .to_owned(),
         ));
     };
@@ -274,6 +278,23 @@ fn check_statements(sealed: &Sealed) -> Result<(), Invalid> {
         journal.root() == sealed.seal.root,
         "the statements are not those that were sealed"
     );
+    Ok(())
+}
+
+fn check_findings(proof: &Proof) -> Result<(), Invalid> {
+    let period = proof.period.range();
+    let mut named = proof.findings.epochs();
+    require!(
+        named.all(|epochs| period.contains(&epochs.first) && period.contains(&epochs.last)),
+        "it has a finding outside the period"
+    );
+
+    // Nobody signs these, and the bill shows them, so they must not be able to carry a sentence.
+    let is_name = |name: &String| {
+        let is_plain = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-');
+        is_plain && (1..=MAX_NAME_BYTES).contains(&name.len())
+    };
+    require!(proof.accepted.iter().all(is_name), "it accepts something that is no name of a cause");
     Ok(())
 }
 

@@ -14,6 +14,7 @@ use ledger::state::journal::SealRecord;
 use ledger::{AssetId, ContractId, Digest, Epoch, Ledger, Statement};
 use serde::{Deserialize, Serialize};
 
+use super::causes::Findings;
 use super::caveats::Caveats;
 use super::period::Period;
 use super::proof::{
@@ -345,6 +346,9 @@ impl Draft {
             chains: chains(ledger, blocks.collect()),
             epochs: self.epochs,
             caveats: Caveats::default(),
+            findings: Findings::default(),
+            accepted: BTreeSet::new(),
+            draft: false,
             confirmations: Vec::new(),
             endorsements: links.endorsements.into_iter().map(Encoded).collect(),
             recoveries: links.recoveries.into_iter().map(Encoded).collect(),

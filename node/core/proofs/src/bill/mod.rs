@@ -46,6 +46,7 @@
 //! - That corrections start from the bill that the recipient received, unless `--since` names its proof.
 //! - What a seller adds to its invoice, such as VAT, a fee and a bank account ([`ppa_invoice`]).
 
+mod causes;
 mod caveats;
 mod check;
 mod coverage;
@@ -68,6 +69,7 @@ mod sums;
 mod tests;
 mod verify;
 
+pub use self::causes::{Cause, Epochs, Estimate, Findings, Kind};
 #[doc(hidden)]
 pub use caveats::{Caveats, Reason, is_of_community};
 pub use check::Invalid;

@@ -2,6 +2,8 @@
 //!
 //! Everything in it is the sender's claim until [`Bill::verify`](super::Bill::verify) has checked it.
 
+use std::collections::BTreeSet;
+
 use ledger::base::canonical::{Canonical, Encoder};
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::{base64url, base64url_decode};
@@ -16,6 +18,7 @@ use ledger::{AssetId, ContractId, Digest, Envelope, Epoch, Genesis, PublicKey, S
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::causes::Findings;
 use super::caveats::{Caveats, is_of_community};
 use super::period::Period;
 
@@ -34,6 +37,9 @@ const FORMAT_WITH_MISSING_METERS: &str = "gridseal-bill/4";
 
 /// The `format` of a proof with a later version of a PPA.
 const FORMAT_WITH_VERSIONS: &str = "gridseal-bill/5";
+
+/// The `format` of a proof with findings or accepted causes, and of a draft.
+const FORMAT_WITH_CAUSES: &str = "gridseal-bill/6";
 
 /// Everything that a bill is computed from and verified with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,6 +63,14 @@ pub struct Proof {
     pub(super) chains: Vec<Chain>,
     #[serde(default, skip_serializing_if = "Caveats::is_empty")]
     pub(super) caveats: Caveats,
+    #[serde(default, skip_serializing_if = "Findings::is_empty")]
+    pub(super) findings: Findings,
+    /// The names of the causes that the sender has accepted. The reference doesn't cover them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) accepted: BTreeSet<String>,
+    /// Whether the sender has asked for a draft. The reference doesn't cover that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) draft: bool,
     /// The voters' signatures of [`confirmation_bytes`].
     #[doc(hidden)]
     pub confirmations: Vec<Signed>,
@@ -305,8 +319,26 @@ impl Proof {
             && !self.contracts.is_empty()
             && self.contracts.iter().all(is_unpriced);
 
-        self.format = self.expected_format().to_owned();
+        self.update_format();
         self
+    }
+
+    pub(super) fn update_format(&mut self) {
+        self.format = self.expected_format().to_owned();
+    }
+
+    /// Whether its own period gives a final bill once the voters have confirmed it.
+    pub fn is_final(&self) -> bool {
+        self.caveats.epochs.is_empty() && self.epochs.iter().all(|epoch| epoch.pending.is_none())
+    }
+
+    /// The epochs of its own period in which a market traded for the asset, ascending.
+    pub fn traded_epochs(&self) -> impl Iterator<Item = u64> {
+        self.clearings().map(|clearing| clearing.epoch.get())
+    }
+
+    pub(super) fn has_format_6(&self) -> bool {
+        !self.findings.is_empty() || !self.accepted.is_empty() || self.draft
     }
 
     fn has_versions(&self) -> bool {
@@ -315,7 +347,9 @@ impl Proof {
 
     /// The oldest format that has all of the proof's content, so that as many verifiers as possible read it.
     pub(super) fn expected_format(&self) -> &'static str {
-        if self.has_versions() {
+        if self.has_format_6() {
+            FORMAT_WITH_CAUSES
+        } else if self.has_versions() {
             FORMAT_WITH_VERSIONS
         } else if self.missing_meters().next().is_some() {
             FORMAT_WITH_MISSING_METERS
@@ -341,11 +375,23 @@ impl Proof {
     }
 
     /// The digest of what the voters confirm: that these are the asset's newest seals and all its clearings
-    /// of the period, and these its contracts' terms.
+    /// of the period, these its contracts' terms, and that its diagnosis finds nothing else.
     ///
     /// It covers statements and fills through the digests of their seals and clearings. It leaves out
     /// `since`, whose proofs have references of their own.
     pub fn reference(&self) -> Digest {
+        let reference = self.reference_without_findings();
+        if self.findings.is_empty() {
+            return reference;
+        }
+
+        let mut out = Encoder::new();
+        reference.encode(&mut out);
+        self.findings.encode(&mut out);
+        digest("bill-findings", out.as_bytes())
+    }
+
+    fn reference_without_findings(&self) -> Digest {
         let mut out = Encoder::new();
         self.genesis.cluster().encode(&mut out);
         self.lineage().id().encode(&mut out);

@@ -9,6 +9,7 @@ use ledger::query::trust::Trust;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::causes::Reservations;
 use super::caveats::is_of_community;
 use super::check::Checked;
 use super::coverage::{self, Remark, Span};
@@ -37,6 +38,8 @@ pub struct Bill {
     /// Whether no epoch awaits a seal or a certificate. The remarks name those that do.
     #[serde(rename = "final", skip_serializing_if = "Option::is_none")]
     pub(super) is_final: Option<bool>,
+    #[serde(flatten)]
+    pub(super) reservations: Reservations,
     /// Partners that can't be sealed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) held_partners: Vec<String>,
@@ -168,6 +171,17 @@ impl Bill {
     /// epochs. Values and changes that arrive later can still correct a final bill.
     pub fn is_final(&self) -> bool {
         self.unfinished().is_empty()
+    }
+
+    /// Whether it isn't for payment, because a draft was asked for or a cause isn't accepted. A draft can be
+    /// final and confirmed.
+    pub fn is_draft(&self) -> bool {
+        self.reservations.draft
+    }
+
+    /// The lines in which it says that it is a draft, and names its causes and others' estimates.
+    pub fn notices(&self) -> Vec<String> {
+        self.reservations.notices()
     }
 
     /// The reason why the bill is not final; `None` if it is.

@@ -8,6 +8,7 @@ use formatting::decimal;
 use ledger::Genesis;
 use ledger::query::trust::Trust;
 
+use super::causes::Reservations;
 use super::check::{Invalid, check, require};
 use super::coverage;
 use super::details::Days;
@@ -66,11 +67,12 @@ impl Bill {
             due: String::new(),
             due_rounded: String::new(),
             is_final: None,
+            reservations: Reservations::of(proof, &checked.clock),
             held_partners: held_partners.map(ToString::to_string).collect(),
             missing_meters: missing_meters.map(ToString::to_string).collect(),
             // Fills are owed, whatever type an operator gives its asset.
             study: proof.caveats.study && !has_fills,
-            must_show_finality: !proof.caveats.is_empty() || has_fills,
+            must_show_finality: !proof.caveats.is_empty() || has_fills || proof.has_format_6(),
             confirmed: checked.is_confirmed,
             unlinked_block: checked.unlinked_block,
             signatures: proof.contracts.iter().map(ContractSigners::of).collect(),
@@ -118,6 +120,11 @@ impl Bill {
         changes
             .remarks
             .extend(coverage::corrected(earlier, current, &after.clock)?);
+
+        // The causes of an unchanged period can't make this bill's amount wrong.
+        if is_apart && change != Figures::default() {
+            self.reservations.add_corrected(current, &after.clock);
+        }
 
         // Epochs dropped from an unconfirmed earlier proof would show as corrections.
         self.confirmed &= after.is_confirmed && before.is_confirmed;

@@ -44,7 +44,7 @@ pub(in crate::bill) fn row<const N: usize>(cells: [&str; N]) -> Vec<String> {
 
 /// The notices that a reader must see before any figure.
 pub(super) fn notices(bill: &Bill) -> Vec<String> {
-    let mut notices = Vec::new();
+    let mut notices = bill.notices();
     // `is_final` is `None` in the form of an earlier release, which had no such notice.
     if bill.is_final.is_some()
         && let Some(why) = bill.why_not_final()

@@ -16,7 +16,9 @@ const MAX_RANGES: usize = 3;
 const HOLD: &str = " A hold ends when the asset's auditors approve its seal, or when an oversized meter value or contract is corrected.";
 
 pub(super) fn word(bill: &Bill) -> &'static str {
-    if !bill.is_final() {
+    if bill.is_draft() {
+        "draft"
+    } else if !bill.is_final() {
         "not final"
     } else if bill.why_unconfirmed().is_some() {
         "not confirmed"
@@ -43,7 +45,8 @@ pub(super) fn notices(bill: &Bill) -> Vec<Block> {
             .map(|why| format!("NOT CONFIRMED: {}.", unconfirmed(why))),
         bill.why_no_amount().map(|why| format!("NOT FOR PAYMENT: {why}.")),
     ];
-    notices.into_iter().flatten().map(Block::Strong).collect()
+    let notices = bill.notices().into_iter().chain(notices.into_iter().flatten());
+    notices.map(Block::Strong).collect()
 }
 
 fn unconfirmed(why: Unconfirmed<'_>) -> String {
@@ -79,6 +82,8 @@ pub(super) fn signatures(bill: &Bill) -> [Block; 1] {
 
     text += if bill.why_unconfirmed().is_some() {
         ". It is not confirmed, so the check below will fail."
+    } else if bill.is_draft() {
+        ", a quorum of the cluster. It is a draft, so the check below will fail."
     } else if bill.is_final() {
         ", a quorum of the cluster. It is final, which means that no reported value was waiting to be counted. A \
          value that arrives later leads to a correction."

@@ -1,0 +1,77 @@
+//! What a node's diagnosis has found about a bill, and which of that the sender has accepted.
+//!
+//! The voters confirm the findings, so a sender can't hide them. An acceptance is the sender's own choice,
+//! and isn't signed: whoever adds one only turns a draft into a bill that names its gap.
+
+mod acceptance;
+mod cause;
+mod words;
+
+use ledger::base::canonical::{Canonical as _, Encoder};
+use serde::{Deserialize, Serialize};
+
+pub(super) use self::acceptance::Reservations;
+pub use self::cause::{Cause, Epochs, Estimate, Kind};
+
+/// The part of a diagnosis that goes into a proof. It names only the billed asset's own meters, PPAs and
+/// counterparties, so it is the same for every key.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Findings {
+    /// What can make the amount wrong.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
+    /// The short estimates that the proof's own statements don't show.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub estimates: Vec<Estimate>,
+}
+
+impl Findings {
+    /// Whether nothing was found.
+    pub fn is_empty(&self) -> bool {
+        self.causes.is_empty() && self.estimates.is_empty()
+    }
+
+    /// Whether these findings include all that a voter has `found`. They may include more, since requests are
+    /// withdrawn and caps are sealed again meanwhile.
+    pub fn cover(&self, found: &Findings) -> bool {
+        // A voter that runs out of time knows nothing against the bill.
+        let is_covered = |cause: &Cause| cause.kind == Kind::Unchecked || self.causes.contains(cause);
+        let is_shown = |estimate: &Estimate| self.estimates.contains(estimate);
+        found.causes.iter().all(is_covered) && found.estimates.iter().all(is_shown)
+    }
+
+    /// The epochs that they name.
+    pub(super) fn epochs(&self) -> impl Iterator<Item = Epochs> {
+        let of_causes = self.causes.iter().filter_map(|cause| cause.epochs);
+        of_causes.chain(self.estimates.iter().filter_map(|estimate| estimate.epochs))
+    }
+
+    /// Appends their part of a bill's reference.
+    pub(super) fn encode(&self, out: &mut Encoder) {
+        out.count(self.causes.len());
+        for cause in &self.causes {
+            out.text(cause.kind.name());
+            cause.meter.encode(out);
+            cause.labels.encode(out);
+            cause.contract.encode(out);
+            cause.ask.encode(out);
+            encode_epochs(cause.epochs, out);
+        }
+
+        out.count(self.estimates.len());
+        for estimate in &self.estimates {
+            estimate.meter.encode(out);
+            encode_epochs(estimate.epochs, out);
+        }
+    }
+}
+
+fn encode_epochs(epochs: Option<Epochs>, out: &mut Encoder) {
+    epochs.is_some().encode(out);
+    if let Some(Epochs { count, first, last }) = epochs {
+        count.encode(out);
+        first.encode(out);
+        last.encode(out);
+    }
+}

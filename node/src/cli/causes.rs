@@ -1,0 +1,141 @@
+//! Prints the causes for which a command stops, and reads the option that accepts them.
+
+use std::collections::BTreeSet;
+
+use ::causes::Report;
+use clap::builder::PossibleValuesParser;
+
+use super::{Failure, text};
+
+/// The maximum number of causes of one name that are printed. `--json` has all.
+const MAX_PER_NAME: usize = 10;
+
+/// The parser of a command's `--accept`, given the names of each type of cause that it can meet.
+pub(super) fn names(lists: &[&[&'static str]]) -> PossibleValuesParser {
+    PossibleValuesParser::new(BTreeSet::from_iter(lists.concat()))
+}
+
+/// Prints the open causes with their remedies, and returns the command's failure. `consequence` says what
+/// the command has left undone, such as "nothing was written".
+pub(super) fn stop(consequence: &str, open: &[Report]) -> Failure {
+    print(open);
+
+    let options = names_of(open).into_iter().map(|name| format!("--accept {name}"));
+    Failure::Refused(format!(
+        "{consequence}. Remedy what is named above, and repeat the command. If it is intended, add {}",
+        Vec::from_iter(options).join(" ")
+    ))
+}
+
+/// Prints causes with their remedies to standard error.
+pub(super) fn print(reports: &[Report]) {
+    for line in lines(reports) {
+        text::note(&line);
+    }
+}
+
+/// Repeats the causes that the user has accepted, on standard error.
+pub(super) fn note_accepted(reports: &[Report]) {
+    for report in reports {
+        text::note(&format!("accepted {}: {}.", report.name, report.message));
+    }
+}
+
+/// Prints the causes to standard output, for `--json`.
+pub(super) fn print_json(reports: &[Report]) {
+    server::outln!("{:#}", serde_json::json!({ "causes": reports }));
+}
+
+/// Each name once, in the order of its first cause.
+fn names_of(reports: &[Report]) -> Vec<&str> {
+    let mut names = Vec::new();
+    for report in reports {
+        if !names.contains(&report.name.as_str()) {
+            names.push(report.name.as_str());
+        }
+    }
+    names
+}
+
+/// The causes, grouped by name. Neighbours that have the same remedies share them.
+fn lines(reports: &[Report]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for name in names_of(reports) {
+        let all = Vec::from_iter(reports.iter().filter(|report| report.name == name));
+        let shown = &all[..all.len().min(MAX_PER_NAME)];
+
+        for alike in shown.chunk_by(|one, next| one.remedies == next.remedies) {
+            lines.extend(alike.iter().map(|report| format!("{name}: {}.", report.message)));
+            for remedy in &alike[0].remedies {
+                let mark = if remedy.commands.is_empty() { '.' } else { ':' };
+                lines.push(format!("  {}{mark}", remedy.advice));
+                lines.extend(remedy.commands.iter().map(|command| format!("    {command}")));
+            }
+        }
+        if all.len() > shown.len() {
+            lines.push(format!("{name}: {} more, which --json lists.", all.len() - shown.len()));
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use ::causes::{Command, Remedy};
+    use clap::CommandFactory as _;
+
+    use super::*;
+    use crate::cli::Cli;
+
+    fn accepted_names(command: &clap::Command, names: &mut BTreeSet<String>) {
+        let options = command.get_arguments();
+        for option in options.filter(|option| option.get_long() == Some("accept")) {
+            let values = option.get_possible_values();
+            assert!(!values.is_empty(), "{} must list its causes", command.get_name());
+            names.extend(values.iter().map(|value| value.get_name().to_owned()));
+        }
+        for subcommand in command.get_subcommands() {
+            accepted_names(subcommand, names);
+        }
+    }
+
+    #[test]
+    fn the_reference_lists_each_cause_with_a_remedy_and_no_other() {
+        let mut names = BTreeSet::new();
+        accepted_names(&Cli::command(), &mut names);
+
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/causes.md");
+        let page = std::fs::read_to_string(path).expect("the reference");
+        let mut listed = BTreeSet::new();
+        for row in page.lines().filter(|line| line.starts_with("| `")) {
+            let cells = Vec::from_iter(row.trim_matches('|').split(" | ").map(str::trim));
+            assert!(cells.len() == 3 && !cells.contains(&""), "{row}");
+            listed.insert(cells[0].trim_matches('`').to_owned());
+        }
+
+        assert_eq!(listed, names);
+    }
+
+    #[test]
+    fn causes_of_one_name_stand_together_and_share_their_remedy() {
+        let report = |name: &str, message: &str| Report {
+            name: name.to_owned(),
+            facts: serde_json::Map::new(),
+            message: message.to_owned(),
+            remedies: vec![Remedy::new("Seal").run(Command::new("seal").option("under", name))],
+        };
+
+        assert_eq!(
+            lines(&[report("gap", "one"), report("cap", "two"), report("gap", "three")]),
+            [
+                "gap: one.",
+                "gap: three.",
+                "  Seal:",
+                "    gridseal seal --under gap",
+                "cap: two.",
+                "  Seal:",
+                "    gridseal seal --under cap",
+            ]
+        );
+    }
+}
