@@ -73,7 +73,10 @@ fn lines(reports: &[Report]) -> Vec<String> {
             }
         }
         if all.len() > shown.len() {
-            lines.push(format!("{name}: {} more, which --json lists.", all.len() - shown.len()));
+            lines.push(format!(
+                "{name}: {} more, which --json lists.",
+                all.len() - shown.len()
+            ));
         }
     }
     lines

@@ -40,8 +40,9 @@ pub const AUDITORS: &str = r#"{"type":"array","items":{"type":"string"}}"#;
 pub const PERIOD_EDGE: &str =
     r#"{"type":["string","integer"],"examples":["2026-11-01","2026-11-01T06:00",1992764]}"#;
 /// The `format` of `balancing.bill`.
-pub const BILL_FORMAT: &str =
-    r#"{"type":"string","enum":["json","proof","html","csv","text","invoice","invoice_with_proof"]}"#;
+pub const BILL_FORMAT: &str = r#"{"type":"string","enum":["json","proof","html","csv","text","invoice","invoice_with_proof","proof_with_causes"]}"#;
+/// The names of the causes that a request accepts.
+pub const CAUSES: &str = r#"{"type":"array","items":{"type":"string"}}"#;
 /// The `epochs` of `balancing.sealEpochs`.
 pub const EPOCHS: &str = r#"{"type":"array","minItems":1,"items":{"type":"integer","minimum":0}}"#;
 /// The `meters` of `balancing.addRoster`.

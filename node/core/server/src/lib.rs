@@ -13,6 +13,7 @@ pub mod archive;
 pub mod audit;
 pub mod backend;
 pub mod base;
+mod billing;
 mod checkpoint;
 pub mod client;
 pub mod cluster;

@@ -1,13 +1,17 @@
 //! Says why a bill can't be sent yet, and what the user can do about it.
 
+use causes::{Remedy, Report};
 use ledger::NodeId;
 use proofs::epoch_text;
 use protocol::id_text::quoted_id;
 use protocol::request::{audit, cluster};
 use protocol::response::node::certificate::named;
 use protocol::response::node::status::Status;
+use serde::Serialize;
 
+use super::{swapped_parties, wrong_direction};
 use crate::cli::support::{certificate, held, seal_right};
+use crate::cli::text;
 use server::bill::{Bill, Proof, Unconfirmed};
 use server::client::Client;
 
@@ -17,11 +21,43 @@ const SEND_VALUES: &str = "The market's fills also wait for meter values, so sen
 
 const ENDORSE: &str = "Nodes or keys have changed, so the admins have to run `gridseal member endorse`";
 
+/// The maximum number of notes that are printed.
+const MAX_NOTES: usize = 20;
+
+/// The cause of a bill that no quorum has confirmed.
+#[derive(Serialize)]
+pub(super) struct TooFewSigners {}
+
+impl causes::Cause for TooFewSigners {
+    const NAMES: &'static [&'static str] = &[UNCONFIRMED];
+
+    fn name(&self) -> &'static str {
+        UNCONFIRMED
+    }
+}
+
+const UNCONFIRMED: &str = "unconfirmed";
+
+pub(super) fn print_notes(notes: &[String]) {
+    for note in notes.iter().take(MAX_NOTES) {
+        text::note(&format!("note: {note}"));
+    }
+    if notes.len() > MAX_NOTES {
+        text::note(&format!("note: there are {} more notes", notes.len() - MAX_NOTES));
+    }
+}
+
+/// Replaces the node's remedies where exact commands can be had from the PPA's history or the meter's values.
+pub(super) async fn sharpen_remedies(client: &Client, proof: &Proof, reports: &mut [Report]) {
+    swapped_parties::add_commands(client, proof, reports).await;
+    wrong_direction::add_commands(client, proof, reports).await;
+}
+
 /// What keeps the bill from being final and confirmed, each with its remedies.
 pub(super) async fn obstacles(client: &Client, proof: &Proof, bill: &Bill) -> Vec<String> {
     let obstacles = [
         not_final(client, proof, bill).await,
-        unconfirmed(client, bill).await,
+        unconfirmed(client, bill).await.map(|report| report.in_one_line()),
     ];
     obstacles.into_iter().flatten().collect()
 }
@@ -41,7 +77,7 @@ pub(super) async fn manual_sealing(client: &Client, bill: &Bill) -> Option<&'sta
 }
 
 /// Why the bill isn't final, with the remedies; `None` if it is.
-async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String> {
+pub(super) async fn not_final(client: &Client, proof: &Proof, bill: &Bill) -> Option<String> {
     let mut sentences = vec![format!("the bill is not final: {}", bill.why_not_final()?)];
     let epoch_ms = proof.genesis.epoch_ms;
     if bill.awaits_signatures() {
@@ -113,15 +149,15 @@ async fn lift_hold(client: &Client, asset: Option<&str>, epoch: u64, epoch_ms: u
 }
 
 /// Why `gridseal verify` would refuse the bill, with the remedy; `None` if it wouldn't.
-async fn unconfirmed(client: &Client, bill: &Bill) -> Option<String> {
-    const REFUSED: &str = "so `gridseal verify` refuses this bill";
-    Some(match bill.why_unconfirmed()? {
-        Unconfirmed::Unlinked => {
-            format!("the signers' keys can't be traced to the genesis file, {REFUSED}. {ENDORSE}")
-        }
-        Unconfirmed::Earlier => format!(
-            "too few nodes confirmed the earlier bill, {REFUSED}, and waiting won't change that. Give --since a confirmed proof. \
-             If you sent the unconfirmed one, omit --strict and --wait; the recipient then needs --allow-unconfirmed"
+pub(super) async fn unconfirmed(client: &Client, bill: &Bill) -> Option<Report> {
+    let (finding, remedy) = match bill.why_unconfirmed()? {
+        Unconfirmed::Unlinked => (
+            "the signers' keys can't be traced to the genesis file".to_owned(),
+            ENDORSE.to_owned(),
+        ),
+        Unconfirmed::Earlier => (
+            "too few nodes confirmed the earlier bill".to_owned(),
+            "Waiting won't change that. Unless you sent that bill, give --since a confirmed proof".to_owned(),
         ),
         Unconfirmed::TooFew(signers) => {
             let responses = client
@@ -133,12 +169,15 @@ async fn unconfirmed(client: &Client, bill: &Bill) -> Option<String> {
                 &Vec::from_iter(responses.into_iter().flatten()),
                 client.len(),
             );
-            format!(
-                "too few nodes have signed ({} did), {REFUSED}. {cause}",
-                named(signers)
+            (
+                format!("too few nodes have signed ({} did)", named(signers)),
+                cause,
             )
         }
-    })
+    };
+
+    let message = format!("{finding}, so `gridseal verify` refuses this bill");
+    Some(Report::of(&TooFewSigners {}, message).remedy(Remedy::new(remedy)))
 }
 
 /// Explains missing signatures by the statuses of those that responded, out of `asked` nodes.

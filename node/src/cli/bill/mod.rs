@@ -3,9 +3,8 @@
 mod advice;
 mod amounts;
 mod chain;
-mod diagnosis;
+mod fetch;
 mod files;
-mod idle;
 mod owner;
 mod periods;
 mod reconcile;
@@ -16,6 +15,7 @@ mod wrong_direction;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use ::causes::{Accepted, Cause as _, Report};
 use clap::Args;
 use ledger::Role;
 use protocol::request::balancing;
@@ -23,6 +23,7 @@ use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
 pub(super) use self::chain::Version;
+use self::fetch::{Fetched, fetch};
 pub(super) use self::files::is_same as is_same_file;
 pub(super) use self::reconcile::money;
 use self::reconcile::{Reconciliation, invalid};
@@ -32,10 +33,10 @@ use super::support::client;
 use super::support::input_limit::InputLimit;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
 use super::support::seal_right;
-use super::{Failure, refusals, text};
+use super::{Failure, causes, refusals, text};
 use server::base::output;
-use server::bill::{Bill, Format, Period, Proof, Since, Unconfirmed};
-use server::client::{ApiRequest, ApiResponse, Client};
+use server::bill::{Bill, Cause, Format, Period, Proof, Since, Unconfirmed};
+use server::client::Client;
 
 /// How long a request is retried.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,7 +46,10 @@ const POLL: Duration = Duration::from_secs(1);
 /// Make an asset's bill for a month or any other period, with a proof that verifies offline.
 ///
 /// It shows the metered energy, for each contract the counterparty, energy, price and amount, and for each
-/// market the fills and imbalance. It names the epochs that it doesn't cover, and says so if it isn't final.
+/// market the fills and imbalance. It names the epochs that it doesn't cover.
+///
+/// If the bill isn't final, or a cause such as missing meter values can make its amount wrong, it is only
+/// shown as a draft. Nothing is written, and the exit code is 1.
 ///
 /// With --out NAME, send the bill's printable page NAME.invoice.html, and NAME.proof.json. The recipient
 /// checks both with `gridseal verify NAME.proof.json NAME.invoice.html --genesis genesis.json`. Both files
@@ -62,30 +66,31 @@ pub(super) struct Command {
     #[command(flatten)]
     period: PeriodOptions,
     /// Wait until the bill is final, so that nothing awaits a seal, and a quorum of nodes has confirmed it.
-    /// Fails like --strict after --timeout.
+    /// Fails after --timeout.
     #[arg(long)]
     wait: bool,
     /// How long --wait waits for a final bill.
     ///
-    /// With or without --wait, this also limits how long a node may take to compute the bill, or to diagnose
-    /// the PPAs. A node gets at least 30 seconds for each.
+    /// With or without --wait, this also limits how long a node may take to compute the bill. A node gets
+    /// at least 30 seconds for that.
     #[arg(long, value_name = "SECONDS", default_value_t = 600)]
     timeout: u32,
-    /// If the bill isn't final, or `gridseal verify` would refuse it, print and write nothing, and exit
-    /// with 1.
+    /// Make a draft, whatever its causes. Its files say that it is one, so it can't be verified or invoiced.
     #[arg(long)]
+    draft: bool,
+    /// Make a payable bill despite this cause, which the bill then names. Can be repeated.
+    #[arg(
+        long,
+        value_name = "NAME",
+        value_parser = causes::names(&[Cause::NAMES, advice::TooFewSigners::NAMES]),
+        hide_possible_values = true
+    )]
+    accept: Vec<String>,
+    /// The default, and the opposite of --draft.
+    #[arg(long, conflicts_with = "draft")]
     strict: bool,
-    /// Like --strict, but also fail if the bill is incomplete.
-    ///
-    /// That is so if a meter value is missing or cleared, the period hasn't ended, or a PPA or a change
-    /// awaits approval. The command also fails if it can't check this. With --since, a corrected earlier
-    /// period is checked too.
-    ///
-    /// Estimated values pass, and so do offers that you haven't signed.
-    ///
-    /// Use the key of the asset's operator. The check leaves out the PPAs that your key may not read, and
-    /// sees a waiting change only if your key is an admin's, has signed the change, or must still approve it.
-    #[arg(long)]
+    /// The default, and the opposite of --draft and --accept.
+    #[arg(long, conflicts_with_all = ["draft", "accept"])]
     complete: bool,
     /// The folder of the bills that you have sent, or the proof of one. Adds what has changed in the previous
     /// period, and warns of any other difference. For a period that was billed before, only its change is
@@ -129,18 +134,16 @@ impl Command {
 
         let client = self.connection.connect(TIMEOUT).await?;
         let client = client.with_bill_timeout(Duration::from_secs(self.timeout.into()));
-        let (proof, bill) = self.await_bill(&client, earlier).await?;
+        let (fetched, bill) = self.await_bill(&client, earlier).await?;
+        let Fetched {
+            mut proof,
+            causes: mut reports,
+            notes,
+        } = fetched;
         warn_of_epoch_numbers(&client, &proof.period, proof.genesis.epoch_ms).await;
-        if has_future_epochs(&proof) {
-            text::note("warning: the period hasn't ended, so the bill covers only a part of it");
-        }
+        advice::print_notes(&notes);
 
-        let diagnoses = diagnosis::fetch(&client, &proof).await;
-        let found = diagnoses.as_deref().ok();
         let mut warnings = Vec::from_iter(bill.why_no_amount().map(str::to_owned));
-        if !found.is_some_and(diagnosis::covers_meters) {
-            warnings.extend(proof.meter_gaps());
-        }
         if let Some(since) = &proof.since {
             warnings.extend(periods::zone_warning(
                 &since.earlier.period,
@@ -151,29 +154,11 @@ impl Command {
         for warning in warnings {
             text::note(&format!("warning: {warning}"));
         }
-        for line in idle::lines(&client, &proof, &bill, found).await {
-            text::note(&line);
-        }
-        match &diagnoses {
-            Ok(diagnoses) => diagnosis::lines(diagnoses, &proof)
-                .iter()
-                .for_each(|line| text::note(line)),
-            Err(error) => diagnosis::warn_of_failure(error),
-        }
 
-        let corrected = changed_period(&proof)?;
-        let mut why_correction_incomplete = None;
-        if let Some(corrected) = corrected {
-            why_correction_incomplete = diagnosis::check_corrected(&client, corrected).await;
-        }
+        advice::sharpen_remedies(&client, &proof, &mut reports).await;
+        reports.extend(advice::unconfirmed(&client, &bill).await);
+        let bill = self.decide(&client, &mut proof, bill, &reports).await?;
 
-        if self.complete {
-            let why_incomplete = diagnosis::why_incomplete(found, proof.period.last.get());
-            if let Some(why) = why_incomplete.or(why_correction_incomplete) {
-                return Err(Failure::Refused(format!("--complete refuses this bill: {why}")));
-            }
-            self.check_is_unchanged(&client, &proof, corrected).await?;
-        }
         if let Some(name) = &self.out {
             let options = files::Options {
                 force: self.force,
@@ -190,13 +175,79 @@ impl Command {
                 out: self.out.as_deref(),
                 may_seal: seal_right::may_seal(&client).await,
             };
-            let today = async |period: Period| fetch(&client, request_for(&proof, &period)).await;
+            let today = async |period: Period| {
+                fetch(&client, request_for(&proof, &period))
+                    .await
+                    .map(|fetched| fetched.proof)
+            };
             reconciliation.report(today).await?;
         }
 
-        let format = if self.json { Format::Json } else { self.format };
-        output::print_text(bill.render(format))
-            .map_err(|error| Failure::Broken(format!("standard output: {error}")))
+        print(bill.render(self.format()))
+    }
+
+    fn format(&self) -> Format {
+        if self.json { Format::Json } else { self.format }
+    }
+
+    /// Marks the proof as the options say, and returns its bill. If that must not be sent, it is shown as a
+    /// draft, and the command fails.
+    async fn decide(
+        &self,
+        client: &Client,
+        proof: &mut Proof,
+        mut bill: Bill,
+        reports: &[Report],
+    ) -> Result<Bill, Failure> {
+        let accepted = Accepted::from_iter(&self.accept).used(reports);
+        let open = accepted.open(reports);
+        let not_final = advice::not_final(client, proof, &bill).await;
+        let is_draft = self.draft || !open.is_empty() || not_final.is_some();
+
+        // Checking a year's proof takes seconds, so an unchanged one isn't checked again.
+        if is_draft || !accepted.is_empty() {
+            proof.set_draft(is_draft);
+            for name in accepted.names() {
+                proof.accept(name);
+            }
+            bill = Bill::of(proof).map_err(invalid)?;
+        }
+        if !is_draft {
+            causes::note_accepted(reports);
+            return Ok(bill);
+        }
+        if self.draft {
+            causes::print(&open);
+            if let Some(why) = not_final {
+                text::note(&format!("warning: {why}."));
+            }
+            return Ok(bill);
+        }
+
+        // Programs get the causes with their remedies, and those of the command too.
+        if self.format() == Format::Json {
+            let mut json = serde_json::json!(bill);
+            json["causes"] = serde_json::json!(open);
+            print(format!("{json:#}\n"))?;
+        } else {
+            print(bill.render(self.format()))?;
+        }
+
+        let Some(why) = not_final else {
+            return Err(causes::stop(
+                "this bill is only a draft, and nothing was written",
+                &open,
+            ));
+        };
+        causes::print(&open);
+        let waiting = if self.wait {
+            ""
+        } else {
+            "--wait waits for a final bill, and "
+        };
+        Err(Failure::Refused(format!(
+            "{why}.\nNothing was written; {waiting}--draft writes a draft"
+        )))
     }
 
     async fn read_sent(&self) -> Result<Option<Sent>, Failure> {
@@ -222,37 +273,21 @@ impl Command {
         Sent::from_folder(&client, path, &new, self.limit).await.map(Some)
     }
 
-    /// The diagnosis is newer than the bill, so it may have seen values that the bill lacks.
-    async fn check_is_unchanged(
-        &self,
-        client: &Client,
-        proof: &Proof,
-        corrected: Option<&Proof>,
-    ) -> Result<(), Failure> {
-        let (newer, _) = self.await_bill(client, corrected).await?;
-        if newer.statements().ne(proof.statements()) || changed_period(&newer)?.is_some() {
-            return Err(Failure::Refused(
-                "the bill changed while it was checked; repeat the command".to_owned(),
-            ));
-        }
-        Ok(())
-    }
-
     /// The asset as it was typed, and as a node normalises it.
     fn spellings(&self) -> [String; 2] {
         [self.asset.clone(), self.asset.trim().nfc().collect()]
     }
 
     /// Fetches the bill until it is final and confirmed, or until the options say to stop waiting.
-    async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
+    async fn await_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Fetched, Bill), Failure> {
         let deadline = Instant::now() + Duration::from_secs(self.timeout.into());
         let mut unchecked = u64::MAX;
         let mut has_waited = false;
         loop {
             let started = Instant::now();
-            let (proof, bill) = self.fetch_bill(client, earlier).await?;
+            let (fetched, bill) = self.fetch_bill(client, earlier).await?;
             if bill.is_final() && bill.why_unconfirmed().is_none() {
-                return Ok((proof, bill));
+                return Ok((fetched, bill));
             }
             let has_time = Instant::now() < deadline;
             if let Some(fewer) = bill
@@ -265,38 +300,40 @@ impl Command {
                     if let Some(notice) = advice::manual_sealing(client, &bill).await {
                         text::note(notice);
                     }
-                    for obstacle in advice::obstacles(client, &proof, &bill).await {
+                    for obstacle in advice::obstacles(client, &fetched.proof, &bill).await {
                         text::note(&format!("Waiting up to {} s, because {obstacle}.", self.timeout));
                     }
                 }
                 // Building a bill slows sealing down, so pause for twice as long as it took.
                 sleep_until(deadline.min(Instant::now() + POLL.max(2 * started.elapsed()))).await;
-            } else if self.wait || self.strict || self.complete {
-                return Err(Failure::Refused(
-                    advice::obstacles(client, &proof, &bill).await.join(".\nAlso, "),
-                ));
             } else {
-                for obstacle in advice::obstacles(client, &proof, &bill).await {
-                    text::note(&format!("warning: {obstacle}."));
-                }
-                if bill.why_unconfirmed() != Some(Unconfirmed::Earlier) {
-                    text::note("Add --wait to wait for a bill that is final and confirmed.");
-                }
-                return Ok((proof, bill));
+                return Ok((fetched, bill));
             }
         }
     }
 
-    async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Proof, Bill), Failure> {
-        let mut proof = fetch(client, self.period.bill_request(&self.asset)?).await?;
-        self.check_is_asked_for(&proof)?;
+    /// The bill with its corrections, and the causes that no earlier bill has accepted.
+    async fn fetch_bill(&self, client: &Client, earlier: Option<&Proof>) -> Result<(Fetched, Bill), Failure> {
+        let mut fetched = fetch(client, self.period.bill_request(&self.asset)?).await?;
+        self.check_is_asked_for(&fetched.proof)?;
+
         if let Some(earlier) = earlier {
-            let mut baseline = earlier.baseline(&proof.period).clone();
+            let mut baseline = earlier.baseline(&fetched.proof.period).clone();
             baseline.since = None;
-            proof.since = Some(Box::new(since(client, &proof, baseline).await?));
+            let (since, of_corrected) = since(client, &fetched.proof, baseline).await?;
+            fetched.proof.continue_from(since);
+
+            fetched.causes = Accepted::from_iter(fetched.proof.accepted()).open(&fetched.causes);
+            if let Some(corrected) = changed_period(&fetched.proof)? {
+                for mut cause in Accepted::from_iter(corrected.accepted()).open(&of_corrected) {
+                    cause.message.insert_str(0, "in the corrected period, ");
+                    fetched.causes.push(cause);
+                }
+            }
         }
-        let bill = Bill::of(&proof).map_err(invalid)?;
-        Ok((proof, bill))
+
+        let bill = Bill::of(&fetched.proof).map_err(invalid)?;
+        Ok((fetched, bill))
     }
 
     fn check_is_asked_for(&self, proof: &Proof) -> Result<(), Failure> {
@@ -340,25 +377,12 @@ fn request_for(proof: &Proof, period: &Period) -> balancing::Bill {
         .zone(&period.zone)
 }
 
-async fn fetch(client: &Client, request: balancing::Bill) -> Result<Proof, Failure> {
-    // The bill is computed here, and the diagnosis covers the estimates, so the node is spared both.
-    let request = ApiRequest::of(&request.format("proof"));
-    let (node, response) = client.call_raw(0, &request).await?;
-    if !response.is_ok() {
-        let response = ApiResponse::of(response.clone(), client.address(node));
-        if let (422, Some(refusal)) = (response.status, response.refusal()) {
-            return Err(Failure::Usage(refusal.message));
-        }
-        response.ok(&request.action)?;
-    }
-
-    // A malformed proof is a failed verification, and gets that exit code.
-    serde_json::from_slice(&response.body)
-        .map_err(|error| Failure::Refused(format!("the node returned no proof of a bill: {error}")))
+fn print(document: String) -> Result<(), Failure> {
+    output::print_text(document).map_err(|error| Failure::Broken(format!("standard output: {error}")))
 }
 
-/// Pairs the earlier proof with a new one of its period.
-async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, Failure> {
+/// Pairs the earlier proof with a new one of its period, and returns that one's causes too.
+async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<(Since, Vec<Report>), Failure> {
     if (&earlier.genesis, &earlier.asset) != (&proof.genesis, &proof.asset) {
         let asset = &earlier.asset;
         let cluster = earlier.genesis.cluster();
@@ -368,14 +392,14 @@ async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<Since, 
     }
     let old = &earlier.period;
     let new = &proof.period;
-    let current = if (old.first, old.last) == (new.first, new.last) {
-        None
+    let (current, causes) = if (old.first, old.last) == (new.first, new.last) {
+        (None, Vec::new())
     } else if old.last < new.first || new.last < old.first {
-        let request = request_for(proof, old);
-        Some(fetch(client, request).await?)
+        let fetched = fetch(client, request_for(proof, old)).await?;
+        (Some(fetched.proof), fetched.causes)
     } else {
         let why = periods::describe_overlap(old, new, proof.genesis.epoch_ms);
         return Err(Failure::Usage(format!("--since: {why}")));
     };
-    Ok(Since { earlier, current })
+    Ok((Since { earlier, current }, causes))
 }

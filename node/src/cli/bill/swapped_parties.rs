@@ -3,16 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use formatting::{list, short_decimal};
+use causes::{Command, Remedy, Report};
+use formatting::short_decimal;
 use proofs::bill::is_of_community;
 use proofs::epoch_text;
-use protocol::response::books::contract::ContractFields;
 use protocol::response::books::ppa::{Ppa, Version};
 
 use crate::cli::ppa::{KeyRights, Sharing};
-use crate::cli::printed_commands::{command_line, quoted, shell_option};
 use crate::cli::support::{ppas, seal_right};
-use server::bill::Proof;
+use server::bill::{Kind, Proof};
 use server::client::Client;
 
 /// An id has at most 128 characters, and the new one needs room for its number and for those of versions.
@@ -22,92 +21,92 @@ const MAX_STEM_CHARS: usize = 116;
 const IF_PARTIES_ARE_RIGHT: &str = "Only if the parties are right, check the direction of the meters' values. If you book \
                                     one in the other direction, also set the wrong one to 0";
 
-/// An idle contract, and why its parties seem swapped.
-#[derive(Clone, Copy)]
-pub(super) struct Suspect<'a> {
-    pub(super) contract: &'a ContractFields,
-    pub(super) finding: &'static str,
-}
-
-/// The sentences about these contracts.
-pub(super) async fn advice(client: &Client, proof: &Proof, suspects: &[Suspect<'_>]) -> Vec<String> {
-    // Without the history, the user is still told what to do, though not with which commands.
+/// Gives these causes the commands that replace their PPAs. Without a PPA's history, the node's remedy stays.
+pub(super) async fn add_commands(client: &Client, proof: &Proof, reports: &mut [Report]) {
+    let is_swapped = |report: &&mut Report| report.name == Kind::SwappedParties.name();
+    let mut reports = Vec::from_iter(reports.iter_mut().filter(is_swapped));
+    if reports.is_empty() {
+        return;
+    }
     let known = ppas::of(client, Some(proof.asset.as_str()))
         .await
         .unwrap_or_default();
     let rights = KeyRights::read(client).await.unwrap_or_default();
-    let epoch_ms = proof.genesis.epoch_ms;
 
     // Each new PPA is added last in the merit order, so this keeps their order.
-    let mut suspects = suspects.to_vec();
-    suspects.sort_by_key(|Suspect { contract, .. }| {
-        let age = known.iter().position(|ppa| ppa.has_version(&contract.id));
-        (contract.priority, age)
-    });
+    let is_about = |report: &Report, ppa: &Ppa| report.facts.get("contract").is_some_and(|id| id == ppa.id());
+    let mut swapped = Vec::from_iter(
+        known
+            .iter()
+            .filter(|ppa| reports.iter().any(|report| is_about(report, ppa))),
+    );
+    swapped.retain(|ppa| !ppa.roles().into_iter().all(is_of_community));
+    swapped.sort_by_key(|ppa| ppa.current.fields.priority);
 
-    let mut sentences = Vec::new();
     let mut replacements = Vec::new();
-    for Suspect { contract, finding } in suspects {
-        let id = quoted(&contract.id);
-        let finding = format!("Check {id}: {finding}");
-        let old = known.iter().find(|ppa| ppa.has_version(&contract.id));
-        let Some(old) = old.filter(|old| !old.roles().into_iter().all(is_of_community)) else {
-            sentences.push(format!(
-                "{finding}. If so, replace it with a PPA that names them correctly"
-            ));
-            continue;
-        };
-        if let Some(opposite) = known.iter().find(|other| is_opposite(old, other, proof)) {
-            sentences.push(format!(
-                "The energy may have gone the other way than {id} needs, which the PPA {} covers",
-                quoted(opposite.id())
-            ));
-            continue;
-        }
-
-        let replacement = Replacement {
+    for old in swapped {
+        replacements.push(Replacement {
             old,
             id: unused_id(old.id(), &known, &replacements),
             acts_for_both: old.roles().iter().all(|side| rights.operates(side)),
             reads_seller: rights.reads(old.roles()[1]),
-            epoch_ms,
-        };
-        sentences.push(finding);
-        sentences.extend(replacement.sentences());
-        replacements.push(replacement);
+            epoch_ms: proof.genesis.epoch_ms,
+        });
     }
 
+    // The steps of several PPAs depend on each other, so their causes share all of them.
+    let remedies = remedies(client, proof, &replacements, &rights).await;
+    reports.retain(|report| replacements.iter().any(|new| is_about(report, new.old)));
+    for report in reports {
+        report.remedies.clone_from(&remedies);
+    }
+}
+
+async fn remedies(
+    client: &Client,
+    proof: &Proof,
+    replacements: &[Replacement<'_>],
+    rights: &KeyRights,
+) -> Vec<Remedy> {
+    let mut remedies = Vec::from_iter(replacements.iter().map(Replacement::remedy));
     for seller in BTreeSet::from_iter(replacements.iter().map(Replacement::seller)) {
         let sales = ppas::of(client, Some(seller)).await.unwrap_or_default();
-        sentences.extend(restore_order(
+        remedies.extend(restore_order(
             seller,
             &sales,
-            &replacements,
+            replacements,
             rights.operates(seller),
         ));
     }
 
     let sealed = proof.sealed_epochs();
-    if !replacements.is_empty()
-        && let (Some(first), Some(last)) = (sealed.first(), sealed.last())
-    {
-        let remedy = seal_right::how_to_seal(seal_right::may_seal(client).await, *first, *last, epoch_ms);
-        sentences.push(format!(
-            "Then {remedy}, unless the nodes seal automatically, and bill again"
-        ));
+    if let (Some(first), Some(last)) = (sealed.first(), sealed.last()) {
+        let seal = Command::new("seal")
+            .option("from", epoch_text::start(*first, proof.genesis.epoch_ms))
+            .option("to", epoch_text::end(*last, proof.genesis.epoch_ms));
+        remedies.push(if seal_right::may_seal(client).await {
+            Remedy::new("Unless the nodes seal automatically, then run").run(seal)
+        } else {
+            let advice = format!(
+                "Unless the nodes seal automatically, then ask {} to run",
+                seal_right::SEALING_PARTY
+            );
+            Remedy::new(advice).run(seal.option("key", "FILE"))
+        });
     }
-    sentences.push(IF_PARTIES_ARE_RIGHT.to_owned());
-    sentences
+
+    remedies.push(Remedy::new(IF_PARTIES_ARE_RIGHT));
+    remedies
 }
 
-/// The sentence that gives a seller's new PPAs the places of those that they replace; `None` if they have
+/// The step that gives a seller's new PPAs the places of those that they replace; `None` if they have
 /// them anyway. `known` are the PPAs of that seller.
 fn restore_order(
     seller: &str,
     known: &[Ppa],
     replacements: &[Replacement<'_>],
     operates_seller: bool,
-) -> Option<String> {
+) -> Option<Remedy> {
     let own = Vec::from_iter(replacements.iter().filter(|new| new.seller() == seller));
     let start = own.iter().map(|new| new.old.lifetime().start).min()?;
     let rank = |ppa: &Ppa| (ppa.priority_in(start), ppa.current.age);
@@ -130,23 +129,19 @@ fn restore_order(
     }
     order.sort_by_key(|(ppa, _)| rank(ppa));
 
-    let words = Vec::from_iter([seller].into_iter().chain(order.iter().map(|(_, id)| *id)));
-    let from = format!("--from {}", own[0].start(start));
-    let (who, options) = if operates_seller {
-        ("run", from)
-    } else {
-        ("have the seller's operator run", from + " --key FILE")
-    };
-    Some(format!(
-        "A new PPA is served last, so to keep the merit order, then {who} `{}`",
-        command_line("ppa order", &words, &options)
-    ))
-}
+    let mut command = Command::new("ppa order").operand(seller);
+    for (_, id) in order {
+        command = command.operand(id);
+    }
+    command = command.option("from", own[0].start(start));
 
-/// Neighbours may sell to each other, and one of their two PPAs is then idle with good reason.
-fn is_opposite(ppa: &Ppa, other: &Ppa, proof: &Proof) -> bool {
-    let [seller, buyer] = ppa.roles();
-    other.roles() == [buyer, seller] && other.overlaps(&proof.period.range())
+    let reason = "A new PPA is served last, so to keep the merit order";
+    Some(if operates_seller {
+        Remedy::new(format!("{reason}, then run")).run(command)
+    } else {
+        Remedy::new(format!("{reason}, then have the seller's operator run"))
+            .run(command.option("key", "FILE"))
+    })
 }
 
 fn unused_id(old: &str, known: &[Ppa], chosen: &[Replacement<'_>]) -> String {
@@ -177,27 +172,32 @@ impl Replacement<'_> {
         self.old.roles()[1]
     }
 
-    fn sentences(&self) -> Vec<String> {
-        let commands = self.commands();
-        let commands = list(commands.iter().map(|command| format!("`{command}`")));
-        let mut sentences = vec![format!("To replace it, run these in order: {commands}")];
-        if !self.acts_for_both {
-            sentences
-                .push("If a command waits for the other party, go on once that has approved it".to_owned());
+    fn remedy(&self) -> Remedy {
+        let advice = if self.acts_for_both {
+            "If so, replace it by running these in order"
+        } else {
+            "If so, replace it by running these in order. If one waits for the other party, go on once that has approved it"
+        };
+        Remedy {
+            advice: advice.to_owned(),
+            commands: self.commands(),
         }
-        sentences
     }
 
-    fn commands(&self) -> Vec<String> {
+    fn commands(&self) -> Vec<Command> {
         let lifetime = self.old.lifetime();
-        let mut commands = vec![command_line("ppa end", &[self.old.id()], "--from start")];
+        let mut commands = vec![
+            Command::new("ppa end")
+                .operand(self.old.id())
+                .option("from", "start"),
+        ];
 
         let versions = self.old.versions.iter();
         let mut versions = versions.filter(|version| !version.dropped && version.valid_from < lifetime.end);
         commands.extend(versions.next().map(|first| self.add(first)));
         for version in versions {
-            let options = format!("{} --from {}", figures(version), self.start(version.valid_from));
-            commands.push(command_line("ppa change", &[&self.id], &options));
+            let change = with_figures(Command::new("ppa change").operand(&self.id), version);
+            commands.push(change.option("from", self.start(version.valid_from)));
         }
 
         let mut is_suspended = false;
@@ -206,17 +206,21 @@ impl Replacement<'_> {
                 continue;
             }
             is_suspended = !is_suspended;
-            commands.push(format!(
-                "gridseal call contract.{} {} valid_from={}",
-                if is_suspended { "suspend" } else { "activate" },
-                parameter("contractId", &self.id),
-                self.start(dated.valid_from.max(lifetime.start))
+            let action = if is_suspended {
+                "contract.suspend"
+            } else {
+                "contract.activate"
+            };
+            let valid_from = self.start(dated.valid_from.max(lifetime.start));
+            commands.push(call(
+                action,
+                [("contractId", self.id.clone()), ("valid_from", valid_from)],
             ));
         }
         commands
     }
 
-    fn add(&self, first: &Version) -> String {
+    fn add(&self, first: &Version) -> Command {
         let terms = &self.old.current.fields;
         // A purchase that is `as_available` also depends on the buyer's need, which a sale doesn't, and a
         // shared one is in the buyer's pool.
@@ -227,69 +231,69 @@ impl Replacement<'_> {
         }
 
         let [old_seller, old_buyer] = self.old.roles();
-        let mut options = vec![
-            shell_option("seller", old_buyer),
-            shell_option("buyer", old_seller),
-            figures(first),
-            format!("--from {}", self.start(self.old.lifetime().start)),
-        ];
+        let parties = Command::new("ppa add")
+            .operand(&self.id)
+            .option("seller", old_buyer)
+            .option("buyer", old_seller);
+        let mut add = with_figures(parties, first).option("from", self.start(self.old.lifetime().start));
         if let Some(last) = self.last_epoch() {
-            options.push(format!("--to {}", epoch_text::end(last, self.epoch_ms)));
+            add = add.option("to", epoch_text::end(last, self.epoch_ms));
         }
         if terms.delivery != "matched" {
-            options.push(shell_option("delivery", &terms.delivery));
+            add = add.option("delivery", &terms.delivery);
         }
         if let Some(total_wh) = terms.energy_total {
-            options.push(format!("--total {}", kwh(total_wh)));
+            add = add.option("total", kwh(total_wh));
         }
         if let Some(notice) = self.notice() {
-            options.push(format!("--notice {notice}"));
+            add = add.option("notice", notice);
         }
         let sharing = Sharing::of(self.old);
         if let Some(Sharing::Fixed { millionths }) = sharing {
-            options.push(format!("--share {}%", short_decimal(millionths, 4, 0)));
+            add = add.option("share", short_decimal(millionths, 4, 0) + "%");
         }
         if sharing.is_some() && !self.reads_seller {
-            options.push("--key FILE".to_owned());
+            add = add.option("key", "FILE");
         }
-        command_line("ppa add", &[&self.id], &options.join(" "))
+        add
     }
 
     /// For terms that `ppa add` has no options for.
-    fn add_by_call(&self, first: &Version) -> String {
+    fn add_by_call(&self, first: &Version) -> Command {
         let terms = &self.old.current.fields;
         let mut parameters = vec![
-            parameter("contractId", &self.id),
-            parameter("assetId", &terms.partner),
-            parameter("partnerId", &terms.asset),
-            parameter("direction", &terms.direction),
-            parameter("delivery", &terms.delivery),
-            format!("energy={}", kwh(first.energy)),
-            format!("price={}", cents(first.price)),
-            format!("valid_from={}", self.start(self.old.lifetime().start)),
+            ("contractId", self.id.clone()),
+            ("assetId", terms.partner.clone()),
+            ("partnerId", terms.asset.clone()),
+            ("direction", terms.direction.clone()),
+            ("delivery", terms.delivery.clone()),
+            ("energy", kwh(first.energy)),
+            ("price", cents(first.price)),
+            ("valid_from", self.start(self.old.lifetime().start)),
         ];
         if let Some(last) = self.last_epoch() {
-            parameters.push(format!(
-                "valid_until={}",
-                epoch_text::last_moment(last, self.epoch_ms)
-            ));
+            parameters.push(("valid_until", epoch_text::last_moment(last, self.epoch_ms)));
         }
         if let Some(share) = terms.share.flatten() {
-            parameters.push(format!("share={share}"));
+            parameters.push(("share", share.to_string()));
         }
         for (name, limit_wh) in [
             ("load_min", (terms.load_min != 0).then_some(terms.load_min)),
             ("load_max", terms.load_max),
             ("energy_total", terms.energy_total),
         ] {
-            parameters.extend(limit_wh.map(|limit_wh| format!("{name}={}", kwh(limit_wh))));
+            parameters.extend(limit_wh.map(|limit_wh| (name, kwh(limit_wh))));
         }
 
         // The members of a pool have one priority.
-        parameters.push(format!("priority={}", terms.priority));
-        parameters.extend(self.notice().map(|notice| format!("notice={notice}")));
-        let action = if self.acts_for_both { "add" } else { "propose" };
-        format!("gridseal call contract.{action} {}", parameters.join(" "))
+        parameters.push(("priority", terms.priority.to_string()));
+        parameters.extend(self.notice().map(|notice| ("notice", notice.to_string())));
+        let action = if self.acts_for_both {
+            "contract.add"
+        } else {
+            "contract.propose"
+        };
+        call(action, parameters)
     }
 
     fn last_epoch(&self) -> Option<u64> {
@@ -308,16 +312,18 @@ impl Replacement<'_> {
     }
 }
 
-fn figures(version: &Version) -> String {
-    format!(
-        "--energy {} --price {}",
-        kwh(version.energy),
-        cents(version.price)
-    )
+fn with_figures(command: Command, version: &Version) -> Command {
+    command
+        .option("energy", kwh(version.energy))
+        .option("price", cents(version.price))
 }
 
-fn parameter(name: &str, value: &str) -> String {
-    quoted(&format!("{name}={value}"))
+fn call(action: &str, parameters: impl IntoIterator<Item = (&'static str, String)>) -> Command {
+    let mut command = Command::new("call").operand(action);
+    for (name, value) in parameters {
+        command = command.operand(format!("{name}={value}"));
+    }
+    command
 }
 
 fn kwh(watt_hours: i64) -> String {

@@ -94,7 +94,9 @@ mod tests {
 
     #[test]
     fn a_name_accepts_only_its_own_cause_and_is_recorded_only_if_that_occurs() {
-        let accepted = Accepted::from_iter(["gap"]).with("stale", true).with("swap", false);
+        let accepted = Accepted::from_iter(["gap"])
+            .with("stale", true)
+            .with("swap", false);
         let found = [report("gap"), report("swap")];
 
         assert_eq!(accepted.open(&found), [report("swap")]);

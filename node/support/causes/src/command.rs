@@ -78,8 +78,14 @@ mod tests {
     fn an_id_stays_one_argument_and_never_becomes_an_option() {
         let end = |id| Command::new("ppa end").operand(id).option("from", "start");
 
-        assert_eq!(end("my sun").to_string(), "gridseal ppa end 'my sun' --from start");
+        assert_eq!(
+            end("my sun").to_string(),
+            "gridseal ppa end 'my sun' --from start"
+        );
         assert_eq!(end("--yes").to_string(), "gridseal ppa end --from start -- --yes");
-        assert_eq!(Command::new("seal").option("under", "-a").arguments(), ["seal", "--under=-a"]);
+        assert_eq!(
+            Command::new("seal").option("under", "-a").arguments(),
+            ["seal", "--under=-a"]
+        );
     }
 }

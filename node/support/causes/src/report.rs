@@ -1,5 +1,6 @@
 //! A cause in the form that the terminal, `--json` and the API share.
 
+use formatting::list;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -43,6 +44,21 @@ impl Report {
             message: message.into(),
             remedies: Vec::new(),
         }
+    }
+
+    /// The message and the remedies as plain text, with each command in backticks.
+    pub fn in_one_line(&self) -> String {
+        let mut text = self.message.clone();
+        for Remedy { advice, commands } in &self.remedies {
+            text += &format!(". {advice}");
+            if !commands.is_empty() {
+                text += &format!(
+                    ": {}",
+                    list(commands.iter().map(|command| format!("`{command}`")))
+                );
+            }
+        }
+        text
     }
 
     /// Adds a remedy.

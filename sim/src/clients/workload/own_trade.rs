@@ -244,7 +244,8 @@ impl Client {
     }
 
     async fn final_bill(&mut self, node: u64, meter: &str, epochs: u64) -> Result<Bill, String> {
-        let body = json!({"assetId": meter, "from": 1, "to": epochs});
+        // A scenario shows what its faults and gaps cost, so it wants the amount despite any cause.
+        let body = json!({"assetId": meter, "from": 1, "to": epochs, "draft": true});
         let response = self.query(node, "balancing.bill", &body).await?;
 
         let bill = &response.body["bill"];

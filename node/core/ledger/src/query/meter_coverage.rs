@@ -61,8 +61,9 @@ impl Ledger {
     }
 
     /// The first 16 meters, by id, at or below a member that have a value for an earlier epoch, but no
-    /// complete one for this one. A member without any meter that has reported is named itself. The epoch
-    /// must be in memory or cached.
+    /// complete one for this one. A member without any meter that has reported is named itself. Under rules
+    /// 5, so is an asset below it that has never reported and is no group. The epoch must be in memory or
+    /// cached.
     ///
     /// Such a gap on the other side of a non-firm contract counts too. That side is named if the contract is
     /// the member's own. Otherwise the member is, so that the contract stays private.
@@ -164,10 +165,19 @@ impl Ledger {
                     .map(|asset| self.assets.id(asset)),
             );
 
-            // A gap on the other side of a non-firm contract may change what that contract delivers.
             if !self.follows_rules_5(epoch) {
                 continue;
             }
+
+            // An asset below a member is there for its meter, even before that has reported, unless it is a
+            // group.
+            for &asset in own.iter().filter(|asset| Some(**asset) != top) {
+                if coverage(asset) == Coverage::NoMeter && self.assets.get(asset).downstream.is_empty() {
+                    missing.insert(self.assets.id(asset));
+                }
+            }
+
+            // A gap on the other side of a non-firm contract may change what that contract delivers.
             for &asset in &own {
                 let contracts = self.contract_sides.valid(&self.contracts, asset, epoch);
                 let sides = contracts.flat_map(|contract| contract.sides());

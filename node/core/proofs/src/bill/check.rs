@@ -294,7 +294,10 @@ fn check_findings(proof: &Proof) -> Result<(), Invalid> {
         let is_plain = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-');
         is_plain && (1..=MAX_NAME_BYTES).contains(&name.len())
     };
-    require!(proof.accepted.iter().all(is_name), "it accepts something that is no name of a cause");
+    require!(
+        proof.accepted.iter().all(is_name),
+        "it accepts something that is no name of a cause"
+    );
     Ok(())
 }
 

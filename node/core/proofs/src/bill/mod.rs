@@ -28,6 +28,7 @@
 //! its [reference](Proof::reference). If a quorum did, the bill [is confirmed](Bill::is_confirmed):
 //!
 //! 4. **Nothing is missing or outdated** as of the block that the bill names, and the terms are the ledger's.
+//!    Whatever the voters' diagnosis finds against the amount is among the proof's [`causes`].
 //!
 //! [`Bill::verify`] also returns a bill that is unconfirmed, or not [final](Bill::is_final) because an epoch
 //! still awaits a seal, a check or a certificate. Empty and estimated epochs don't keep a bill from being
@@ -38,7 +39,8 @@
 //!
 //! # What it doesn't prove
 //!
-//! - That the meters told the truth, or that all of them reported. A missing value counts as 0 ([`gaps`]).
+//! - That the meters told the truth. Release 0.12.0 and earlier ones didn't check that all of them reported
+//!   either, and counted a missing value as 0 ([`gaps`]).
 //! - That no later correction exists. Even a final bill can be corrected, and a sender can make a bill as of
 //!   an older block.
 //! - That a contract's signers had the right to sign it, or that the energy was allocated by the rules. The
@@ -81,7 +83,7 @@ pub use draft::{Draft, Journal, Query, Trade};
 #[doc(hidden)]
 pub use obstacles::Unconfirmed;
 #[doc(hidden)]
-pub use period::MOST_EPOCHS;
+pub use period::{Clock, MOST_EPOCHS};
 pub use period::{Period, PeriodError};
 pub use proof::{FORMAT, Proof, Since};
 #[doc(hidden)]

@@ -332,9 +332,11 @@ impl Proof {
         self.caveats.epochs.is_empty() && self.epochs.iter().all(|epoch| epoch.pending.is_none())
     }
 
-    /// The epochs of its own period in which a market traded for the asset, ascending.
+    /// The epochs of its own period in which the asset traded as a member of a market, ascending.
     pub fn traded_epochs(&self) -> impl Iterator<Item = u64> {
-        self.clearings().map(|clearing| clearing.epoch.get())
+        let cleared = self.epochs.iter().filter_map(|epoch| epoch.cleared.as_deref());
+        let own = cleared.filter(|cleared| matches!(cleared.fills, Fills::Own(_)));
+        own.map(|cleared| cleared.clearing.epoch.get())
     }
 
     pub(super) fn has_format_6(&self) -> bool {

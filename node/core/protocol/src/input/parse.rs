@@ -340,6 +340,17 @@ pub fn list<T>(
     }
 }
 
+/// Parses the names of accepted causes: a list, or a single name.
+pub fn causes(names: &'static [&'static str]) -> impl Fn(&Json) -> Result<Vec<&'static str>, ParseError> {
+    move |json| {
+        let name = word(names, |name| name);
+        match json {
+            Json::Text(_) => Ok(vec![name(json)?]),
+            _ => list("a list of the names of causes", name)(json),
+        }
+    }
+}
+
 /// Parses a public key in hexadecimal (64 digits) or base64url (43 characters, the `x` of its JWK).
 pub fn public_key(json: &Json) -> Result<PublicKey, ParseError> {
     let text = string(json).unwrap_or_default();

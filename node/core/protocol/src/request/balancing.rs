@@ -70,7 +70,8 @@ request! {
 request! {
     /// An asset's bill: metered energy, contracts' deliveries, fills and imbalance, with a proof that
     /// `gridseal verify` checks against the genesis. The period is a `month`, or `from` and `to`: at most
-    /// 36,000 epochs and 300,000 statements.
+    /// 36,000 epochs and 300,000 statements. A final bill whose amount may be wrong is refused with its
+    /// `causes`, unless the request accepts them or asks for a draft.
     Bill = "balancing.bill" [ReadSealed] -> bill::BillWithProof;
     required {
         asset_id: String = ASSET,
@@ -82,7 +83,10 @@ request! {
         zone: String = ("zone", STRING, "an IANA time zone; UTC if not given"),
         format: String = ("format", BILL_FORMAT,
             "`json` (the default) has the bill and its proof, `proof` only the proof; `invoice` is the page to send, and \
-             `invoice_with_proof` has the texts of both files as `invoice` and `proof`; the others are the bill in that media type"),
+             `invoice_with_proof` has the texts of both files as `invoice` and `proof`; `proof_with_causes` has the `proof`, its \
+             `causes` with remedies, and `notes`; the others are the bill in that media type"),
+        draft: bool = ("draft", FLAG, "return the bill whatever its causes, marked as a draft that isn't for payment"),
+        accept: Vec<String> = ("accept", CAUSES, "the causes despite which the bill is made, such as `missing-values`; the bill names them"),
     }
 }
 

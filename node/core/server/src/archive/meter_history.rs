@@ -14,6 +14,7 @@ const CLEAR_MARK: &str = " import --clear";
 const LABEL_BYTES: usize = 256;
 
 /// A metered statement.
+#[derive(Clone)]
 pub(crate) struct Booking {
     pub(crate) meter: u32,
     /// Its place in the epoch's booking order.
@@ -36,6 +37,11 @@ impl Days {
             length,
             shift: length - start % length,
         }
+    }
+
+    /// The number of epochs in a day.
+    pub(crate) fn length(self) -> u64 {
+        self.length
     }
 
     pub(crate) fn of(self, epoch: u64) -> u64 {

@@ -26,6 +26,7 @@ mod history;
 mod journals;
 mod loading;
 pub(crate) mod meter_history;
+pub(crate) mod meter_shape;
 mod metered;
 pub(crate) mod observations;
 mod pass;

@@ -18,6 +18,7 @@ use super::cap_history::{CapHistories, CapHistory, Moment};
 use super::content::Content;
 use super::journals::MAX_BYTES;
 use super::meter_history::{Booking, Days, MeterHistory, net_energy};
+use super::meter_shape::MeterShape;
 use super::pass::{ArchivedTables, EpochData, Wanted};
 use super::{Archive, format};
 use crate::base::epoch_set::EpochSet;
@@ -34,6 +35,8 @@ struct WatchedMeter {
     energy_epochs: EpochSet,
     /// `None` if it isn't wanted, or has grown too large.
     history: Option<MeterHistory>,
+    /// It covers the whole window. `None` if it isn't wanted.
+    shape: Option<MeterShape>,
 }
 
 /// What the newest seals say about a contract with a lifetime cap.
@@ -54,8 +57,9 @@ struct FoundSeal {
 
 /// What is watched in a range of epochs, and what was found. Assets are given by number.
 #[derive(Debug)]
-pub struct Observations {
-    window: Range<u64>,
+pub(crate) struct Observations {
+    /// Meter values that a later log entry booked are ignored, as they are by the bill.
+    entry: u64,
     days: Days,
     /// The window's epochs that have statements.
     booked: Vec<Epoch>,
@@ -70,13 +74,13 @@ pub struct Observations {
 }
 
 impl Observations {
-    pub(crate) fn new(ledger: &Ledger, window: Range<u64>, days: Days) -> Observations {
+    pub(crate) fn new(ledger: &Ledger, entry: u64, window: Range<u64>, days: Days) -> Observations {
         Observations {
             booked: ledger
                 .epochs()
                 .filter(|epoch| window.contains(&epoch.get()))
                 .collect(),
-            window,
+            entry,
             days,
             meters: BTreeMap::new(),
             history_bytes: 0,
@@ -88,14 +92,11 @@ impl Observations {
         }
     }
 
-    pub(crate) fn window(&self) -> Range<u64> {
-        self.window.clone()
-    }
-
     pub(crate) fn watch_meter(&mut self, meter: u32, epochs: &EpochSet) {
         let watched = self.meters.entry(meter).or_default();
         watched.history_epochs.include(epochs);
         watched.history = Some(MeterHistory::default());
+        watched.shape = Some(MeterShape::new(self.days));
     }
 
     pub(crate) fn watch_energy(&mut self, meter: u32, epochs: &EpochSet) {
@@ -141,6 +142,11 @@ impl Observations {
     /// A watched meter's history; `None` if it has too many labels or gaps.
     pub(crate) fn history(&self, meter: u32) -> Option<&MeterHistory> {
         self.meters.get(&meter)?.history.as_ref()
+    }
+
+    /// The course of a watched meter's energy.
+    pub(crate) fn shape(&self, meter: u32) -> Option<&MeterShape> {
+        self.meters.get(&meter)?.shape.as_ref()
     }
 
     /// The epochs in which a meter whose energy is watched has any.
@@ -257,6 +263,7 @@ impl Observations {
         };
 
         if let Some(label) = label
+            && row.index <= self.entry
             && self.meters.contains_key(&meter)
         {
             bookings.push(Booking {
@@ -279,6 +286,10 @@ impl Observations {
                 self.with_energy.push(epoch);
             }
 
+            // This comes first, because the history changes the order of the bookings.
+            if let Some(shape) = &mut watched.shape {
+                shape.add(epoch, own);
+            }
             if let Some(history) = &mut watched.history
                 && watched.history_epochs.contains(epoch)
             {

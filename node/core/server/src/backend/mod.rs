@@ -33,9 +33,10 @@ pub(crate) use self::health::Stalls;
 pub use self::health::{Health, NodeStatus, Registry};
 use crate::archive::ArchiveStatus;
 use crate::archive::estimates::{self, AssetEpochs};
-use crate::archive::observations::Observations;
 use crate::audit::kept_log::Part;
-use crate::bill::{Draft, Period, Proof, Query, TooLarge};
+use crate::bill::Period;
+use crate::billing::diagnosis::{self, Diagnosis, Subject};
+use crate::billing::{BillError, Issued, Order};
 use crate::community::{self, Finished, Progress, Resident, RunError, RunStatus};
 use crate::fault_injection::ParentChannel;
 use crate::runtime::admin_command::{AdminCommand, AdminError, AdminOutcome};
@@ -117,18 +118,11 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(std::future::ready(None))
     }
 
-    /// The proof of an asset's bill at the ledger's present state, confirmed by the voters that respond.
+    /// An asset's bill at the ledger's present state, confirmed by the voters that respond.
     /// Without an archive and peers, it is read from the ledger and stays unconfirmed.
-    fn bill(
-        &self,
-        asset: AssetId,
-        period: Period,
-    ) -> BoxFuture<'_, Result<Result<Proof, TooLarge>, RequestError>> {
-        let ledger = self.ledger().read();
-        let proof = Draft::of_resident(&ledger, Query::now(&ledger, asset, period));
-        Box::pin(std::future::ready(
-            proof.transpose().ok_or(RequestError::NoLeader),
-        ))
+    fn bill<'a>(&'a self, order: &'a Order) -> BoxFuture<'a, Result<Issued, BillError>> {
+        let ledger = self.ledger().read().read_copy();
+        Box::pin(async move { order.issue_resident(&ledger, self.clock()).await })
     }
 
     /// Those of the assets' epochs in which their positions rest on estimated meter values.
@@ -137,10 +131,17 @@ pub trait Backend: Send + Sync + 'static {
         Box::pin(std::future::ready(Ok(found)))
     }
 
-    /// Reads the epochs for the diagnosis of a bill.
-    fn observe<'a>(&'a self, observations: &'a mut Observations) -> BoxFuture<'a, Result<(), RequestError>> {
-        observations.add_all_resident(&self.ledger().read());
-        Box::pin(std::future::ready(Ok(())))
+    /// The diagnosis of a period without its bill.
+    fn diagnose<'a>(
+        &'a self,
+        asset: &'a AssetId,
+        period: &'a Period,
+    ) -> BoxFuture<'a, Result<Diagnosis, BillError>> {
+        let ledger = self.ledger().read().read_copy();
+        Box::pin(async move {
+            let subject = Subject::now(&ledger, asset, period, self.clock());
+            diagnosis::of(&ledger, &ledger, subject).await
+        })
     }
 
     /// The meters' own statements in an archived epoch, in booking order. `None` if they are to be read from

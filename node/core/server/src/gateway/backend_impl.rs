@@ -19,10 +19,11 @@ use super::read_barrier::CatchUp;
 use super::{Gateway, admin_commands, coalescer, dial_out};
 use crate::archive::ArchiveStatus;
 use crate::archive::estimates::AssetEpochs;
-use crate::archive::observations::Observations;
 use crate::audit::kept_log::Part;
 use crate::backend::{Backend, Grouping, Health, NodeStatus, Receipt, RequestError};
-use crate::bill::{Period, Proof, TooLarge};
+use crate::bill::Period;
+use crate::billing::diagnosis::Diagnosis;
+use crate::billing::{BillError, Issued, Order};
 use crate::community::{Query, RunError, RunStatus};
 use crate::fault_injection::{ParentChannel, lost_response};
 use crate::keys::identity;
@@ -137,12 +138,8 @@ impl Backend for Gateway {
         Box::pin(async move { self.inner.archive.exchanged(epoch, asset).await.ok() })
     }
 
-    fn bill(
-        &self,
-        asset: AssetId,
-        period: Period,
-    ) -> BoxFuture<'_, Result<Result<Proof, TooLarge>, RequestError>> {
-        Box::pin(self.make_bill(asset, period))
+    fn bill<'a>(&'a self, order: &'a Order) -> BoxFuture<'a, Result<Issued, BillError>> {
+        Box::pin(self.inner.billing.make(self, order, self.clock()))
     }
 
     fn estimated<'a>(&'a self, asked: &'a AssetEpochs) -> BoxFuture<'a, Result<AssetEpochs, RequestError>> {
@@ -150,8 +147,12 @@ impl Backend for Gateway {
         Box::pin(async move { self.inner.archive.estimated(asked).await.map_err(damaged) })
     }
 
-    fn observe<'a>(&'a self, observations: &'a mut Observations) -> BoxFuture<'a, Result<(), RequestError>> {
-        Box::pin(self.observe_epochs(observations))
+    fn diagnose<'a>(
+        &'a self,
+        asset: &'a AssetId,
+        period: &'a Period,
+    ) -> BoxFuture<'a, Result<Diagnosis, BillError>> {
+        Box::pin(self.inner.billing.diagnose(asset, period, self.clock()))
     }
 
     fn archived_values<'a>(

@@ -103,6 +103,7 @@ use crate::backend::Stalls;
 use crate::backend::waiters::{Slot, Waiters};
 use crate::base::config::{Sealing, Timing};
 use crate::base::seams::Entropy;
+use crate::billing::Billing;
 use crate::fault_injection::ParentChannel;
 use crate::keys::last_signed::SignedRange;
 use crate::limits::rate::RateLimiter;
@@ -150,6 +151,7 @@ pub(crate) struct Inner {
     pub(crate) events: Events,
     pub(crate) parent: OnceLock<ParentChannel>,
     pub(crate) archive: Arc<Archive>,
+    pub(crate) billing: Billing,
     pub(crate) kept_log: Option<Arc<KeptLog>>,
     /// The budget for loading archived epochs ([`admission::archive_budget`]).
     pub(crate) archived: Semaphore,

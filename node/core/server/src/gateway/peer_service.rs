@@ -10,7 +10,7 @@ use ledger::base::canonical::Canonical;
 use ledger::log::block::Attestation;
 use ledger::{Envelope, Refusal};
 use raft::{BoxFuture, ReadError, Replica, Service};
-use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
+use tokio::sync::{Mutex, mpsc, oneshot};
 
 use super::admission::archive_budget;
 use super::admission::resource_guard::Shortages;
@@ -21,7 +21,8 @@ use super::peer_prober::PeerProber;
 use super::peer_protocol::{self, Request, Response};
 use super::{Gateway, Inner, membership_check};
 use crate::backend::{Backend, RequestError};
-use crate::bill::{Caveats, Query};
+use crate::bill::{Caveats, Findings, Query};
+use crate::billing::Claim;
 use crate::community;
 use crate::runtime::checkpoints::Checkpoints;
 use crate::runtime::read_view::ReadView;
@@ -42,11 +43,6 @@ pub(crate) struct PeerService {
     pub(super) gateway: OnceLock<Weak<Inner>>,
     /// Gives the node's `cluster.status` as JSON. The API defines that, and is a layer above.
     pub(crate) status_json: OnceLock<fn(&dyn Backend) -> Bytes>,
-    /// Limits the bills that are assembled for peers at once.
-    pub(super) confirming: Semaphore,
-    /// Limits the bills that are assembled for clients at once. With a shared limit, two nodes could wait for
-    /// each other.
-    pub(super) billing: Semaphore,
     pub(super) runs: Runs,
     pub(super) shortages: Shortages,
     pub(super) checkpoints: Arc<Checkpoints>,
@@ -85,8 +81,6 @@ impl PeerService {
             changing: Mutex::new(None),
             gateway: OnceLock::new(),
             status_json: OnceLock::new(),
-            confirming: Semaphore::new(2),
-            billing: Semaphore::new(2),
             runs: Runs::default(),
             shortages: Shortages::default(),
             checkpoints,
@@ -249,11 +243,17 @@ impl PeerService {
         Some(status_json(&gateway))
     }
 
-    async fn confirm_bill(&self, query: Query, caveats: Caveats) -> Response {
+    async fn confirm_bill(&self, query: Query, caveats: Caveats, findings: Findings) -> Response {
         let Some(gateway) = self.gateway() else {
             return Response::Busy;
         };
-        let signature = gateway.confirm_bill(query, caveats).await;
+        let signature = gateway
+            .confirm_bill(Claim {
+                query,
+                caveats,
+                findings,
+            })
+            .await;
         signature.map_or(Response::Busy, Response::BillConfirmed)
     }
 
@@ -288,8 +288,19 @@ impl PeerService {
                 progress.map_or(Response::Busy, Response::Progress)
             }
 
-            Request::ConfirmBill(query) => self.confirm_bill(query, Caveats::default()).await,
-            Request::ConfirmBillWith(query, caveats) => self.confirm_bill(query, caveats).await,
+            Request::ConfirmBill(query) => {
+                self.confirm_bill(query, Caveats::default(), Findings::default())
+                    .await
+            }
+            Request::ConfirmBillWith(query, caveats) => {
+                self.confirm_bill(query, caveats, Findings::default()).await
+            }
+            Request::ConfirmBillWithFindings(query, caveats, findings) => {
+                match serde_json::from_str(&findings) {
+                    Ok(findings) => self.confirm_bill(query, caveats, findings).await,
+                    Err(_) => Response::Malformed,
+                }
+            }
             Request::ConfirmRun(query) => self.confirm_run(query).await,
 
             Request::Checkpoint(index) => {

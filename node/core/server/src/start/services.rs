@@ -12,6 +12,7 @@ use super::replication::Replication;
 use super::setup::Setup;
 use super::state::SharedState;
 use super::{Node, NodeConfig, StartError};
+use crate::billing::Billing;
 use crate::cluster::{compact_archive, empty_block, endorser, membership, rules_announcer, seal_monitor};
 use crate::gateway::{self, Batcher, Gateway, Inner, Offer, PeerProber};
 use crate::keys::last_signed::{LastSigned, SignedRange};
@@ -156,6 +157,7 @@ fn new_gateway(
         events: state.events.clone(),
         parent: OnceLock::new(),
         archive: Arc::clone(&state.archive),
+        billing: Billing::new(peers.view.clone(), Arc::clone(&state.archive)),
         kept_log: state.kept_log.clone(),
         archived: tokio::sync::Semaphore::new(gateway::ARCHIVE_SHARES as usize),
         cluster: genesis.cluster(),

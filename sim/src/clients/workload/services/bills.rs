@@ -44,7 +44,8 @@ impl Client {
     async fn request_bill(&mut self, epochs: RangeInclusive<u64>) -> bool {
         let node = self.service_node();
         let asset = self.rng.pick(&self.community.assets).clone();
-        let params = json!({"assetId": asset, "from": epochs.start(), "to": epochs.end()});
+        // Faults and the random workload leave gaps in the values, and such bills are checked too.
+        let params = json!({"assetId": asset, "from": epochs.start(), "to": epochs.end(), "draft": true});
         let known_index = self.last_acknowledged_index();
         let Some(mut answer) = self.ask(node, "balancing.bill", &params).await else {
             return false;

@@ -11,6 +11,11 @@ use crate::bill::period::Clock;
 use crate::bill::proof::{Proof, Since};
 
 impl Proof {
+    /// What the diagnosis has found in its own period.
+    pub fn findings(&self) -> &Findings {
+        &self.findings
+    }
+
     /// The causes of its own period.
     pub fn causes(&self) -> &[Cause] {
         &self.findings.causes
@@ -115,7 +120,9 @@ impl Reservations {
 
         // The command's own causes are about the sender's files, so the proof has only their names.
         for name in proof.accepted.iter().filter(|name| !proof.has_cause(name)) {
-            reservations.lines.push(format!("ACCEPTED by the sender: {name}."));
+            reservations
+                .lines
+                .push(format!("ACCEPTED by the sender: {name}."));
         }
         reservations
     }
@@ -131,7 +138,8 @@ impl Reservations {
             let message = format!("{prefix}{}", cause.describe(clock));
             if proof.accepted.contains(name) {
                 self.accepted.insert(name.to_owned());
-                self.lines.push(format!("ACCEPTED by the sender ({name}): {message}."));
+                self.lines
+                    .push(format!("ACCEPTED by the sender ({name}): {message}."));
             } else {
                 self.draft = true;
                 self.lines.push(format!("CAUSE ({name}): {message}."));

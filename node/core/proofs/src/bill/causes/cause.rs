@@ -8,7 +8,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(inline)]
-#[expect(missing_docs, reason = "descriptions would turn the schema's list of names into objects")]
+#[expect(
+    missing_docs,
+    reason = "descriptions would turn the schema's list of names into objects"
+)]
 pub enum Kind {
     MissingValues,
     ClearedValues,

@@ -25,7 +25,9 @@ impl Cause {
             }
             Kind::PeriodNotEnded => format!("the period hasn't ended, so values can still arrive{during}"),
             Kind::AwaitsApproval => format!("{ppa}, or a change of it, awaits approval"),
-            Kind::BeforeFirstPpa => format!("there is energy{during} before {ppa} begins, which is the first"),
+            Kind::BeforeFirstPpa => {
+                format!("there is energy{during} before {ppa} begins, which is the first")
+            }
             Kind::SwappedParties => format!(
                 "{ppa} has never delivered: its seller only drew energy, and its buyer mostly fed in, so the two are probably swapped"
             ),

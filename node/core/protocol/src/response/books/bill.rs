@@ -1,5 +1,6 @@
 //! An asset's bill.
 
+use causes::Report;
 use proofs::bill::{Bill, Proof};
 use schemars::JsonSchema;
 use serde::de::Error as _;
@@ -17,6 +18,28 @@ pub struct BillWithProof {
     /// This is the node's own word: the proof doesn't cover it.
     #[serde(rename = "estimatedPartners", default, skip_serializing_if = "Vec::is_empty")]
     pub estimated_partners: Vec<EstimatedPartner>,
+}
+
+/// The format `proof_with_causes`. The causes and notes are the node's own word.
+#[derive(Clone, Debug, Deserialize)]
+pub struct ProofWithCauses {
+    pub proof: Proof,
+    /// The proof's causes with their remedies. They also name the other meters and PPAs that the key may read.
+    pub causes: Vec<Report>,
+    /// What explains a small amount, but can't make it wrong.
+    pub notes: Vec<String>,
+}
+
+impl ProofWithCauses {
+    /// The response's body.
+    pub fn to_json(&self) -> String {
+        let causes = serde_json::json!(self.causes);
+        let notes = serde_json::json!(self.notes);
+        format!(
+            r#"{{"causes":{causes},"notes":{notes},"proof":{}}}"#,
+            self.proof.to_json()
+        )
+    }
 }
 
 /// A contract partner that has estimated meter values in epochs of a bill.

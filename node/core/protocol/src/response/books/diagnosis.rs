@@ -25,7 +25,7 @@ pub struct Diagnosis {
 pub struct Cause {
     /// `missing_values`, `estimated_values`, `cleared_values`, `values_unchecked`, `awaits_approval`,
     /// `proposed`, `cap_has_room`, `cap_unchecked`, `cap_out_of_order`, `firm_unsealed`, `cap_used_up`,
-    /// `partners_unchecked`, `registers_unchecked`, `only_zeros` or `dates`. More may be added.
+    /// `only_zeros` or `dates`. More may be added.
     pub code: String,
     /// Whether it needs a remedy. Otherwise it may be intended.
     pub warning: bool,
@@ -34,17 +34,6 @@ pub struct Cause {
 }
 
 impl Cause {
-    /// The code of a PPA that covers only some of the epochs with energy.
-    pub const DATES: &str = "dates";
-    pub const MISSING_VALUES: &str = "missing_values";
-    pub const ESTIMATED_VALUES: &str = "estimated_values";
-    /// The code of a new PPA that the billed side hasn't signed.
-    pub const PROPOSED: &str = "proposed";
-    /// The code of partners whose other PPAs the reader may not see.
-    pub const PARTNERS_UNCHECKED: &str = "partners_unchecked";
-    /// The code of a diagnosis that was too large to look at the days before its period.
-    pub const REGISTERS_UNCHECKED: &str = "registers_unchecked";
-
     pub fn warning(code: &str, message: String) -> Cause {
         Cause {
             code: code.to_owned(),

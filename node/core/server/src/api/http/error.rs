@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use axum::http::header::{ACCEPT_ENCODING, ALLOW, CONNECTION, RETRY_AFTER, UPGRADE, WWW_AUTHENTICATE};
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
+use causes::Report;
 use ledger::{ContractId, Refusal, Timestamp};
 use protocol::input::{InputError, query};
 pub(crate) use protocol::{ErrorBody, ErrorDetail};
@@ -85,6 +86,9 @@ pub(crate) enum ApiError {
     },
     #[error("{0}")]
     CannotBill(String),
+    /// The result would be wrong for these causes, which the request doesn't accept.
+    #[error("{}", causes_message(.0))]
+    Causes(Vec<Report>),
     #[error("this node has an alarm and serves no seals; use another node: {reason}")]
     Alarm { reason: String },
     #[error("{}", refusal_message(.refusal))]
@@ -232,6 +236,7 @@ impl ApiError {
             ApiError::RefusedRow { refused, .. } => refused.status(),
             ApiError::Conflict { code, .. } => (StatusCode::CONFLICT, code),
             ApiError::CannotBill(_) => (StatusCode::CONFLICT, "cannot_bill"),
+            ApiError::Causes(_) => (StatusCode::CONFLICT, "has_causes"),
             ApiError::NotAdopted => (StatusCode::CONFLICT, "rules_too_old"),
             ApiError::KeyReused { .. } => (StatusCode::CONFLICT, "nonce_reused"),
             ApiError::Denied(denial) => denial_status(denial),
@@ -250,6 +255,7 @@ impl ApiError {
                 json!({ "limit": limit })
             }
             ApiError::NotFound { field, .. } | ApiError::Conflict { field, .. } => json!({ "field": field }),
+            ApiError::Causes(causes) => json!({ "causes": causes }),
             ApiError::NotAdopted => {
                 json!({ "needed": 2, "command": ADOPT_RULES_2 })
             }
@@ -347,6 +353,18 @@ impl ApiError {
             _ => Vec::new(),
         }
     }
+}
+
+fn causes_message(causes: &[Report]) -> String {
+    const MAX_NAMED: usize = 3;
+
+    let named = causes
+        .iter()
+        .map(|cause| format!("{} ({})", cause.message, cause.name));
+    format!(
+        "{}. Remedy each cause, name it in `accept`, or ask for a draft",
+        formatting::abridged_list(named, MAX_NAMED)
+    )
 }
 
 fn denial_status(denial: &Denial) -> (StatusCode, &'static str) {

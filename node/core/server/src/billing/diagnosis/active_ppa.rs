@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use ledger::AssetId;
 use ledger::base::units::EPOCHS;
 use ledger::model::contract::ppa::Ppa;
 use ledger::model::contract::{Contract, Delivery, Direction, Record, Terms};
 use ledger::query::listing::Listing;
+use ledger::{AssetId, Epoch};
 
 use crate::base::epoch_set::EpochSet;
 
@@ -89,8 +89,37 @@ impl<'a> ActivePpa<'a> {
         !self.active.within(epochs.clone()).is_empty()
     }
 
+    /// Whether it is active in some of these epochs, and may have the wrong parties or values. A PPA that has
+    /// ever delivered has neither, and a dark month is enough to explain its pause.
+    pub(super) fn may_be_mistaken(&self, epochs: &Range<u64>) -> bool {
+        self.delivered_wh == 0 && self.terms.delivery != Delivery::Firm && self.is_active_within(epochs)
+    }
+
     pub(super) fn is_in_pool(&self) -> bool {
         matches!(self.terms.delivery, Delivery::Shared { .. })
+    }
+
+    /// The epochs in which it is certainly served after another PPA (docs/internals/rules.md, "Quantities").
+    pub(super) fn served_after(&self, other: &ActivePpa<'_>) -> EpochSet {
+        // At equal priority, different owners take turns, and a pool stands at the place of its oldest PPA.
+        let loses_tie = self.terms.asset == other.terms.asset
+            && !self.is_in_pool()
+            && self.stored.age() > other.stored.age();
+
+        let own = self.stored.priorities();
+        let others = other.stored.priorities();
+        let changes = own.iter().chain(others.iter()).map(|(from, _)| from);
+        let changes = BTreeSet::from_iter(changes.chain([Epoch::default()]));
+
+        let mut later = Vec::new();
+        let mut end = EPOCHS;
+        for from in changes.into_iter().rev() {
+            if own.at(from) > others.at(from) || (own.at(from) == others.at(from) && loses_tie) {
+                later.push(from.get()..end);
+            }
+            end = from.get();
+        }
+        later.into_iter().collect()
     }
 
     /// Whether it is active in some of these epochs, and its lifetime cap is used up.

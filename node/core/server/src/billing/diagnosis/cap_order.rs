@@ -1,21 +1,22 @@
 //! Checks whether the lifetime caps that are used up went to the earliest epochs with energy.
 //!
 //! An epoch can have lost energy only if it was last sealed while the cap was used up, and a later one has a
-//! delivery. A dry run then tells whether it did. That reveals whether both sides had energy, as a right bill
-//! would. A reader gets here only with the PPAs of which it may read a side, so third parties learn nothing.
+//! delivery. A dry run then tells whether it did.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ledger::{ContractId, DryRun, Epoch};
+use raft::AttachmentError;
 use tokio::time::Instant;
 
 use super::active_ppa::ActivePpa;
 use super::caps;
 use super::case::Case;
 use super::dry_runs::{MAX_ROUND_TIME, Search, find_epoch};
+use super::found::{Cap, Finding, Found};
 use super::sides::Sides;
-use crate::api::http::{ApiError, ApiRequest};
+use super::source::Source;
 use crate::archive::observations::Observations;
 use crate::base::epoch_set::EpochSet;
 
@@ -25,7 +26,7 @@ const MAX_HISTORY_EPOCHS: usize = 250_000;
 const MAX_TIME: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum CapOrder {
+enum CapOrder {
     Right,
     Wrong,
     /// There is too much to read, or there are too many dry runs.
@@ -39,18 +40,49 @@ struct Suspect<'a, 'b> {
     at_risk: EpochSet,
 }
 
-/// The order of each used-up cap among the case's PPAs and their rivals.
-pub(super) async fn of<'a>(
-    request: &ApiRequest,
-    case: &Case<'a>,
-    sides: &Sides<'a>,
-) -> Result<BTreeMap<&'a ContractId, CapOrder>, ApiError> {
-    let mut active_ppas = Vec::from_iter(
-        case.active_ppas
-            .iter()
-            .filter(|ppa| ppa.is_used_up_in(&case.period)),
+/// The findings about the used-up caps among the case's PPAs and their rivals.
+pub(super) async fn of(
+    source: &dyn Source,
+    case: &Case<'_>,
+    sides: &Sides<'_>,
+) -> Result<Vec<Found>, AttachmentError> {
+    let is_used_up = |ppa: &ActivePpa<'_>| ppa.is_used_up_in(&case.period);
+    let own = Vec::from_iter(case.active_ppas.iter().filter(|ppa| is_used_up(ppa)));
+    let rivals = Vec::from_iter(
+        sides
+            .capped_rivals
+            .values()
+            .filter(|rival| is_used_up(&rival.ppa)),
     );
-    active_ppas.extend(sides.used_up_rivals.values().map(|rival| &rival.ppa));
+
+    let all = Vec::from_iter(own.iter().copied().chain(rivals.iter().map(|rival| &rival.ppa)));
+    let orders = orders(source, case, all).await?;
+    let finding = |ppa: &ActivePpa<'_>| Finding::Cap {
+        contract: id(ppa).clone(),
+        cap: match orders[id(ppa)] {
+            CapOrder::Right => Cap::UsedUp {
+                total_wh: ppa.terms.energy_total.unwrap_or_default().wide(),
+            },
+            CapOrder::Wrong => Cap::OutOfOrder,
+            CapOrder::Unchecked => Cap::Unchecked,
+        },
+    };
+
+    let mut found = Vec::from_iter(own.into_iter().map(|ppa| Found::own(Some(id(ppa)), finding(ppa))));
+    for rival in rivals {
+        if orders[id(&rival.ppa)] != CapOrder::Right {
+            found.push(sides.found_at(case, rival.stop, finding(&rival.ppa)));
+        }
+    }
+    Ok(found)
+}
+
+/// The order of each of these used-up caps.
+async fn orders<'a>(
+    source: &dyn Source,
+    case: &Case<'_>,
+    active_ppas: Vec<&ActivePpa<'a>>,
+) -> Result<BTreeMap<&'a ContractId, CapOrder>, AttachmentError> {
     let mut orders = BTreeMap::from_iter(active_ppas.iter().map(|ppa| (id(ppa), CapOrder::Unchecked)));
     if active_ppas.is_empty() {
         return Ok(orders);
@@ -61,7 +93,7 @@ pub(super) async fn of<'a>(
     if recent.is_too_large(case.ledger) {
         return Ok(orders);
     }
-    request.backend.observe(&mut recent).await?;
+    source.observe(&mut recent).await?;
 
     let mut suspects = Vec::new();
     for ppa in active_ppas {
@@ -81,11 +113,11 @@ pub(super) async fn of<'a>(
         if Instant::now() >= latest_start || histories.is_too_large(case.ledger) {
             continue;
         }
-        request.backend.observe(&mut histories).await?;
+        source.observe(&mut histories).await?;
 
         let deadline = Instant::now() + MAX_ROUND_TIME;
         for suspect in batch {
-            let order = judge(request, suspect, &histories, deadline).await?;
+            let order = judge(source, suspect, &histories, deadline).await?;
             orders.insert(id(suspect.ppa), order);
         }
     }
@@ -101,7 +133,7 @@ fn plan_recent(case: &Case<'_>, active_ppas: &[&ActivePpa<'_>]) -> Observations 
     let terms = EpochSet::union(active_ppas.iter().map(|ppa| &ppa.active));
     let window = case.period.start..terms.span().end;
 
-    let mut observations = Observations::new(case.ledger, window, case.time.days_of(&case.period));
+    let mut observations = case.observations(window);
     for ppa in active_ppas {
         caps::watch(case, ppa, &mut observations);
     }
@@ -111,7 +143,7 @@ fn plan_recent(case: &Case<'_>, active_ppas: &[&ActivePpa<'_>]) -> Observations 
 /// Empty observations that span all epochs in which the suspects are active.
 fn whole_terms(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations {
     let terms = EpochSet::union(suspects.iter().map(|suspect| &suspect.ppa.active));
-    Observations::new(case.ledger, terms.span(), case.time.days_of(&case.period))
+    case.observations(terms.span())
 }
 
 /// Plans to observe when the suspects delivered, and when their sides were sealed.
@@ -133,11 +165,11 @@ fn plan_histories(case: &Case<'_>, suspects: &[Suspect<'_, '_>]) -> Observations
 
 /// Checks whether a suspect would deliver more in an epoch that was sealed after its cap was used up.
 async fn judge(
-    request: &ApiRequest,
+    source: &dyn Source,
     suspect: &Suspect<'_, '_>,
     histories: &Observations,
     deadline: Instant,
-) -> Result<CapOrder, ApiError> {
+) -> Result<CapOrder, AttachmentError> {
     let ppa = suspect.ppa;
     let Some(history) = histories.cap_history(id(ppa)) else {
         return Ok(CapOrder::Unchecked);
@@ -146,7 +178,7 @@ async fn judge(
     let passed_over = limited.intersection(&suspect.at_risk);
 
     let epochs = Vec::from_iter(passed_over.epochs().flat_map(Epoch::new));
-    let search = find_epoch(request, ppa, &epochs, deadline, DryRun::delivers_more_if_first).await?;
+    let search = find_epoch(source, ppa, &epochs, deadline, DryRun::delivers_more_if_first).await?;
     Ok(match search {
         Search::Found(_) => CapOrder::Wrong,
         Search::NotFound => CapOrder::Right,

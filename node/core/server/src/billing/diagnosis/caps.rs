@@ -1,8 +1,6 @@
 //! Finds the epochs in which a lifetime cap may have kept a PPA from delivering what it should. Only a dry
 //! run can tell for sure.
 
-use ledger::Epoch;
-
 use super::active_ppa::ActivePpa;
 use super::case::Case;
 use crate::archive::observations::{CappedEpochs, Observations};
@@ -18,16 +16,17 @@ pub(super) fn watch(case: &Case<'_>, ppa: &ActivePpa<'_>, observations: &mut Obs
     }
 }
 
-/// The epochs of the period that may take some of a cap's room.
-pub(super) fn limited(case: &Case<'_>, ppa: &ActivePpa<'_>, observations: &Observations) -> Vec<Epoch> {
-    let mut epochs = Vec::new();
-    for found in of_versions(ppa, observations) {
-        // The last delivery may have been reduced.
-        let delivered = found.delivered.within(case.period.clone());
-        epochs.extend(delivered.span().next_back());
-        epochs.extend(found.fulfilled.within(case.period.clone()).epochs());
-    }
-    epochs.into_iter().flat_map(Epoch::new).collect()
+/// The epochs of the period whose seals found the cap used up.
+pub(super) fn refused(case: &Case<'_>, ppa: &ActivePpa<'_>, observations: &Observations) -> EpochSet {
+    let versions = of_versions(ppa, observations);
+    EpochSet::union(versions.iter().map(|found| &found.fulfilled)).within(case.period.clone())
+}
+
+/// Each version's last delivery in the period, which the cap may have reduced.
+pub(super) fn last_deliveries(case: &Case<'_>, ppa: &ActivePpa<'_>, observations: &Observations) -> EpochSet {
+    let versions = of_versions(ppa, observations).into_iter();
+    let spans = versions.map(|found| found.delivered.within(case.period.clone()).span());
+    spans.filter_map(|mut span| span.next_back()).collect()
 }
 
 /// The epochs in which a loss of energy to later ones would affect the period. The observations must begin

@@ -5,11 +5,13 @@ use std::ops::Range;
 
 use ledger::model::contract::Record;
 use ledger::query::listing::Listing;
-use ledger::{AssetId, Ledger};
+use ledger::{AssetId, Ledger, Timestamp};
+use proofs::bill::{Period, Proof};
 
 use super::active_ppa::ActivePpa;
-use crate::api::reader::{Part, Reader};
 use crate::archive::meter_history::Days;
+use crate::archive::observations::Observations;
+use crate::base::epoch_set::EpochSet;
 
 pub(super) const DAY_MS: u64 = 86_400_000;
 
@@ -32,53 +34,85 @@ impl Time {
     }
 }
 
-/// An asset, its PPAs and a period, as one reader sees them.
+/// What is to be diagnosed, and as of when.
+pub(crate) struct Subject<'a> {
+    pub(crate) asset: &'a AssetId,
+    pub(crate) period: Range<u64>,
+    /// The index of the last log entry whose meter values count.
+    pub(crate) entry: u64,
+    /// The first epoch that hasn't ended.
+    pub(crate) current_epoch: u64,
+    /// Without its proof, the diagnosis knows neither the period's fills nor its deliveries.
+    pub(crate) proof: Option<&'a Proof>,
+}
+
+impl<'a> Subject<'a> {
+    /// A period at the ledger's present state, without its proof.
+    pub(crate) fn now(ledger: &Ledger, asset: &'a AssetId, period: &Period, now: Timestamp) -> Subject<'a> {
+        Subject {
+            asset,
+            period: period.range(),
+            entry: ledger.applied().unwrap_or(0),
+            current_epoch: now.get() / epoch_ms(ledger),
+            proof: None,
+        }
+    }
+}
+
+fn epoch_ms(ledger: &Ledger) -> u64 {
+    ledger.epoch_ms().unwrap_or(1).max(1)
+}
+
+/// A subject with its PPAs.
 pub(super) struct Case<'a> {
     pub(super) ledger: &'a Ledger,
     /// All PPAs of the ledger.
     pub(super) ppas: &'a Listing<Record>,
-    pub(super) reader: Reader,
     pub(super) asset: &'a AssetId,
     pub(super) period: Range<u64>,
+    entry: u64,
     pub(super) time: Time,
+    pub(super) proof: Option<&'a Proof>,
+    /// The epochs in which the asset traded in a market.
+    pub(super) traded: EpochSet,
     /// The asset's PPAs that are active in the period or later.
     pub(super) active_ppas: Vec<ActivePpa<'a>>,
+    /// Whether it has others, which ended before the period.
+    pub(super) has_earlier_ppas: bool,
 }
 
 impl<'a> Case<'a> {
-    pub(super) fn new(
-        ledger: &'a Ledger,
-        ppas: &'a Listing<Record>,
-        reader: Reader,
-        asset: &'a AssetId,
-        period: Range<u64>,
-        time: Time,
-    ) -> Case<'a> {
-        let mut active_ppas = ActivePpa::involving(ppas, &BTreeSet::from([asset]));
-        active_ppas.retain(|ppa| ppa.span().end > period.start);
+    pub(super) fn new(ledger: &'a Ledger, ppas: &'a Listing<Record>, subject: &Subject<'a>) -> Case<'a> {
+        let period = subject.period.clone();
+        let all = ActivePpa::involving(ppas, &BTreeSet::from([subject.asset]));
+        let (active_ppas, earlier): (Vec<_>, Vec<_>) =
+            all.into_iter().partition(|ppa| ppa.span().end > period.start);
 
         Case {
             ledger,
             ppas,
-            reader,
-            asset,
+            asset: subject.asset,
+            entry: subject.entry,
+            time: Time {
+                epoch_ms: epoch_ms(ledger),
+                // All clocks before the period, and all after it, must give the same findings.
+                current_epoch: subject.current_epoch.clamp(period.start, period.end),
+            },
             period,
-            time,
+            proof: subject.proof,
+            traded: subject.proof.into_iter().flat_map(Proof::traded_epochs).collect(),
             active_ppas,
+            has_earlier_ppas: !earlier.is_empty(),
         }
-    }
-
-    /// The case that the same reader would get for another period.
-    pub(super) fn for_period(&self, period: Range<u64>) -> Case<'a> {
-        Case::new(self.ledger, self.ppas, self.reader, self.asset, period, self.time)
     }
 
     /// The epochs of the period that have ended.
     pub(super) fn ended(&self) -> Range<u64> {
-        self.period.start..self.time.current_epoch.clamp(self.period.start, self.period.end)
+        self.period.start..self.time.current_epoch
     }
 
-    pub(super) fn may_read(&self, part: Part, asset: &AssetId) -> bool {
-        self.reader.reads(self.ledger, part, asset)
+    /// Observations of these epochs, in which nothing is watched yet.
+    pub(super) fn observations(&self, window: Range<u64>) -> Observations {
+        Observations::new(self.ledger, self.entry, window, self.time.days_of(&self.period))
     }
 }

@@ -9,12 +9,12 @@ use std::ops::Range;
 
 use ledger::Label;
 
-use super::case::{DAY_MS, Time};
+use super::case::Time;
+use super::nights::is_night;
 use crate::archive::meter_history::{MeterHistory, Series};
+use crate::archive::meter_shape::MeterShape;
 use crate::base::epoch_set::EpochSet;
 
-/// A gap of this length is never a night.
-const MAX_NIGHT_MS: u64 = 20 * 3_600_000;
 /// Two tariffs both have energy in the row in which one follows the other, and a file's row lasts up to this
 /// long.
 const MAX_HANDOVER_MS: u64 = 3_600_000;
@@ -37,13 +37,12 @@ pub(super) struct Gaps<'a> {
 struct Register<'a> {
     labels: Vec<&'a Label>,
     present: EpochSet,
-    /// The numbers of the days on which they or their stand-ins have energy.
-    days_with_energy: EpochSet,
 }
 
 /// The needed epochs that lack a value. The history may begin before the period.
 pub(super) fn missing<'a>(
     history: &'a MeterHistory,
+    shape: &MeterShape,
     needed: &EpochSet,
     period: &Range<u64>,
     time: Time,
@@ -70,12 +69,9 @@ pub(super) fn missing<'a>(
         add(register, absent);
     }
     for register in fed_in {
-        // An earlier file may have had rows for the nights, so only the period shows when the plant never
-        // reports.
-        let present = register.present.within(period.clone());
-        let usual = usual_rows(&present, &register.days_with_energy, period, time);
-        let absent = without_nights(needed.without(&present), &usual, time.epoch_ms);
-        add(register, absent);
+        let absent = needed.without(&register.present);
+        let by_day = absent.ranges().iter().filter(|gap| !is_night(shape, gap, time));
+        add(register, by_day.cloned().collect());
     }
     Ok(gaps)
 }
@@ -122,8 +118,7 @@ fn registers<'a>(
         let stand_ins = own.iter().filter(|(other, _)| !separate.contains(other));
         registers.push(Register {
             labels: vec![label],
-            present: EpochSet::union(stand_ins.clone().map(|(_, other)| &other.epochs).chain([&filled])),
-            days_with_energy: EpochSet::union(stand_ins.map(|(_, other)| &other.days_with_energy)),
+            present: EpochSet::union(stand_ins.map(|(_, other)| &other.epochs).chain([&filled])),
         });
     }
 
@@ -131,7 +126,6 @@ fn registers<'a>(
         registers.push(Register {
             labels: interchangeable,
             present: EpochSet::union([&present, &filled]),
-            days_with_energy: EpochSet::union(own.iter().map(|(_, series)| &series.days_with_energy)),
         });
     }
     Ok(registers)
@@ -158,63 +152,11 @@ fn are_separate(one: &Series, other: &Series, period: &Range<u64>, time: Time) -
         .any(|day| one.epochs.within(days.epochs(day)) == other.epochs.within(days.epochs(day)))
 }
 
-/// The values that show when a plant reports. A day without energy may have been filled with zeros by hand,
-/// nights included.
-fn usual_rows(present: &EpochSet, days_with_energy: &EpochSet, period: &Range<u64>, time: Time) -> EpochSet {
-    let days = time.days_of(period);
-    let producing = EpochSet::from_iter(days_with_energy.epochs().map(|day| days.epochs(day)));
-    let usual = present.intersection(&producing);
-
-    // A single day can't tell a night from a gap.
-    if has_several_days(&usual, time.epoch_ms) {
-        usual
-    } else {
-        present.clone()
-    }
-}
-
-/// An epoch's number within its UTC day.
-fn time_of_day(epoch: u64, epoch_ms: u64) -> u64 {
-    epoch * epoch_ms % DAY_MS / epoch_ms
-}
-
-/// Whether some time of day has more than one value.
-fn has_several_days(present: &EpochSet, epoch_ms: u64) -> bool {
-    let mut times = BTreeSet::new();
-    for epoch in present.epochs() {
-        if !times.insert(time_of_day(epoch, epoch_ms)) {
-            return true;
-        }
-    }
-    false
-}
-
-/// A solar plant's export may leave out the nights. A night includes a time of day at which a meter with
-/// several days of values never reports.
-fn without_nights(absent: EpochSet, present: &EpochSet, epoch_ms: u64) -> EpochSet {
-    if absent.is_empty() || !has_several_days(present, epoch_ms) {
-        return absent;
-    }
-
-    let times = BTreeSet::from_iter(present.epochs().map(|epoch| time_of_day(epoch, epoch_ms)));
-    let is_night = |gap: &Range<u64>| {
-        (gap.end - gap.start) * epoch_ms < MAX_NIGHT_MS
-            && gap
-                .clone()
-                .any(|epoch| !times.contains(&time_of_day(epoch, epoch_ms)))
-    };
-    absent
-        .ranges()
-        .iter()
-        .filter(|gap| !is_night(gap))
-        .cloned()
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::archive::meter_history::Booking;
+    use crate::billing::diagnosis::case::DAY_MS;
 
     /// The places of some signs in a text whose words are days of six epochs.
     fn epochs(days: &str, signs: &str) -> EpochSet {
@@ -230,8 +172,9 @@ mod tests {
     };
 
     /// Each text is a label, named after its place: `+` draws, `-` feeds in, and `0` is zero.
-    fn history(labels: &[&str]) -> MeterHistory {
+    fn history(labels: &[&str]) -> (MeterHistory, MeterShape) {
         let mut history = MeterHistory::default();
+        let mut shape = MeterShape::new(TIME.days_of(&(0..18)));
         for epoch in 0..18 {
             let mut bookings = Vec::new();
             for (order, days) in labels.iter().enumerate() {
@@ -246,18 +189,19 @@ mod tests {
                     }
                 }
             }
+            shape.add(epoch, &bookings);
             history.add(epoch, TIME.days_of(&(0..18)), &mut bookings);
         }
-        history
+        (history, shape)
     }
 
     /// In the first label, `?` doesn't count, and `!` must be reported. The period begins with this epoch.
     /// Returns the named labels.
     #[track_caller]
     fn check_from(start: u64, labels: &[&str]) -> Vec<String> {
-        let history = history(labels);
+        let (history, shape) = history(labels);
         let needed = epochs(labels[0], "+-0.!").within(start..18);
-        let gaps = missing(&history, &needed, &(start..18), TIME).expect("few labels");
+        let gaps = missing(&history, &shape, &needed, &(start..18), TIME).expect("few labels");
 
         assert_eq!(gaps.epochs, epochs(labels[0], "!"));
         gaps.labels.iter().map(ToString::to_string).collect()
@@ -295,12 +239,14 @@ mod tests {
     #[test]
     fn too_many_labels_side_by_side_are_not_passed_unchecked() {
         let needed = EpochSet::from(0..1);
-        assert!(missing(&history(&["+"; MAX_COMPARED + 1]), &needed, &(0..1), TIME).is_err());
+        let (history, shape) = history(&["+"; MAX_COMPARED + 1]);
+        assert!(missing(&history, &shape, &needed, &(0..1), TIME).is_err());
     }
 
     #[test]
-    fn only_short_gaps_of_feed_in_at_a_time_without_any_value_are_nights() {
-        check(&["..--.. ..---. .---.."]);
+    fn only_short_gaps_of_feed_in_at_a_time_without_energy_are_nights() {
+        check(&["..--.. ..--.. ..--.."]);
+        check(&["..--.. ..--.. ..-!!!"]);
         check(&["!!--!!"]);
         check(&["!!!!!! !!!!!!"]);
         check(&[".----. .-!--."]);
@@ -321,7 +267,7 @@ mod tests {
         check(&[".----. 000000 .-!--."]);
         check(&["..--.. ..00.. ..00.."]);
         check(&["000000 --!!-- 000000"]);
-        check(&["!!--!! 00-000 !!--!!"]);
+        check(&["..--.. 00-000 ..--.."]);
     }
 
     #[test]

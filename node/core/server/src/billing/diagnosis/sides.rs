@@ -1,18 +1,16 @@
 //! Follows the PPAs from the billed asset to all sides whose values can change its bill.
 //!
-//! The merit order is ignored, because pools and resales let a later PPA affect an earlier one. A PPA is
-//! followed only if the reader may read one of its sides, so the search reveals nothing that this side's own
-//! bill wouldn't.
+//! No step of the allocation reduces an earlier delivery, so a PPA that is served later can't change one. The
+//! exceptions are a pool, whose PPAs are served together, and a resale, which serves a PPA again.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 
 use ledger::{AssetId, ContractId, ROOT};
 
 use super::active_ppa::ActivePpa;
 use super::budget::{Budget, Exhausted};
 use super::case::Case;
-use crate::api::reader::Part;
+use super::found::{Finding, Found};
 use crate::base::epoch_set::EpochSet;
 
 /// The maximum work of the search, in PPAs that are scanned.
@@ -20,14 +18,37 @@ const MAX_WORK: usize = 16_000_000;
 /// The work of following a PPA for one range of epochs.
 const STEP_WORK: usize = 16;
 
+/// A side that the search has reached, and from where.
+struct Stop<'a> {
+    side: &'a AssetId,
+    /// `None` for the billed asset and its counterparties.
+    previous: Option<StopId>,
+    /// The billed asset's PPA that leads here; `None` for its trades in a market.
+    ppa: Option<&'a ContractId>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct StopId(usize);
+
+/// A side's supply or demand for one PPA affects the bill in some epochs.
+struct Lead<'a> {
+    stop: StopId,
+    through: ActivePpa<'a>,
+    epochs: EpochSet,
+}
+
+/// A PPA of a side, and the epochs in which the search hasn't followed it from there.
+struct Unfollowed<'a> {
+    ppa: ActivePpa<'a>,
+    epochs: EpochSet,
+    /// Whether its other side is downstream of this one, and so counts among its meters anyway.
+    leads_below: bool,
+}
+
 /// The bill depends on a side in some epochs.
-#[derive(Clone)]
 pub(super) struct Dependency<'a> {
     pub(super) side: &'a AssetId,
-    /// The asset from which the search came to it.
-    via: &'a AssetId,
-    /// The place among the case's PPAs of the one that leads there.
-    pub(super) ppa_place: usize,
+    pub(super) stop: StopId,
     /// The epochs in which all PPAs on the way are active, and no shorter way is.
     pub(super) epochs: EpochSet,
 }
@@ -35,8 +56,8 @@ pub(super) struct Dependency<'a> {
 /// A PPA of other assets whose deliveries can change the bill.
 pub(super) struct Rival<'a> {
     pub(super) ppa: ActivePpa<'a>,
-    /// The place among the case's PPAs of the one that leads there.
-    pub(super) affects: usize,
+    /// Its far side.
+    pub(super) stop: StopId,
 }
 
 #[derive(Default)]
@@ -45,181 +66,197 @@ pub(super) struct Sides<'a> {
     pub(super) dependencies: Vec<Dependency<'a>>,
     /// All epochs in which each side counts.
     pub(super) epochs: BTreeMap<&'a AssetId, EpochSet>,
-    /// The sides that both buy and sell.
+    /// The sides that both buy and sell in the period.
     pub(super) resellers: BTreeSet<&'a AssetId>,
-    /// The rivals whose lifetime caps are used up.
-    pub(super) used_up_rivals: BTreeMap<&'a ContractId, Rival<'a>>,
-    /// For each unreadable side and the partner that leads to it, the unreadable assets that compete with
-    /// that partner.
-    hidden_rivals: BTreeMap<[&'a AssetId; 2], BTreeSet<&'a AssetId>>,
+    /// The rivals that have lifetime caps.
+    pub(super) capped_rivals: BTreeMap<&'a ContractId, Rival<'a>>,
     pub(super) is_partial: bool,
+    stops: Vec<Stop<'a>>,
+    unfollowed: BTreeMap<&'a AssetId, Vec<Unfollowed<'a>>>,
 }
 
 impl<'a> Sides<'a> {
-    pub(super) fn of(case: &Case<'a>, window: &Range<u64>) -> Sides<'a> {
+    pub(super) fn of(case: &Case<'a>) -> Sides<'a> {
         let mut sides = Sides::default();
-        sides.is_partial = sides.search(case, window).is_err();
+        sides.is_partial = sides.search(case).is_err();
         sides
     }
 
-    pub(super) fn is_hidden_rival(&self, dependency: &Dependency<'a>, asset: &AssetId) -> bool {
-        let rivals = self.hidden_rivals.get(&[dependency.side, dependency.via]);
-        rivals.is_some_and(|rivals| rivals.contains(asset))
+    pub(super) fn side_at(&self, stop: StopId) -> &'a AssetId {
+        self.stops[stop.0].side
+    }
+
+    /// A finding at a stop, with the way that leads there.
+    pub(super) fn found_at(&self, case: &Case<'_>, stop: StopId, finding: Finding) -> Found {
+        let stop = &self.stops[stop.0];
+        let backwards = std::iter::successors(Some(stop), |stop| Some(&self.stops[stop.previous?.0]));
+        let others = backwards.map(|stop| stop.side).filter(|side| *side != case.asset);
+        let mut way = Vec::from_iter(others.cloned());
+        way.reverse();
+
+        Found {
+            ppa: stop.ppa.cloned(),
+            way,
+            finding,
+        }
     }
 
     /// Searches breadth first. Each level scans the ledger's PPAs, which is cheaper than indexing them all.
-    fn search(&mut self, case: &Case<'a>, window: &Range<u64>) -> Result<(), Exhausted> {
-        let mut level = Vec::new();
-        for (place, ppa) in case.active_ppas.iter().enumerate() {
-            for side in [case.asset, ppa.other_side(case.asset)] {
-                if ppa.depends_on(side) {
-                    level.extend(self.reach(side, case.asset, place, &ppa.active.within(window.clone())));
-                }
-            }
-        }
-
+    fn search(&mut self, case: &Case<'a>) -> Result<(), Exhausted> {
+        let mut level = self.start(case);
         let mut budget = Budget::new(MAX_WORK);
         while !level.is_empty() {
-            let assets = BTreeSet::from_iter(level.iter().map(|dependency| dependency.side));
-            let active_ppas = ActivePpa::involving(case.ppas, &assets);
-            let by_side = active_by_side(assets, &active_ppas, window);
-
-            for (side, active_ppas) in &by_side {
-                if resells(case, side, active_ppas) {
-                    self.resellers.insert(side);
-                }
-            }
-            for from in &level {
-                self.note_hidden_rivals(case, from, &by_side[from.side]);
-            }
-
-            // Record the level first, so that it counts even if the budget ends here.
-            self.dependencies.extend(level.iter().cloned());
+            self.load(case, &level);
             budget.spend(case.ppas.len())?;
 
-            for from in std::mem::take(&mut level) {
-                self.follow(case, &from, &by_side[from.side], &mut budget, &mut level)?;
+            for lead in std::mem::take(&mut level) {
+                level.extend(self.follow(&lead, &mut budget)?);
             }
         }
         Ok(())
     }
 
-    /// Follows the `active_ppas` of a dependency's side, and adds their other sides to `next_level`.
-    fn follow(
-        &mut self,
-        case: &Case<'a>,
-        from: &Dependency<'a>,
-        active_ppas: &[&ActivePpa<'a>],
-        budget: &mut Budget,
-        next_level: &mut Vec<Dependency<'a>>,
-    ) -> Result<(), Exhausted> {
-        let is_readable = case.may_read(Part::Whole, from.side);
-        for ppa in active_ppas {
-            let side = ppa.other_side(from.side);
-            let epochs = from.epochs.intersection(&ppa.active);
-            let known_ranges = self.epochs.get(side).map_or(0, |known| known.ranges().len());
-            budget.spend(STEP_WORK * (from.epochs.ranges().len() + epochs.ranges().len()) + known_ranges)?;
+    /// Reaches the billed asset and its counterparties. All PPAs of that asset are on the bill, so only the
+    /// counterparties lead further.
+    fn start(&mut self, case: &Case<'a>) -> Vec<Lead<'a>> {
+        let own = Vec::from_iter(
+            case.active_ppas
+                .iter()
+                .filter(|ppa| ppa.is_active_within(&case.period)),
+        );
+        if resells(case.asset, &own) {
+            self.resellers.insert(case.asset);
+        }
 
-            if !is_readable && !case.may_read(Part::Whole, side) {
+        let mut leads = Vec::new();
+        for ppa in own {
+            let epochs = ppa.active.within(case.period.clone());
+            for side in [case.asset, ppa.other_side(case.asset)] {
+                if !ppa.depends_on(side) || *side == *ROOT {
+                    continue;
+                }
+                let stop = self.add_stop(side, None, Some(&ppa.terms.id));
+                self.depend_on(stop, &epochs);
+                if side != case.asset {
+                    leads.push(Lead {
+                        stop,
+                        through: ppa.clone(),
+                        epochs: epochs.clone(),
+                    });
+                }
+            }
+        }
+
+        let as_member = self.add_stop(case.asset, None, None);
+        self.depend_on(as_member, &case.traded);
+        leads
+    }
+
+    /// Lists the PPAs of those of the leads' sides that the search hasn't been at.
+    fn load(&mut self, case: &Case<'a>, leads: &[Lead<'a>]) {
+        let mut new = BTreeSet::from_iter(leads.iter().map(|lead| self.side_at(lead.stop)));
+        new.retain(|side| !self.unfollowed.contains_key(side));
+        let all = ActivePpa::involving(case.ppas, &new);
+
+        let mut by_side = BTreeMap::from_iter(new.into_iter().map(|side| (side, Vec::new())));
+        for ppa in all.iter().filter(|ppa| ppa.is_active_within(&case.period)) {
+            for side in [ppa.seller, ppa.buyer] {
+                if let Some(own) = by_side.get_mut(side) {
+                    own.push(ppa);
+                }
+            }
+        }
+
+        for (side, ppas) in by_side {
+            if resells(side, &ppas) {
+                self.resellers.insert(side);
+            }
+
+            let below = case.ledger.downstream(side);
+            let rivals = ppas.into_iter().filter(|ppa| ppa.other_side(side) != case.asset);
+            let unfollowed = rivals.map(|ppa| Unfollowed {
+                ppa: ppa.clone(),
+                epochs: ppa.active.within(case.period.clone()),
+                leads_below: below.binary_search(ppa.other_side(side)).is_ok(),
+            });
+            self.unfollowed.insert(side, unfollowed.collect());
+        }
+    }
+
+    /// Follows the other PPAs of a lead's side that can take its supply or fill its demand.
+    fn follow(&mut self, lead: &Lead<'a>, budget: &mut Budget) -> Result<Vec<Lead<'a>>, Exhausted> {
+        let Stop {
+            side, ppa: affected, ..
+        } = self.stops[lead.stop.0];
+        let is_resold =
+            self.resellers.contains(lead.through.seller) || self.resellers.contains(lead.through.buyer);
+
+        let mut leads = Vec::new();
+        let mut rivals = self.unfollowed.remove(side).unwrap_or_default();
+        for rival in &mut rivals {
+            if rival.ppa.terms.id == lead.through.terms.id {
                 continue;
             }
+            let far_side = rival.ppa.other_side(side);
+            let known_ranges = self.epochs.get(far_side).map_or(0, |known| known.ranges().len());
+            budget.spend(
+                STEP_WORK * (lead.epochs.ranges().len() + rival.epochs.ranges().len()) + known_ranges,
+            )?;
 
-            let is_own = ppa.seller == case.asset || ppa.buyer == case.asset;
-            if !is_own && !epochs.is_empty() && ppa.cap_has_room() == Some(false) {
-                let terms = ppa.terms;
-                self.used_up_rivals.entry(&terms.id).or_insert_with(|| Rival {
-                    ppa: ActivePpa::clone(ppa),
-                    affects: from.ppa_place,
+            let mut epochs = lead.epochs.intersection(&rival.epochs);
+            if !is_resold && !rival.leads_below {
+                epochs = epochs.without(&rival.ppa.served_after(&lead.through));
+            }
+            if epochs.is_empty() {
+                continue;
+            }
+            rival.epochs = rival.epochs.without(&epochs);
+
+            let stop = self.add_stop(far_side, Some(lead.stop), affected);
+            let terms = rival.ppa.terms;
+            if terms.energy_total.is_some() {
+                let ppa = rival.ppa.clone();
+                self.capped_rivals.entry(&terms.id).or_insert(Rival { ppa, stop });
+            }
+            if rival.ppa.depends_on(far_side) && *far_side != *ROOT {
+                self.depend_on(stop, &epochs);
+                let through = rival.ppa.clone();
+                leads.push(Lead {
+                    stop,
+                    through,
+                    epochs,
                 });
             }
-            if ppa.depends_on(side) {
-                next_level.extend(self.reach(side, from.side, from.ppa_place, &epochs));
-            }
         }
-        Ok(())
+
+        rivals.retain(|rival| !rival.epochs.is_empty());
+        self.unfollowed.insert(side, rivals);
+        Ok(leads)
     }
 
-    /// Records that a side counts in these epochs. `None` if it already counts in all of them, or is the
-    /// root.
-    fn reach(
+    fn add_stop(
         &mut self,
         side: &'a AssetId,
-        via: &'a AssetId,
-        ppa_place: usize,
-        epochs: &EpochSet,
-    ) -> Option<Dependency<'a>> {
+        previous: Option<StopId>,
+        ppa: Option<&'a ContractId>,
+    ) -> StopId {
+        self.stops.push(Stop { side, previous, ppa });
+        StopId(self.stops.len() - 1)
+    }
+
+    /// Records that a stop's side counts in these epochs.
+    fn depend_on(&mut self, stop: StopId, epochs: &EpochSet) {
+        let side = self.side_at(stop);
         let known = self.epochs.entry(side).or_default();
         let epochs = epochs.without(known);
-        if epochs.is_empty() || *side == *ROOT {
-            return None;
-        }
-
-        known.include(&epochs);
-        Some(Dependency {
-            side,
-            via,
-            ppa_place,
-            epochs,
-        })
-    }
-
-    /// `active_ppas` are those of the dependency's side. The bill of a readable side would show its own
-    /// partners, so none of them is hidden.
-    fn note_hidden_rivals(
-        &mut self,
-        case: &Case<'a>,
-        dependency: &Dependency<'a>,
-        active_ppas: &[&ActivePpa<'a>],
-    ) {
-        let Dependency { side, via, .. } = *dependency;
-        if case.may_read(Part::Whole, side) || self.hidden_rivals.contains_key(&[side, via]) {
-            return;
-        }
-
-        let mut buyers = BTreeSet::new();
-        let mut sellers = BTreeSet::new();
-        for ppa in active_ppas {
-            if ppa.seller == side {
-                buyers.insert(ppa.buyer);
-            } else {
-                sellers.insert(ppa.seller);
-            }
-        }
-
-        let hidden = self.hidden_rivals.entry([side, via]).or_default();
-        for mut rivals in [buyers, sellers] {
-            if rivals.contains(via) {
-                rivals.retain(|rival| !case.may_read(Part::Whole, rival));
-                hidden.extend(rivals);
-            }
+        if !epochs.is_empty() {
+            known.include(&epochs);
+            self.dependencies.push(Dependency { side, stop, epochs });
         }
     }
-}
-
-/// The PPAs of each of these sides that are active in the window.
-fn active_by_side<'a, 'b>(
-    sides: BTreeSet<&'a AssetId>,
-    active_ppas: &'b [ActivePpa<'a>],
-    window: &Range<u64>,
-) -> BTreeMap<&'a AssetId, Vec<&'b ActivePpa<'a>>> {
-    let mut by_side = BTreeMap::from_iter(sides.into_iter().map(|side| (side, Vec::new())));
-    for ppa in active_ppas.iter().filter(|ppa| ppa.is_active_within(window)) {
-        for side in [ppa.seller, ppa.buyer] {
-            if let Some(own) = by_side.get_mut(side) {
-                own.push(ppa);
-            }
-        }
-    }
-    by_side
 }
 
 /// Whether a side with these PPAs both buys and sells.
-fn resells(case: &Case<'_>, side: &AssetId, active_ppas: &[&ActivePpa<'_>]) -> bool {
-    // A second look at the days around the period must not turn a forgotten meter into a reseller.
-    let in_period = || {
-        active_ppas
-            .iter()
-            .filter(|ppa| ppa.is_active_within(&case.period))
-    };
-    in_period().any(|ppa| ppa.seller == side) && in_period().any(|ppa| ppa.buyer == side)
+fn resells(side: &AssetId, ppas: &[&ActivePpa<'_>]) -> bool {
+    ppas.iter().any(|ppa| ppa.seller == side) && ppas.iter().any(|ppa| ppa.buyer == side)
 }

@@ -1,6 +1,6 @@
 //! Finds the meters at and below the sides that a bill depends on, and plans what to observe of them.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
 use ledger::base::units::EPOCHS;
@@ -9,8 +9,7 @@ use ledger::{AssetId, Ledger};
 use super::budget::{Budget, Exhausted};
 use super::caps;
 use super::case::Case;
-use super::sides::Sides;
-use crate::api::reader::Part;
+use super::sides::{Sides, StopId};
 use crate::archive::observations::Observations;
 use crate::base::epoch_set::EpochSet;
 
@@ -18,164 +17,120 @@ use crate::base::epoch_set::EpochSet;
 const MAX_WORK: usize = 16_000_000;
 /// A meter counts as at least this many epochs, because it takes memory however short the period is.
 const MIN_METER_WORK: usize = 512;
-/// The number of days before a period that show which registers a meter has.
-const MAX_LOOK_BACK_DAYS: u64 = 7;
-
-#[derive(Debug, thiserror::Error)]
-#[error("a shorter period: this one has too many meter values for a diagnosis")]
-pub(super) struct TooLarge;
+/// The number of days on each side of a period that show a meter's registers and nights.
+pub(super) const MAX_MARGIN_DAYS: u64 = 7;
 
 /// An asset at or below a side.
 pub(super) struct Meter {
     pub(super) number: u32,
-    id: AssetId,
-    /// Its id or, if the reader may not read it, the nearest one above it that may be named.
-    pub(super) name: AssetId,
+    pub(super) id: AssetId,
     /// The epochs in which it counts.
     pub(super) epochs: EpochSet,
-    /// Whether the reader may read its values.
-    pub(super) is_readable: bool,
+    /// The number of links between it and the side.
+    pub(super) depth: usize,
     is_group: bool,
 }
 
 /// A meter that is checked, and why.
-pub(super) struct Check<'a> {
+pub(super) struct Check {
     pub(super) meter: Meter,
-    pub(super) side: &'a AssetId,
-    /// The place among the case's PPAs of the one that leads to the side.
-    pub(super) ppa_place: usize,
+    /// The side at or below which it is.
+    pub(super) stop: StopId,
     /// Whether it should have values even if the window has none. A group or a reseller needn't.
     pub(super) is_expected: bool,
 }
 
-pub(super) struct Survey<'a> {
-    pub(super) period: Range<u64>,
+pub(super) struct Survey {
     /// The nearest come first. A meter can occur again for other epochs or another side.
-    pub(super) checks: Vec<Check<'a>>,
+    pub(super) checks: Vec<Check>,
     pub(super) observations: Observations,
+    /// Whether some meters, or the days around the period, are left out.
     pub(super) is_partial: bool,
-    pub(super) lacks_look_back: bool,
 }
 
-impl<'a> Survey<'a> {
-    /// Plans to observe only the period.
-    pub(super) fn plan(
-        case: &Case<'a>,
-        sides: &Sides<'a>,
-        period: &Range<u64>,
-    ) -> Result<Survey<'a>, TooLarge> {
-        let survey = Survey::plan_from(period.start, case, sides, period)?;
-        Ok(Survey {
-            lacks_look_back: true,
-            ..survey
-        })
+impl Survey {
+    /// Plans to observe the days around the period too. A register that is absent from it would otherwise be
+    /// unknown, and a single day can't tell a night from a gap. `None` if that is too much.
+    pub(super) fn plan_with_margins(case: &Case<'_>, sides: &Sides<'_>) -> Option<Survey> {
+        let day = case.time.epochs_per_day();
+        let margin = (case.period.end - case.period.start).clamp(day, MAX_MARGIN_DAYS * day);
+
+        let survey = Survey::plan(case, sides, margin)?;
+        let has_room = survey.checks.len() <= max_meters(survey.observations.booked_epochs());
+        has_room.then_some(survey)
     }
 
-    /// Plans to observe the days before the period too, because a register that is absent from it would
-    /// otherwise be unknown. `None` if that is too much.
-    pub(super) fn plan_with_look_back(
-        case: &Case<'a>,
-        sides: &Sides<'a>,
-        period: &Range<u64>,
-    ) -> Option<Survey<'a>> {
-        let day = case.time.epochs_per_day();
-        let length = (period.end - period.start).clamp(day, MAX_LOOK_BACK_DAYS * day);
-        let earlier = period.start.saturating_sub(length)..period.start;
-
-        let mut survey = Survey::plan_from(earlier.start, case, sides, period).ok()?;
-        if survey.checks.len() > max_meters(&(earlier.start..period.end)) {
-            return None;
-        }
-        survey.watch_private_meters(&case.for_period(earlier));
+    /// Plans to observe only the period. `None` if even that is too much.
+    pub(super) fn plan_without_margins(case: &Case<'_>, sides: &Sides<'_>) -> Option<Survey> {
+        let mut survey = Survey::plan(case, sides, 0)?;
+        survey.is_partial = true;
         Some(survey)
     }
 
-    fn plan_from(
-        start: u64,
-        case: &Case<'a>,
-        sides: &Sides<'a>,
-        period: &Range<u64>,
-    ) -> Result<Survey<'a>, TooLarge> {
-        let mut observations = Observations::new(case.ledger, start..period.end, case.time.days_of(period));
+    fn plan(case: &Case<'_>, sides: &Sides<'_>, margin: u64) -> Option<Survey> {
+        let start = case.period.start.saturating_sub(margin);
+        let mut observations = case.observations(start..case.period.end + margin);
         if observations.is_too_large(case.ledger) {
-            return Err(TooLarge);
+            return None;
         }
 
-        let (checks, outcome) = find_checks(case, sides, period);
-        let window = EpochSet::from(observations.window());
+        // A register that begins after the period isn't missing from it.
+        let history = EpochSet::from(start..case.period.end);
+        let (checks, outcome) = find_checks(case, sides, &case.period);
         for Check { meter, .. } in &checks {
-            // Its other epochs help to recognise its registers and nights, but must not show through if they
-            // are private.
-            let epochs = if meter.is_readable { &window } else { &meter.epochs };
-            observations.watch_meter(meter.number, epochs);
+            observations.watch_meter(meter.number, &history);
         }
 
-        // The asset's energy serves only the notes on dates, for which some of its meters will do.
+        // The asset's energy serves only the findings on dates, for which some of its meters will do.
         let (own, _) = meters_of(case, case.asset);
         for meter in own {
             observations.watch_energy(meter.number, &meter.epochs);
         }
 
-        let mut survey = Survey {
-            period: period.clone(),
+        // A PPA that has never delivered is judged by both its sides, even if only one of them limits it.
+        for ppa in case
+            .active_ppas
+            .iter()
+            .filter(|ppa| ppa.may_be_mistaken(&case.period))
+        {
+            let (meters, _) = meters_of(case, ppa.buyer);
+            for meter in meters {
+                observations.watch_meter(meter.number, &history);
+            }
+        }
+
+        let rivals = sides.capped_rivals.values().map(|rival| &rival.ppa);
+        for ppa in case.active_ppas.iter().chain(rivals) {
+            if ppa.cap_has_room() == Some(true) {
+                caps::watch(case, ppa, &mut observations);
+            }
+        }
+
+        Some(Survey {
             checks,
             observations,
             is_partial: sides.is_partial || outcome.is_err(),
-            lacks_look_back: false,
-        };
-        survey.watch_caps(case);
-        Ok(survey)
-    }
-
-    /// Adds those earlier epochs of unreadable meters that the reader's diagnosis of the earlier period would
-    /// examine.
-    fn watch_private_meters(&mut self, earlier: &Case<'a>) {
-        let private = self.checks.iter().filter(|check| !check.meter.is_readable);
-        let private = BTreeSet::from_iter(private.map(|check| check.meter.number));
-        if private.is_empty() {
-            return;
-        }
-
-        let sides = Sides::of(earlier, &earlier.period);
-        let (checks, outcome) = find_checks(earlier, &sides, &earlier.period);
-        self.lacks_look_back = sides.is_partial || outcome.is_err();
-        for Check { meter, .. } in checks {
-            if private.contains(&meter.number) {
-                self.observations.watch_meter(meter.number, &meter.epochs);
-            }
-        }
-    }
-
-    fn watch_caps(&mut self, case: &Case<'_>) {
-        // Resealing a capped pool moves its shares each time, so that is never advised.
-        for ppa in &case.active_ppas {
-            if ppa.cap_has_room() == Some(true) && !ppa.is_in_pool() {
-                caps::watch(case, ppa, &mut self.observations);
-            }
-        }
+        })
     }
 }
 
-/// The number of meters that can be examined over this window.
-fn max_meters(window: &Range<u64>) -> usize {
-    MAX_WORK / window.clone().count().max(MIN_METER_WORK)
+/// The number of meters that can be examined over so many epochs.
+fn max_meters(epochs: usize) -> usize {
+    MAX_WORK / epochs.max(MIN_METER_WORK)
 }
 
 /// Lists the meters at and below all sides, as far as the budget for this period allows.
-fn find_checks<'a>(
-    case: &Case<'a>,
-    sides: &Sides<'a>,
+fn find_checks(
+    case: &Case<'_>,
+    sides: &Sides<'_>,
     period: &Range<u64>,
-) -> (Vec<Check<'a>>, Result<(), Exhausted>) {
-    let mut budget = Budget::new(max_meters(period));
+) -> (Vec<Check>, Result<(), Exhausted>) {
+    let mut budget = Budget::new(max_meters(period.clone().count()));
     let mut checks = Vec::new();
     for dependency in &sides.dependencies {
         let restrict = |below: &AssetId, epochs: EpochSet| {
-            // A house may sell to the flats below it. Their gaps must not show as those of the house.
-            if sides.is_hidden_rival(dependency, below) {
-                return EpochSet::default();
-            }
-            // An asset that is a side itself gets its own check for those epochs.
+            // An asset that is a side itself gets its own check for those epochs. So the gaps of the flats
+            // to which a house sells don't show as those of the house.
             match sides.epochs.get(below) {
                 Some(as_a_side) => epochs.without(as_a_side),
                 None => epochs,
@@ -193,8 +148,7 @@ fn find_checks<'a>(
             let needs_no_meter = meter.is_group || sides.resellers.contains(&meter.id);
             checks.push(Check {
                 is_expected: case.ledger.has_reported(&meter.id) || !needs_no_meter,
-                side: dependency.side,
-                ppa_place: dependency.ppa_place,
+                stop: dependency.stop,
                 meter,
             });
         }
@@ -208,7 +162,7 @@ fn find_checks<'a>(
 /// Lists an asset and all that are below it in the period, as far as the budget allows.
 pub(super) fn meters_of(case: &Case<'_>, top: &AssetId) -> (Vec<Meter>, Result<(), Exhausted>) {
     let billed = EpochSet::from(case.period.clone());
-    let mut budget = Budget::new(max_meters(&case.period));
+    let mut budget = Budget::new(max_meters(case.period.clone().count()));
     descend(case, top, billed, &mut budget, |_, epochs| epochs)
 }
 
@@ -223,9 +177,9 @@ fn descend(
 ) -> (Vec<Meter>, Result<(), Exhausted>) {
     let mut meters = Vec::new();
     let mut seen = BTreeMap::<AssetId, EpochSet>::new();
-    let mut queue = VecDeque::from([(top.clone(), top.clone(), epochs)]);
+    let mut queue = VecDeque::from([(top.clone(), 0, epochs)]);
     let mut outcome = budget.spend(1);
-    while let Some((id, name, epochs)) = queue.pop_front() {
+    while let Some((id, depth, epochs)) = queue.pop_front() {
         let Some(number) = case.ledger.asset_number(&id) else {
             continue;
         };
@@ -246,20 +200,14 @@ fn descend(
             }
 
             known.include(&new);
-            let shown = if case.may_read(Part::Values, &below) {
-                &below
-            } else {
-                &name
-            };
-            queue.push_back((below.clone(), shown.clone(), new));
+            queue.push_back((below, depth + 1, new));
         }
 
         meters.push(Meter {
             number,
-            is_readable: case.may_read(Part::Values, &id),
             id,
-            name,
             epochs,
+            depth,
             is_group,
         });
     }

@@ -1,5 +1,4 @@
-//! Finds the proposals and requests that the reader may see, and that can still change the period once they
-//! are approved.
+//! Finds the proposals and requests that can still change the period once they are approved.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -10,23 +9,8 @@ use ledger::model::contract::{Change, Status, Terms};
 use ledger::{Action, ContractId, Epoch, Role};
 
 use super::case::Case;
+use super::found::{Finding, Found, Waiting};
 use super::sides::Sides;
-use crate::api::routes::parties::pending::may_see;
-
-/// What awaits approval.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Waiting {
-    /// The PPA itself, which the billed side has signed.
-    Signed,
-    /// A change of the PPA.
-    Change,
-    /// A change of another PPA that competes with it.
-    RivalChange,
-    /// The PPA itself, which was only offered to the billed side.
-    Offered,
-    /// A new PPA that would compete with it.
-    NewRival,
-}
 
 /// What a pending action would do to one PPA.
 struct Effect<'a> {
@@ -38,16 +22,21 @@ struct Effect<'a> {
 /// What waits, by the billed asset's PPA that it concerns.
 type ByPpa<'a> = BTreeMap<&'a ContractId, BTreeSet<Waiting>>;
 
-pub(super) fn of<'a>(case: &Case<'a>, sides: &Sides<'a>) -> ByPpa<'a> {
-    let mut found = ByPpa::new();
-    add_proposals(case, &mut found);
-    add_pending_actions(case, sides, &mut found);
+pub(super) fn of<'a>(case: &Case<'a>, sides: &Sides<'a>) -> Vec<Found> {
+    let mut own = ByPpa::new();
+    let mut found = Vec::new();
+    add_proposals(case, &mut own);
+    add_pending_actions(case, sides, &mut own, &mut found);
 
-    // Once the billed side has signed a PPA, it is no longer a mere offer.
-    for all in found.values_mut() {
+    for (id, mut all) in own {
+        // Once the billed side has signed a PPA, it is no longer a mere offer.
         if all.contains(&Waiting::Signed) {
             all.remove(&Waiting::Offered);
         }
+        found.extend(
+            all.into_iter()
+                .map(|waiting| Found::own(Some(id), Finding::Waiting(waiting))),
+        );
     }
     found
 }
@@ -73,16 +62,18 @@ fn add_proposals<'a>(case: &Case<'a>, found: &mut ByPpa<'a>) {
 }
 
 /// Adds the actions that lack signatures (docs/internals/rules.md, "Pending actions").
-fn add_pending_actions<'a>(case: &Case<'a>, sides: &Sides<'a>, found: &mut ByPpa<'a>) {
+fn add_pending_actions<'a>(
+    case: &Case<'a>,
+    sides: &Sides<'a>,
+    own: &mut ByPpa<'a>,
+    of_rivals: &mut Vec<Found>,
+) {
     let access = case.ledger.access();
     // Reversed, so that the nearest way to a side wins.
     let ways = sides.dependencies.iter().rev();
-    let ppa_places = BTreeMap::from_iter(ways.map(|way| (way.side, way.ppa_place)));
+    let stops = BTreeMap::from_iter(ways.map(|way| (way.side, way.stop)));
 
     for (digest, pending, missing) in case.ledger.pending_actions() {
-        if !may_see(case.ledger, case.reader, pending, &missing) {
-            continue;
-        }
         // A deferred action applies from this epoch on anyway, so its approval changes only earlier ones.
         let in_force_from = case.ledger.deferred_until(&digest).map_or(EPOCHS, Epoch::get);
         let has_signed = pending
@@ -108,17 +99,16 @@ fn add_pending_actions<'a>(case: &Case<'a>, sides: &Sides<'a>, found: &mut ByPpa
                 } else {
                     Waiting::Offered
                 };
-                found.entry(&terms.id).or_default().insert(waiting);
-            } else if (is_asked || has_signed || case.reader.reads_contract(case.ledger, terms))
-                && let Some(place) = ppa_places.get(&terms.asset).or(ppa_places.get(&terms.partner))
+                own.entry(&terms.id).or_default().insert(waiting);
+            } else if (is_asked || has_signed)
+                && let Some(stop) = stops.get(&terms.asset).or(stops.get(&terms.partner))
             {
                 let waiting = if is_new {
                     Waiting::NewRival
                 } else {
                     Waiting::RivalChange
                 };
-                let affected = &case.active_ppas[*place].terms.id;
-                found.entry(affected).or_default().insert(waiting);
+                of_rivals.push(sides.found_at(case, *stop, Finding::Waiting(waiting)));
             }
         }
     }

@@ -44,7 +44,9 @@ fn request(request: Request) -> Label {
         Request::ChangeMembers(envelope) => return forward(&[envelope]),
         Request::Propose { .. } => "probe",
         Request::ReadPoint => "read point",
-        Request::ConfirmBill(_) | Request::ConfirmBillWith(..) => "confirmation of a bill",
+        Request::ConfirmBill(_) | Request::ConfirmBillWith(..) | Request::ConfirmBillWithFindings(..) => {
+            "confirmation of a bill"
+        }
         Request::ConfirmRun(_) => "confirmation of a billing run",
         Request::Progress => "progress",
         Request::Shortage(_) => "shortage",

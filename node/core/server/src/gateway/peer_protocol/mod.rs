@@ -48,6 +48,9 @@ pub(crate) enum Request {
     SeenVersion,
     /// Asks a member that only dials out for its `cluster.status`.
     Status,
+    /// [`Request::ConfirmBillWith`] for a bill with findings, which are given as JSON. Release 0.12.0 answers
+    /// `Malformed`.
+    ConfirmBillWithFindings(Query, Caveats, String),
 }
 
 impl Request {

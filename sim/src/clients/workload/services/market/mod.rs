@@ -364,7 +364,7 @@ impl Trader {
     async fn request_bill(&mut self, asset: &str, last: u64) {
         let session = &mut self.session;
         let first = last - 3;
-        let params = json!({"assetId": asset, "from": first, "to": last});
+        let params = json!({"assetId": asset, "from": first, "to": last, "draft": true});
         let Some(body) = session.read("balancing.bill", params).await else {
             return;
         };

@@ -1,13 +1,15 @@
 //! `balancing.bill`: an asset's bill for a period, with its proof.
 
 use std::collections::BTreeSet;
-use std::fmt::Display;
+use std::time::Duration;
 
+use causes::{Accepted, Cause as _};
 use ledger::{AssetId, ROOT, Refusal};
 use protocol::request;
-use protocol::response::books::bill::{BillWithProof, EstimatedPartner};
+use protocol::response::books::bill::{BillWithProof, EstimatedPartner, ProofWithCauses};
 
 use super::bill_estimates;
+use super::bill_wording::Wording;
 use crate::api::guard;
 use crate::api::http::error::Denial;
 use crate::api::http::parse::{self, ParseError};
@@ -16,7 +18,8 @@ use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Route};
 use crate::api::reader::Part;
 use crate::backend::RequestError;
-use crate::bill::{Bill, Format, Period, Proof};
+use crate::bill::{Bill, Cause, Format, Period, Proof};
+use crate::billing::{BillError, Issued, Order};
 
 const FORMATS: &[&str] = &[
     "json",
@@ -26,6 +29,7 @@ const FORMATS: &[&str] = &[
     "text",
     "invoice",
     "invoice_with_proof",
+    "proof_with_causes",
 ];
 
 /// The estimated memory for one epoch of a proof, in bytes. The estimate for a whole proof is capped at
@@ -37,7 +41,7 @@ pub(crate) const ROUTES: &[Route] =
     &[
         Route::new::<request::balancing::Bill>(|request| Box::pin(bill(request)))
             .scope(ReadScope::Asset)
-            .refusals(&["root_not_sealable"]),
+            .refusals(&["root_not_sealable", "has_causes"]),
     ];
 
 /// Reads the start or end of a period as text, for [`Period::parse`].
@@ -110,20 +114,44 @@ pub(super) fn asset_and_period(request: &ApiRequest) -> Result<(AssetId, Period)
     Ok((asset, period))
 }
 
-/// Blames the parameter that makes the period too long.
-pub(super) fn period_too_large(request: &ApiRequest, expected: impl Display) -> ApiError {
-    let field = match request.params.optional("month", parse::text) {
-        Ok(Some(_)) => "month",
-        _ => "to",
-    };
-    request.params.invalid(field, expected).into()
+/// The response to a bill or a diagnosis that has failed.
+pub(super) fn failure(request: &ApiRequest, error: BillError) -> ApiError {
+    match error {
+        BillError::TooLarge(expected) => {
+            let has_month = matches!(request.params.optional("month", parse::text), Ok(Some(_)));
+            request
+                .params
+                .invalid(if has_month { "month" } else { "to" }, expected)
+                .into()
+        }
+        BillError::Damaged(why) => RequestError::Damaged { why: why.to_string() }.into(),
+        BillError::Busy => RequestError::Busy {
+            retry_after: Duration::from_secs(1),
+        }
+        .into(),
+        BillError::NoGenesis => RequestError::NoLeader.into(),
+    }
+}
+
+fn order(request: &ApiRequest) -> Result<Order, ApiError> {
+    let params = &request.params;
+    let is_draft = params.optional("draft", parse::flag)?.unwrap_or(false);
+    let accepted = params.optional("accept", parse::causes(Cause::NAMES))?;
+    let (asset, period) = asset_and_period(request)?;
+
+    Ok(Order {
+        asset,
+        period,
+        is_draft,
+        accepted: Accepted::from_iter(accepted.unwrap_or_default()),
+    })
 }
 
 async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let format = request
         .params
         .optional("format", parse::word(FORMATS, |word| word))?;
-    let (asset, period) = asset_and_period(&request)?;
+    let order = order(&request)?;
 
     let head = request.ledger().head().map(|block| block.header.index);
     // Right after sealing, the nodes are still signing the block.
@@ -138,12 +166,32 @@ async fn bill(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         Some("text") => ("text/plain; charset=utf-8", Some(Format::Text)),
         _ => ("application/json", None),
     };
-    let bytes = usize::try_from((period.epochs() * EPOCH_BYTES).min(MAX_BYTES)).unwrap_or(usize::MAX);
+    let bytes = usize::try_from((order.period.epochs() * EPOCH_BYTES).min(MAX_BYTES)).unwrap_or(usize::MAX);
 
     Ok(ApiResponse::document(media, bytes, async move {
-        let proof = request.backend.bill(asset, period).await?;
-        let proof = proof.map_err(|too_large| period_too_large(&request, too_large))?;
+        let issued = request.backend.bill(&order).await;
+        let Issued {
+            proof,
+            diagnosis,
+            is_refused,
+        } = issued.map_err(|error| failure(&request, error))?;
         check_withheld(&request, &proof).await?;
+
+        let mut causes = Vec::new();
+        let mut notes = Vec::new();
+        if let Some(diagnosis) = &diagnosis {
+            let wording = Wording::new(&request, diagnosis, &order.period)?;
+            causes = wording.causes();
+            notes = wording.notes();
+        }
+        if is_refused {
+            return Err(ApiError::Causes(order.accepted.open(&causes)));
+        }
+        if format == Some("proof_with_causes") {
+            let body = ProofWithCauses { proof, causes, notes };
+            return Ok(raft::block_in_place(|| body.to_json()));
+        }
+
         let estimated_partners = match format {
             None | Some("json") => bill_estimates::partners(&request, &proof).await?,
             Some(_) => Vec::new(),

@@ -1,388 +1,296 @@
-//! Puts findings into words. The node does that, so that the command and the web page say the same.
+//! Puts a diagnosis into words and remedies for one reader. The node does that, so that the command, the web
+//! page and other clients say the same.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
-
-use formatting::{counted, decimal, plural};
-use ledger::{AssetId, ContractId, Role};
+use causes::{Command, Remedy, Report};
+use formatting::{counted, decimal};
+use ledger::{AssetId, ContractId, Ledger, Role};
+use proofs::bill::{Cause, Clock, Epochs, Kind, Period};
 use proofs::epoch_text;
-use protocol::id_text::{command_line, quoted_id, shell_option};
-use protocol::response::books::diagnosis::Cause;
+use protocol::id_text::quoted_id;
+use protocol::response::books::diagnosis::Cause as Listed;
 
-use super::active_ppa::ActivePpa;
-use super::cap_order::CapOrder;
-use super::case::Case;
-use super::findings::Findings;
-use super::flaws::{Flawed, Flaws};
-use super::sides::Sides;
-use super::waiting::Waiting;
-use crate::api::reader::Part;
-use crate::base::epoch_set::EpochSet;
+use crate::api::http::{ApiError, ApiRequest};
+use crate::api::reader::{Part, Reader};
+use crate::billing::diagnosis::{Cap, Diagnosis, Finding, Found, Resealing, Sight, Waiting};
 
-/// The maximum number of assets or labels that one cause names.
-const MAX_NAMED: usize = 3;
-
-/// Shows when an epoch begins.
-type ShowTime<'a> = &'a dyn Fn(u64) -> String;
-
-/// What sealing again would do to a PPA whose cap has room.
-#[derive(Clone, Copy)]
-pub(super) enum Resealing {
-    ChangesNothing,
-    DeliversMore,
-    /// It is enough to seal the PPA's owner, and the reader may not seal whole epochs.
-    DeliversMoreUnderOwner,
-    /// `gridseal seal` skips this epoch, to keep the shares of a capped pool.
-    DeliversMoreIfForced(u64),
-    Unchecked,
+pub(super) struct Wording<'a> {
+    diagnosis: &'a Diagnosis,
+    /// A copy, because there may be thousands of findings.
+    ledger: Ledger,
+    reader: Reader,
+    clock: Clock,
+    epoch_ms: u64,
 }
 
-/// One kind of flaw: the meters that have it, and the words for it.
-struct FlawKind<'a> {
-    meters: &'a [Flawed<'a>],
-    code: &'static str,
-    verb: &'static str,
-    remedy: &'static str,
+impl Sight for Wording<'_> {
+    fn reads_values(&self, asset: &AssetId) -> bool {
+        self.reader.reads(&self.ledger, Part::Values, asset)
+    }
+
+    fn reads_ppas(&self, asset: &AssetId) -> bool {
+        self.reader.reads(&self.ledger, Part::Whole, asset)
+    }
 }
 
-/// What is wrong with the meter values, and what wasn't checked, for each of the case's PPAs.
-pub(super) fn flaws(
-    case: &Case<'_>,
-    sides: &Sides<'_>,
-    flaws: &Flaws<'_>,
-    time: ShowTime<'_>,
-) -> Vec<Vec<Cause>> {
-    let kinds = [
-        FlawKind {
-            meters: &flaws.missing,
-            code: Cause::MISSING_VALUES,
-            verb: "lacks",
-            remedy: "They count as 0. Have them imported or sent, and then seal and bill again. For a \
-                     register that has ended or began later, add its column with zeros to the meter's own \
-                     file, or send 0 under its label",
-        },
-        FlawKind {
-            meters: &flaws.estimated,
-            code: Cause::ESTIMATED_VALUES,
-            verb: "rests on estimated",
-            remedy: "Once measured values are imported or sent, seal and bill again",
-        },
-        FlawKind {
-            meters: &flaws.cleared,
-            code: "cleared_values",
-            verb: "rests on cleared",
-            remedy: "Have the right values imported, or 0 if there was no energy, and then seal and bill \
-                     again. If a label was a mistake, import the meter's own file again with \
-                     --replace-label LABEL",
-        },
-    ];
+impl<'a> Wording<'a> {
+    pub(super) fn new(
+        request: &ApiRequest,
+        diagnosis: &'a Diagnosis,
+        period: &Period,
+    ) -> Result<Wording<'a>, ApiError> {
+        let epoch_ms = request.limits.epoch_ms.unsigned_abs();
+        let clock = period.clock(epoch_ms);
+        Ok(Wording {
+            diagnosis,
+            ledger: request.ledger().read_copy(),
+            reader: request.reader,
+            clock: clock.map_err(|error| request.params.invalid(error.field, error.expected))?,
+            epoch_ms,
+        })
+    }
 
-    let mut causes = vec![Vec::new(); case.active_ppas.len()];
-    for FlawKind {
-        meters,
-        code,
-        verb,
-        remedy,
-    } in kinds
-    {
-        let mut by_ppa = BTreeMap::<_, Vec<_>>::new();
-        for flawed in meters {
-            by_ppa.entry(flawed.ppa_place).or_default().push(flawed);
+    /// The bill's causes. They name what the reader may read, which can be more than the proof does.
+    pub(super) fn causes(&self) -> Vec<Report> {
+        let causes = self.diagnosis.causes(self).into_iter();
+        causes.map(|(cause, found)| self.report(&cause, found)).collect()
+    }
+
+    /// What explains a small amount, but can't make it wrong.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let notes = self.diagnosis.found.iter().filter_map(|found| self.note(found));
+        let mut messages = Vec::from_iter(notes.map(|note| note.message));
+        messages.dedup();
+        messages
+    }
+
+    /// The causes, estimates and notes as `balancing.diagnosis` lists them, each with its PPA.
+    pub(super) fn by_ppa(&self) -> Vec<(&'a ContractId, Listed)> {
+        let mut all = Vec::new();
+        for (cause, found) in self.diagnosis.causes(self) {
+            let message = self.report(&cause, found).in_one_line();
+            all.extend(listed(&found.finding, cause.kind, message).map(|listed| (found, listed)));
+        }
+        for (estimate, found) in self.diagnosis.estimates(self) {
+            all.push((
+                found,
+                Listed::warning("estimated_values", estimate.describe(&self.clock)),
+            ));
+        }
+        for found in &self.diagnosis.found {
+            all.extend(self.note(found).map(|note| (found, note)));
         }
 
-        for (place, flawed) in by_ppa {
-            let ppa = &case.active_ppas[place];
-            let id = quoted_id(&ppa.terms.id);
-            let message = format!(
-                "the PPA {id} {verb} meter values of {}. {remedy}",
-                list(ppa, &flawed, time)
-            );
-            causes[place].push(Cause::warning(code, message));
-        }
+        // What concerns the whole bill is listed with its first PPA.
+        let first = self.diagnosis.active.first();
+        let all = all.into_iter();
+        all.filter_map(|(found, listed)| Some((found.ppa.as_ref().or(first)?, listed)))
+            .collect()
     }
 
-    // The limits of the check concern the whole bill, so each is reported with only one PPA.
-    if (flaws.is_partial || flaws.lacks_look_back)
-        && let Some(place) = case
-            .active_ppas
-            .iter()
-            .position(|ppa| ppa.is_active_within(&case.period))
-    {
-        causes[place].push(too_large(flaws));
+    fn report(&self, cause: &Cause, found: &Found) -> Report {
+        let mut report = Report::of(cause, cause.describe(&self.clock));
+        report.remedies = match cause.ask {
+            Some(_) => vec![Remedy::new("Once that is settled there and sealed, bill again")],
+            None => self.remedies(cause, found),
+        };
+        report
     }
 
-    let mut dependencies = sides.dependencies.iter();
-    if let Some(first) = dependencies.find(|dependency| !case.may_read(Part::Whole, dependency.side)) {
-        causes[first.ppa_place].push(unchecked_partners(case, sides));
-    }
-    causes
-}
-
-fn too_large(flaws: &Flaws<'_>) -> Cause {
-    if flaws.is_partial {
-        let message = "the bill depends on too many meters or values to check them all, so only the nearest were checked. \
-                       Bill a shorter period, or accept that with --strict in place of --complete";
-        return Cause::warning("values_unchecked", message.to_owned());
-    }
-
-    let message = "the bill depends on too many values to check the days before its period, so a register that is absent \
-                   throughout wasn't noticed";
-    Cause::note(Cause::REGISTERS_UNCHECKED, message.to_owned())
-}
-
-/// It must not depend on whether these sides have other PPAs, because that is private.
-fn unchecked_partners(case: &Case<'_>, sides: &Sides<'_>) -> Cause {
-    let all = sides.dependencies.iter().map(|dependency| dependency.side);
-    let unreadable = BTreeSet::from_iter(all.filter(|side| !case.may_read(Part::Whole, side)));
-
-    let message = format!(
-        "any PPAs between {} and assets that this key may not read weren't checked. Missing values or a lifetime cap there can change this bill",
-        names(unreadable.iter())
-    );
-    Cause::note(Cause::PARTNERS_UNCHECKED, message)
-}
-
-/// A bill that isn't for payment has no `order`.
-pub(super) fn used_up_cap(ppa: &ActivePpa<'_>, order: Option<CapOrder>) -> Cause {
-    let fact = format!("the PPA {} {}", quoted_id(&ppa.terms.id), has_used_up(ppa));
-
-    match order {
-        None => Cause::note(
-            "cap_used_up",
-            format!("{fact}, in the epochs that were sealed first"),
-        ),
-        Some(order) => about_order(&ppa.terms.id, order, &fact),
-    }
-}
-
-/// `None` if the rival's cap is in order.
-pub(super) fn rivals_cap(ppa: &ActivePpa<'_>, rival: &ActivePpa<'_>, order: CapOrder) -> Option<Cause> {
-    if order == CapOrder::Right {
-        return None;
-    }
-
-    let fact = format!(
-        "the PPA {}, which can affect {}, {}",
-        quoted_id(&rival.terms.id),
-        quoted_id(&ppa.terms.id),
-        has_used_up(rival)
-    );
-    Some(about_order(&rival.terms.id, order, &fact))
-}
-
-fn has_used_up(ppa: &ActivePpa<'_>) -> String {
-    let total_kwh = decimal(ppa.terms.energy_total.unwrap_or_default().wide(), 3);
-    format!("has used up its lifetime cap of {total_kwh} kWh")
-}
-
-fn about_order(id: &ContractId, order: CapOrder, fact: &str) -> Cause {
-    let repair = format!(
-        "`{}`, add the PPA and its price changes again under a new id, seal its whole term, and bill again",
-        command_line("ppa end", &[id.as_str()], "--from start")
-    );
-
-    match order {
-        CapOrder::Right => Cause::note("cap_used_up", fact.to_owned()),
-        CapOrder::Wrong => Cause::warning(
-            "cap_out_of_order",
-            format!("{fact}, but later epochs got energy that was due to earlier ones. Run {repair}"),
-        ),
-        CapOrder::Unchecked => Cause::warning(
-            "cap_unchecked",
-            format!(
-                "{fact}, but there are too many epochs to check whether it went to the earliest ones. If they were sealed in order \
-                 of time, use --strict in place of --complete. Otherwise run {repair}"
+    fn remedies(&self, cause: &Cause, found: &Found) -> Vec<Remedy> {
+        let advice = |advice: &str| vec![Remedy::new(advice)];
+        match cause.kind {
+            Kind::MissingValues if cause.labels.is_empty() => {
+                advice("Have them imported or sent, or 0 if there was no energy, and then seal their period")
+            }
+            Kind::MissingValues => advice(
+                "Have them imported or sent, and then seal their period. For a register that has ended or began later, \
+                 add its column with zeros to the meter's own file, or send 0 under its label",
             ),
-        ),
-    }
-}
-
-pub(super) fn waiting(id: &ContractId, waiting: Waiting) -> Cause {
-    let id = quoted_id(id);
-    let subject = match waiting {
-        Waiting::Signed => format!("the PPA {id}"),
-        Waiting::Offered => format!("the offered PPA {id}"),
-        Waiting::Change => format!("a change of the PPA {id}"),
-        Waiting::RivalChange => format!("a change of a PPA that competes with {id}"),
-        Waiting::NewRival => format!("a new PPA that competes with {id}"),
-    };
-    let code = match waiting {
-        Waiting::Signed | Waiting::Change | Waiting::RivalChange => "awaits_approval",
-        Waiting::Offered | Waiting::NewRival => Cause::PROPOSED,
-    };
-
-    let message = format!(
-        "{subject} awaits approval, and can still change this bill. Have it approved or withdrawn, and then seal and bill again; \
-         `gridseal ppa list` and `gridseal pending` show what waits"
-    );
-    Cause::warning(code, message)
-}
-
-/// The warnings about a PPA's epochs that should be sealed, or sealed again.
-pub(super) fn warnings(
-    case: &Case<'_>,
-    ppa: &ActivePpa<'_>,
-    found: &Findings,
-    resealing: Resealing,
-    time: ShowTime<'_>,
-) -> Vec<Cause> {
-    let id = quoted_id(&ppa.terms.id);
-    let mut causes = Vec::new();
-
-    if !found.unsealed.is_empty() {
-        let span = found.unsealed.span();
-        let message = format!(
-            "the firm PPA {id} is not billed {}, which have no meter values and were never sealed. {}",
-            during(&found.unsealed, time),
-            seal_advice(case, span.start, span.end - 1)
-        );
-        causes.push(Cause::warning("firm_unsealed", message));
-    }
-
-    let (code, effect) = match resealing {
-        Resealing::ChangesNothing => return causes,
-        Resealing::DeliversMore | Resealing::DeliversMoreUnderOwner | Resealing::DeliversMoreIfForced(_) => {
-            ("cap_has_room", "would deliver more in this period")
+            Kind::ClearedValues => advice(
+                "Have the right values imported, or 0 if there was no energy, and then seal their period. If a label was \
+                 a mistake, import the meter's own file again with --replace-label LABEL",
+            ),
+            Kind::SpreadValues => {
+                advice("Have the measured values imported or sent, and then seal their period")
+            }
+            Kind::PeriodNotEnded => advice("Wait until it has ended, or end it with --to last"),
+            Kind::AwaitsApproval => vec![
+                Remedy::new(
+                    "Have it approved or withdrawn, and then seal the period. To see what waits, run",
+                )
+                .run(Command::new("ppa list"))
+                .run(Command::new("pending")),
+            ],
+            Kind::BeforeFirstPpa => {
+                let advice = "If it should begin earlier, void it with this command, add it under a new id with the right --from, \
+                              and seal the period";
+                vec![
+                    void(advice, cause),
+                    Remedy::new("Otherwise bill from the PPA's start"),
+                ]
+            }
+            Kind::SwappedParties => vec![void(
+                "If so, void it with this command, add it under a new id with the right parties, and seal the period",
+                cause,
+            )],
+            Kind::WrongDirection => self.turn_round(cause, found),
+            Kind::UnsealedFirmPpa => {
+                Vec::from_iter(cause.epochs.map(|epochs| self.seal(epochs.first, epochs.last)))
+            }
+            Kind::CapHasRoom => vec![self.use_room(cause, found)],
+            Kind::CapOutOfOrder => vec![void(REPLACE, cause)],
+            Kind::Unchecked if cause.contract.is_some() => {
+                vec![void(
+                    &format!("If its epochs weren't sealed in order of time, it must be replaced. {REPLACE}"),
+                    cause,
+                )]
+            }
+            Kind::Unchecked => advice("The bill depends on too many values, so bill a shorter period"),
         }
-        Resealing::Unchecked => (
-            "cap_unchecked",
-            "the node couldn't check whether it would deliver more",
-        ),
-    };
-    let first = ppa.span().start.max(case.period.start);
-    let last = ppa.span().end.min(case.period.end) - 1;
-    let remedy = match resealing {
-        Resealing::DeliversMoreIfForced(epoch) => format!(
-            "Run `gridseal call balancing.sealEpoch epoch={}`, which can also move the shares of pools, and bill again",
-            epoch_text::start(epoch, case.time.epoch_ms)
-        ),
-        Resealing::DeliversMoreUnderOwner => seal_under_advice(case, &ppa.terms.asset, first, last),
-        _ => seal_advice(case, first, last),
-    };
-    let message = format!("the PPA {id} has room under its lifetime cap, and {effect}. {remedy}");
-    causes.push(Cause::warning(code, message));
-    causes
-}
+    }
 
-/// The notes that explain a small delivery: the PPA's dates, and a side without energy.
-pub(super) fn notes(
-    case: &Case<'_>,
-    ppa: &ActivePpa<'_>,
-    found: &Findings,
-    time: ShowTime<'_>,
-) -> Vec<Cause> {
-    let id = quoted_id(&ppa.terms.id);
-    let asset = quoted_id(case.asset);
-    let mut causes = Vec::new();
+    fn turn_round(&self, cause: &Cause, found: &Found) -> Vec<Remedy> {
+        let (Finding::WrongDirection { side, is_seller, .. }, Some(Epochs { first, last, .. })) =
+            (&found.finding, cause.epochs)
+        else {
+            return Vec::new();
+        };
+        let (mistake, flow) = if *is_seller {
+            ("the drawn energy was really fed in", "fed-in")
+        } else {
+            ("the energy that it fed in was really drawn", "drawn")
+        };
 
-    for (verb, epoch, order, count) in [
-        ("starts", ppa.span().start, "earlier", found.before_start),
-        ("ends", ppa.span().end, "later", found.after_end),
-    ] {
-        if count > 0 {
+        let advice = format!(
+            "If {mistake}, clear the values with this command, and import their files again with --flow {flow}"
+        );
+        let clear = Command::new("import").option("clear", side);
+        vec![Remedy::new(advice).run(self.with_period(clear, first, last))]
+    }
+
+    fn use_room(&self, cause: &Cause, found: &Found) -> Remedy {
+        let Finding::Cap {
+            cap: Cap::HasRoom { epochs, resealing },
+            ..
+        } = &found.finding
+        else {
+            return void(REPLACE, cause);
+        };
+        let first = epochs.span().start;
+        let last = epochs.span().end.saturating_sub(1);
+
+        match resealing {
+            Resealing::Impossible => void(REPLACE, cause),
+            Resealing::Forced(epoch) => {
+                let epoch = format!("epoch={}", epoch_text::start(*epoch, self.epoch_ms));
+                Remedy::new("Seal this epoch again, which can also move the shares of pools")
+                    .run(Command::new("call balancing.sealEpoch").operand(epoch))
+            }
+            Resealing::Under(owner) if !self.may_seal() => {
+                let seal = self
+                    .with_period(Command::new("seal"), first, last)
+                    .option("under", owner);
+                let operates = |key: &_| self.ledger.access().holds(key, Role::Operator, owner);
+                if self.reader.passes(&self.ledger, operates) {
+                    return Remedy::new("Seal again").run(seal);
+                }
+                Remedy::new(format!("Ask the operator of {} to run", quoted_id(owner)))
+                    .run(seal.option("key", "FILE"))
+            }
+            Resealing::Under(_) | Resealing::WholeEpochs => self.seal(first, last),
+        }
+    }
+
+    fn seal(&self, first: u64, last: u64) -> Remedy {
+        let seal = self.with_period(Command::new("seal"), first, last);
+        if self.may_seal() {
+            return Remedy::new("Seal these epochs").run(seal);
+        }
+        Remedy::new("Ask a party with the role `operator` on `*` to run").run(seal.option("key", "FILE"))
+    }
+
+    /// Whether the reader may seal whole epochs (docs/internals/rules.md, "Roles").
+    fn may_seal(&self) -> bool {
+        self.reader.has_everywhere(&self.ledger, &[Role::Operator])
+    }
+
+    fn with_period(&self, command: Command, first: u64, last: u64) -> Command {
+        command
+            .option("from", epoch_text::start(first, self.epoch_ms))
+            .option("to", epoch_text::end(last, self.epoch_ms))
+    }
+
+    /// The words for a finding that is no cause.
+    fn note(&self, found: &Found) -> Option<Listed> {
+        let id = quoted_id(found.ppa.as_ref()?);
+        let dates = |verb, epoch, uncovered, order| {
             let message = format!(
-                "the PPA {id} {verb} at {}, so it doesn't cover {count} {order} epoch{} in which {asset} drew or fed in energy",
-                time(epoch),
-                plural(count)
+                "the PPA {id} {verb} at {}, so it doesn't cover {} in which {} drew or fed in energy",
+                self.clock.show(epoch),
+                counted(uncovered, &format!("{order} epoch")),
+                quoted_id(&self.diagnosis.asset)
             );
-            causes.push(Cause::note(Cause::DATES, message));
-        }
-    }
+            Listed::note("dates", message)
+        };
+        let proposed = |subject: String| {
+            let message = format!("{subject} awaits approval, and would lead to a correction of this bill");
+            Listed::warning("proposed", message)
+        };
 
-    if let Some(side) = &found.idle_side
-        && ppa.is_active_within(&case.period)
-    {
-        let message = format!(
-            "the PPA {id} depends on {}, whose meter values in this period are all 0",
-            quoted_id(side)
-        );
-        causes.push(Cause::note("only_zeros", message));
+        Some(match &found.finding {
+            Finding::Starts { epoch, uncovered } => dates("starts", *epoch, *uncovered, "earlier"),
+            Finding::Ends { epoch, uncovered } => dates("ends", *epoch, *uncovered, "later"),
+            Finding::Waiting(Waiting::Offered) => proposed(format!("the offered PPA {id}")),
+            Finding::Waiting(Waiting::NewRival) => proposed(format!("a new PPA that competes with {id}")),
+            Finding::Cap {
+                cap: Cap::UsedUp { total_wh },
+                ..
+            } => {
+                let message = format!(
+                    "the PPA {id} has used up its lifetime cap of {} kWh",
+                    decimal(*total_wh, 3)
+                );
+                Listed::note("cap_used_up", message)
+            }
+            Finding::OnlyZeros { side } if self.reads_ppas(side) => {
+                let side = quoted_id(side);
+                let message =
+                    format!("the PPA {id} depends on {side}, whose meter values in this period are all 0");
+                Listed::note("only_zeros", message)
+            }
+            Finding::Idle => Listed::note("idle", format!("the PPA {id} delivered nothing in this period")),
+            _ => return None,
+        })
     }
-    causes
 }
 
-/// Names the first few flawed meters, each with its epochs.
-fn list(ppa: &ActivePpa<'_>, flawed: &[&Flawed<'_>], time: ShowTime<'_>) -> String {
-    let mut parts = Vec::new();
-    for one in flawed.iter().take(MAX_NAMED) {
-        let mut name = quoted_id(&one.name);
-        if one.name != *one.side {
-            name += &format!(" below {}", quoted_id(one.side));
-        }
-        if !one.labels.is_empty() {
-            name += &format!(" (labelled {})", names(one.labels.iter()));
-        }
-        if one.side != ppa.seller && one.side != ppa.buyer {
-            name += ", which can affect it through other PPAs,";
-        }
-        parts.push(format!("{name} {}", during(&one.epochs, time)));
-    }
+const REPLACE: &str =
+    "Void it with this command, add it and its price changes again under a new id, and seal its whole term";
 
-    if flawed.len() > MAX_NAMED {
-        parts.push(format!("{} more", flawed.len() - MAX_NAMED));
+/// A remedy that begins by voiding the cause's PPA.
+fn void(advice: &str, cause: &Cause) -> Remedy {
+    let remedy = Remedy::new(advice);
+    match &cause.contract {
+        Some(id) => remedy.run(Command::new("ppa end").operand(id).option("from", "start")),
+        None => remedy,
     }
-    parts.join("; and of ")
 }
 
-fn names(all: impl ExactSizeIterator<Item = impl Display>) -> String {
-    let more = all.len().saturating_sub(MAX_NAMED);
-    let named = Vec::from_iter(all.take(MAX_NAMED).map(quoted_id)).join(", ");
-    if more == 0 {
-        return named;
-    }
-    format!("{named} or {more} more")
-}
-
-fn during(epochs: &EpochSet, time: ShowTime<'_>) -> String {
-    format!(
-        "in {} between {} and {}",
-        counted(epochs.len(), "epoch"),
-        time(epochs.span().start),
-        time(epochs.span().end)
-    )
-}
-
-fn seal_under_advice(case: &Case<'_>, owner: &AssetId, first: u64, last: u64) -> String {
-    let command = format!(
-        "gridseal seal {} {}",
-        epoch_text::period_options(first, last, case.time.epoch_ms),
-        shell_option("under", owner.as_str())
-    );
-
-    let operates = |key: &_| case.ledger.access().holds(key, Role::Operator, owner);
-    if case.reader.passes(case.ledger, operates) {
-        return format!("Run `{command}`, and bill again");
-    }
-    format!(
-        "Ask the operator of {} to run `{command} --key FILE`, and bill again",
-        quoted_id(owner)
-    )
-}
-
-fn seal_advice(case: &Case<'_>, first: u64, last: u64) -> String {
-    let from = epoch_text::start(first, case.time.epoch_ms);
-    let to = epoch_text::end(last, case.time.epoch_ms);
-
-    // Sealing whole epochs needs that role (docs/internals/rules.md, "Roles").
-    if !case.reader.has_everywhere(case.ledger, &[Role::Operator]) {
-        return format!(
-            "Ask a party with the role `operator` on `*` to seal the epochs from {from} to {to}, and bill again"
-        );
-    }
-    format!("Run `gridseal seal --from {from} --to {to}`, and bill again")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_cap_that_is_too_large_to_check_fails_a_complete_bill_and_names_the_ways_out() {
-        let cause = about_order(&"sun".parse().expect("an id"), CapOrder::Unchecked, "");
-
-        assert!(cause.warning);
-        for way in ["--strict", "gridseal ppa end sun --from start"] {
-            assert!(cause.message.contains(way), "{cause:?}");
-        }
-    }
+/// A cause under the code that `balancing.diagnosis` has for it; `None` if that lists no such cause.
+fn listed(finding: &Finding, kind: Kind, message: String) -> Option<Listed> {
+    let code = match kind {
+        Kind::MissingValues => "missing_values",
+        Kind::ClearedValues => "cleared_values",
+        Kind::SpreadValues => "estimated_values",
+        Kind::AwaitsApproval => "awaits_approval",
+        Kind::BeforeFirstPpa => "dates",
+        Kind::UnsealedFirmPpa => "firm_unsealed",
+        Kind::CapHasRoom => "cap_has_room",
+        Kind::CapOutOfOrder => "cap_out_of_order",
+        Kind::Unchecked if matches!(finding, Finding::Cap { .. }) => "cap_unchecked",
+        Kind::Unchecked => "values_unchecked",
+        // `checkedBefore` says the first, and the others take a bill to be found.
+        Kind::PeriodNotEnded | Kind::SwappedParties | Kind::WrongDirection => return None,
+    };
+    Some(Listed::warning(code, message))
 }

@@ -3,6 +3,7 @@
 pub(crate) mod balance;
 pub(crate) mod bill;
 mod bill_estimates;
+mod bill_wording;
 pub(crate) mod diagnosis;
 pub(crate) mod epoch;
 pub(crate) mod journal;

@@ -1,0 +1,167 @@
+//! Tells a plant's nights from its gaps. An inverter's export often has no rows while it feeds in nothing.
+//!
+//! A gap is a night if the same hours held almost none of the plant's energy on the days around it. On a dark
+//! day the plant starts late and stops early, so those hours count only as much as the plant was still
+//! running at the gap's edge. The bounds pass whole years of real roofs in California and Brittany.
+
+use std::ops::Range;
+
+use super::case::Time;
+use super::survey::MAX_MARGIN_DAYS;
+use crate::archive::meter_shape::MeterShape;
+
+/// A gap of this length is never a night.
+const MAX_NIGHT_MS: u64 = 20 * 3_600_000;
+
+/// The greatest share of the other days' energy that the hours of a night can have held, in any weather.
+const MAX_SHARE: f64 = 0.2;
+
+/// The greatest mean power that a night is expected to have lost, as a share of the plant's mean power.
+const MAX_POWER: f64 = 0.03;
+
+/// What a plant fed in on the days around a gap.
+#[derive(Default)]
+struct Around {
+    total_wh: u64,
+    /// The most in one epoch.
+    peak_wh: u64,
+    /// In the hours of the gap's first half.
+    early_wh: u64,
+    /// In the hours of its second half.
+    late_wh: u64,
+}
+
+pub(super) fn is_night(shape: &MeterShape, gap: &Range<u64>, time: Time) -> bool {
+    let length = gap.end - gap.start;
+    if length * time.epoch_ms >= MAX_NIGHT_MS {
+        return false;
+    }
+
+    let day = time.epochs_per_day();
+    let around = around(shape, gap, day);
+    if around.total_wh == 0 || (around.early_wh + around.late_wh) as f64 > MAX_SHARE * around.total_wh as f64
+    {
+        return false;
+    }
+
+    // Dusk tapers off, whereas a file that was cut short ends at a high value. An edge without a value, such
+    // as the start of the records, excuses nothing.
+    let weight = |edge: Range<u64>| match shape.feed_ins(edge).next() {
+        Some((_, energy_wh)) => (energy_wh as f64 / around.peak_wh as f64).min(1.0).powi(2),
+        None => 1.0,
+    };
+    let lost_wh = around.early_wh as f64 * weight(gap.start.saturating_sub(1)..gap.start)
+        + around.late_wh as f64 * weight(gap.end..gap.end + 1);
+    lost_wh / length as f64 <= MAX_POWER * around.total_wh as f64 / day as f64
+}
+
+/// Sums the days before and after the one that begins with the gap.
+fn around(shape: &MeterShape, gap: &Range<u64>, day: u64) -> Around {
+    let length = gap.end - gap.start;
+    let reach = MAX_MARGIN_DAYS * day;
+    let before = shape.feed_ins(gap.start.saturating_sub(reach)..gap.start);
+    let after = shape.feed_ins(gap.start + day..gap.start + day + reach);
+
+    let mut around = Around::default();
+    for (epoch, energy_wh) in before.chain(after) {
+        around.total_wh += energy_wh;
+        around.peak_wh = around.peak_wh.max(energy_wh);
+
+        let since_start = (epoch + reach - gap.start) % day;
+        if since_start < length / 2 {
+            around.early_wh += energy_wh;
+        } else if since_start < length {
+            around.late_wh += energy_wh;
+        }
+    }
+    around
+}
+
+#[cfg(test)]
+mod tests {
+    use std::f64::consts::TAU;
+
+    use super::*;
+    use crate::archive::meter_history::Booking;
+    use crate::base::epoch_set::EpochSet;
+
+    const DAY: u64 = 96;
+    const TIME: Time = Time {
+        epoch_ms: 900_000,
+        current_epoch: u64::MAX,
+    };
+
+    /// The gaps that are no nights, of a plant that has rows only while it feeds in.
+    fn gaps(days: u64, fed_in_wh: impl Fn(u64) -> i64) -> Vec<Range<u64>> {
+        let mut shape = MeterShape::new(TIME.days_of(&(0..1)));
+        let mut absent = EpochSet::default();
+        for epoch in 0..days * DAY {
+            let booking = Booking {
+                meter: 0,
+                order: 0,
+                label: "feed-in".parse().expect("a label"),
+                drawn: -fed_in_wh(epoch),
+            };
+            if booking.drawn == 0 {
+                absent.push(epoch);
+            } else {
+                shape.add(epoch, &[booking]);
+            }
+        }
+
+        let gaps = absent.ranges().iter().filter(|gap| !is_night(&shape, gap, TIME));
+        gaps.cloned().collect()
+    }
+
+    /// A roof with days of 8 to 16 hours, and weather. Its inverter sleeps below 15 Wh.
+    fn roof(epoch: u64) -> i64 {
+        let day = epoch / DAY;
+        let season = -(day as f64 / 365.0 * TAU).cos();
+        let from_noon = (epoch % DAY) as f64 / 4.0 - 12.0;
+        let sun = (1.0 - (from_noon / (6.0 + 2.0 * season)).powi(2))
+            .max(0.0)
+            .powi(2);
+        let weather = [1.0, 0.9, 0.08, 0.5, 1.0, 0.15, 0.3][(day * day + day / 3) as usize % 7];
+
+        let energy_wh = (sun * weather * (1100.0 + 700.0 * season)) as i64;
+        if energy_wh < 15 { 0 } else { energy_wh }
+    }
+
+    #[test]
+    fn dawn_moves_with_the_season_and_the_weather() {
+        assert_eq!(gaps(365, roof), []);
+    }
+
+    #[test]
+    fn lost_daylight_is_no_night_even_if_it_joins_one() {
+        for lost in [28..DAY, 56..DAY, 0..40, 48..49] {
+            let lost = 21 * DAY + lost.start..21 * DAY + lost.end;
+            let summer = |epoch| {
+                if lost.contains(&epoch) {
+                    0
+                } else {
+                    roof(epoch + 150 * DAY)
+                }
+            };
+
+            let found = gaps(30, summer);
+            assert!(
+                found.len() == 1 && found[0].contains(&lost.start),
+                "{lost:?}: {found:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_steady_plant_needs_every_value() {
+        let by_day = |epoch| i64::from((24..80).contains(&(epoch % DAY))) * 1000;
+        assert_eq!(gaps(3, by_day), []);
+        assert_eq!(
+            gaps(3, |epoch| by_day(epoch) * i64::from(epoch != DAY + 24)).len(),
+            1
+        );
+
+        let weir = |epoch| i64::from(epoch != DAY) * 1000;
+        assert_eq!(gaps(3, weir).len(), 1);
+    }
+}
