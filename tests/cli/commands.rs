@@ -32,7 +32,7 @@ fn call_reaches_any_action_and_tells_refusals_from_silence() {
         "balancing.addSettlement",
         "meterId=pv",
         "epoch=5",
-        "consumption=2.5",
+        "consumption=3",
         "label=virtual_1",
     ];
     let JsonOutput { code, json, .. } = call(&cluster, &settlement);

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::bill::assert_says;
 use super::up::UpDirectory;
@@ -172,11 +172,22 @@ fn the_demonstration_stays_out_of_a_users_ledger_unless_it_is_asked_for() {
 }
 
 #[test]
-fn call_warns_of_likely_mistakes_and_books_what_was_written() {
+fn call_sends_no_likely_slip_unless_it_is_accepted() {
     let cluster = Plan::nodes(1).start();
     let call = |line: &str| notes(&cluster.path(""), &format!("call {line}"));
+    let causes = |line: &str| {
+        let line = format!("call {line} --json");
+        let Output { code, stdout, .. } = gridseal_in(&cluster.path(""), &Vec::from_iter(line.split(' ')));
+        assert_eq!(code, 1, "{line}");
+        let output: Value = serde_json::from_str(&stdout).expect("JSON");
+        let causes = output["causes"].as_array().expect("causes").iter();
+        Value::from_iter(causes.map(|cause| json!([cause["name"], cause["parameter"]])))
+    };
+
     let set = "balancing.setSettlement meterId=cafe label=meter";
-    assert!(call(&format!("{set} epoch=7 drawn=1.5")).contains("write drawn=1.5kWh"));
+    let fraction = format!("{set} epoch=7 drawn=1.5");
+    assert_eq!(causes(&fraction), json!([["doubtful-unit", "drawn"]]));
+    call(&format!("{fraction} --accept doubtful-unit"));
     let journal = cluster.ok(1, "balancing.journal", &json!({"assetId": "cafe", "epoch": 7}));
     assert_eq!(journal["statements"][0]["energy"], 2);
     assert_eq!(call(&format!("{set} epoch=last drawn=2Wh")), "");
@@ -184,8 +195,15 @@ fn call_warns_of_likely_mistakes_and_books_what_was_written() {
         assert!(call(&format!("{set} epoch={epoch} drawn=500")).contains("years ahead"));
     }
     let add = "contract.add assetId=shed partnerId=cafe direction=to energy=6kWh valid_from=7";
-    assert!(call(add).contains("no price"));
-    assert!(call(&format!("{add} price=15")).contains("0.000015 per kWh"));
+    assert_eq!(causes(add), json!([["no-price", null]]));
+    assert_eq!(
+        causes(&format!("{add} price=20 --accept no-price").replace("6kWh", "6")),
+        json!([["doubtful-unit", "energy"], ["doubtful-unit", "price"]])
+    );
+    assert_eq!(
+        cluster.ok(1, "contract.list", &json!({"assetId": "shed"})),
+        json!([])
+    );
     // A contract also gets a note if it overlaps another, or delivers more than its buyer needs.
     let add = add.replace("cafe", "bakery delivery=matched");
     assert_eq!(call(&format!("{add} price=150000")), "");

@@ -41,7 +41,7 @@ fn call_takes_units_and_notes_lost_fractions_and_uncovered_epochs() {
 
     let Output { code, stderr, .. } = run(&format!("call {set} meterId=ann epoch=last drawn=20ct"));
     assert!(code == 2 && stderr.contains("expected an energy"), "{stderr}");
-    let notes = call(&format!("{set} meterId=ann epoch={epoch} drawn=0.4")).stderr;
+    let notes = run(&format!("call {set} meterId=ann epoch={epoch} drawn=0.4")).stderr;
     assert!(
         notes.contains("rounded to 0") && notes.contains("drawn=0.4kWh"),
         "{notes}"

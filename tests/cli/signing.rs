@@ -89,7 +89,7 @@ fn signed_writes_get_the_responses_of_unsigned_ones() {
     );
     let contracts = batch(
         "c.json",
-        json!([{"assetId": "a", "partnerId": "b", "direction": "to", "energy": 1}]),
+        json!([{"assetId": "a", "partnerId": "b", "direction": "to", "energy": 1000, "price": 0}]),
     );
     fn shape(value: &Value) -> Value {
         match value {
@@ -102,7 +102,7 @@ fn signed_writes_get_the_responses_of_unsigned_ones() {
         }
     }
     for arguments in [
-        "contract.add assetId=m partnerId=b direction=to energy=5",
+        "contract.add assetId=m partnerId=b direction=to energy=5Wh price=0",
         &format!("contract.addMany {contracts}"),
         &format!("balancing.setSettlements {value}"),
         "balancing.addSettlement meterId=m epoch=6 consumption=2 label=x",

@@ -30,9 +30,9 @@ terms() {
     digest=$(admin grid access.setAdmins admins:="[\"$new\"]" | jq -r .pending)
     admin grid access.withdraw digest="$digest"
     jq -n "[{assetId: \"coop/$1-a\"}, {assetId: \"coop/$1-b\"}]" | call coop asset.upsertMany @-
-    jq -n "[{contractId: \"$1-own\", assetId: \"coop/$1-a\", partnerId: \"coop/$1-b\", direction: \"to\", energy: 5}]" |
+    jq -n "[{contractId: \"$1-own\", assetId: \"coop/$1-a\", partnerId: \"coop/$1-b\", direction: \"to\", energy: 500, price: 0}]" |
         call coop contract.addMany @-
-    call coop contract.propose contractId="$1-offer" assetId="coop/$1-a" partnerId=factory/plant direction=to energy=7 notice=4
+    call coop contract.propose contractId="$1-offer" assetId="coop/$1-a" partnerId=factory/plant direction=to energy=7Wh price=0 notice=4
 }
 
 # The actions that came with rules 3, on assets of their own. The argument makes the names differ.
@@ -40,7 +40,7 @@ consent() {
     local seller=coop/$1-pv buyer=factory/$1-hall policy digest
     call coop asset.upsert assetId="$seller"
     call factory asset.upsert assetId="$buyer"
-    call coop contract.propose contractId="$1-last" assetId="$seller" partnerId="$buyer" direction=to energy=9 \
+    call coop contract.propose contractId="$1-last" assetId="$seller" partnerId="$buyer" direction=to energy=9Wh price=0 \
         priority=last valid_from=2024-01-01 notice=96
     at factory approve "$1-last" --key work.key
     # The contract is protected, so this is deferred.
@@ -137,7 +137,7 @@ book 14 14 1500
 for party in "${parties[@]}"; do admin "$party" access.setAdmins admins:="$admins"; done
 
 # The id is taken, which puts a refusal into the log.
-call coop contract.add contractId=first-own assetId=coop/first-a partnerId=coop/first-b direction=to energy=6 2>/dev/null && exit 1
+call coop contract.add contractId=first-own assetId=coop/first-a partnerId=coop/first-b direction=to energy=6Wh price=0 2>/dev/null && exit 1
 
 # The backup has these actions pending in its snapshot, and the second signatures in its log.
 change coop --price 35ct --energy 800Wh --from $((first + 3))
@@ -258,7 +258,7 @@ at upgraded keys init --rules 2 --keep-log
 cp upgraded/data/gateway.key upgraded/work.key
 start upgraded
 for pair in roof-shop roof-flat shop-flat; do
-    call upgraded contract.add contractId=$pair assetId=${pair%-*} partnerId=${pair#*-} direction=to delivery=shared energy=5000
+    call upgraded contract.add contractId=$pair assetId=${pair%-*} partnerId=${pair#*-} direction=to delivery=shared energy=5000 price=0
 done
 trade 0 3000
 await at upgraded rules adopt 3

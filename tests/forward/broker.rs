@@ -32,6 +32,11 @@ impl Broker {
         Broker::with_settings(&SHIPPED.replace("autosave_interval 900\n", strict))
     }
 
+    /// Starts it without the shipped settings that keep sessions over a restart.
+    pub fn forgetting() -> Broker {
+        Broker::with_settings("")
+    }
+
     fn with_settings(settings: &str) -> Broker {
         let dir = tempfile::tempdir().expect("a folder");
         let [plain, tls] = [(); 2].map(|()| free_address().expect("a free port"));

@@ -42,6 +42,27 @@ fn external_a_new_folder_takes_over_the_session_and_drops_removed_meters() {
 
 #[test]
 #[ignore = "needs Mosquitto: run by `.ci/run`"]
+fn external_a_lost_session_is_reported_and_a_kept_one_is_not() {
+    const LOST: &str = "problems_total{kind=\"session_lost\"}";
+    let (parties, _network) = trading(900, &["roof"]);
+    let [coop, factory, _] = &parties.all;
+
+    for (party, mut broker, losses) in [(coop, Broker::forgetting(), 1), (factory, Broker::start(), 0)] {
+        let forwarder = Forwarder::start(party, &(broker.table() + &meter("coop/roof", false)));
+        broker.publish("coop/roof", "100", 1);
+        forwarder.wait_for("readings_total", 1);
+        assert_eq!(forwarder.metric(LOST).unwrap_or(0), 0);
+
+        broker.stop();
+        forwarder.wait_for("problems_total{kind=\"broker\"}", 1);
+        broker.restart();
+        forwarder.wait_for("broker_connected", 1);
+        assert_eq!(forwarder.metric(LOST).unwrap_or(0), losses);
+    }
+}
+
+#[test]
+#[ignore = "needs Mosquitto: run by `.ci/run`"]
 fn external_a_refused_certificate_is_explained() {
     let ((parties, _network), broker) = (trading(900, &[]), Broker::start());
     let stranger = rcgen::generate_simple_self_signed(["stranger".to_owned()]).expect("a certificate");

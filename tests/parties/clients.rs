@@ -46,7 +46,7 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
     ok(factory, "call asset.upsert assetId=factory --key own.key");
     ok(
         coop,
-        "call contract.propose assetId=coop/roof partnerId=factory direction=to energy=9 --key own.key",
+        "call contract.propose assetId=coop/roof partnerId=factory direction=to energy=9Wh price=0 --key own.key",
     );
     assert!(follow(factory, "own.key", "confirm").contains("Signed, and in effect from epoch"));
     assert_eq!(

@@ -53,7 +53,7 @@ fn trading() -> Parties {
     parties
 }
 
-const OFFER: &str = "call contract.propose assetId=coop/roof partnerId=factory/plant direction=to delivery=matched energy=2000";
+const OFFER: &str = "call contract.propose assetId=coop/roof partnerId=factory/plant direction=to delivery=matched energy=2000 price=0";
 
 #[test]
 #[ignore = "long: run by `.ci/run`"]

@@ -304,9 +304,9 @@ fn run_case(
     Ok(run)
 }
 
-/// Refuses to write a case's log, page or history over one of `files`, or over a file of its programs or
-/// meters.
-fn protect_inputs(
+/// Refuses to write a case's log, page or history over one of `files`, over a file of its programs or
+/// meters, or over any file that no run has written.
+fn protect_files(
     case: &RunSpec,
     files: &[&PathBuf],
     output: &OutputArgs,
@@ -358,6 +358,7 @@ pub(crate) fn run(args: &RunArgs) -> io::Result<bool> {
     let case = args.case()?;
     let expected_checkers = plant(args.plant.as_ref())?;
     let output = &args.seed.output;
+    protect_files(&case, &[], output, args.html.as_ref())?;
     let run = run_case(
         &case,
         expected_checkers,
@@ -371,12 +372,14 @@ pub(crate) fn run(args: &RunArgs) -> io::Result<bool> {
 /// `sim raft`.
 pub(crate) fn raft(args: &SeedArgs) -> io::Result<bool> {
     let case = args.case(false);
+    protect_files(&case, &[], &args.output, None)?;
     let run = args.output.run(case.seed, || raft_only::run(&case))?;
     Ok(print(&run, args.output.json, args.listing))
 }
 
 /// `sim disaster`.
 pub(crate) fn disaster(args: &DisasterArgs) -> io::Result<bool> {
+    overwrite::check(&[], Vec::from_iter(args.output.log.clone()))?;
     let run = || disaster::run(args.seed, args.nodes, args.virtual_s * 1_000);
     Ok(print(
         &args.output.run(args.seed, run)?,
@@ -510,7 +513,7 @@ pub(crate) fn replay(args: &ReplayArgs) -> io::Result<bool> {
     }
     let mut case = load(&source.file, &args.settings)?;
     case.follows = args.follow_seal.map(SealChoice::of);
-    protect_inputs(&case, &[&source.file], &args.output, args.html.as_ref())?;
+    protect_files(&case, &[&source.file], &args.output, args.html.as_ref())?;
     let expected_checkers = plant(args.plant.as_ref())?;
 
     let in_text = if args.output.json {
@@ -556,7 +559,7 @@ pub(crate) fn scenario(args: &ScenarioArgs) -> io::Result<bool> {
             let mut case = load(&source.file, &args.settings)?;
             case.timing = cluster.as_ref().map(|cluster| cluster.timing).or(case.timing);
             let files = Vec::from_iter(args.cluster.iter().chain([&source.file]));
-            protect_inputs(&case, &files, &output, args.html.as_ref())?;
+            protect_files(&case, &files, &output, args.html.as_ref())?;
             let run = run_case(&case, &[], &output, args.html.as_deref(), ActionLogs::Hidden)?;
             return Ok(scenario_report::print(
                 name,

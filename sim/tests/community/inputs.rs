@@ -1,4 +1,4 @@
-//! A run's output never replaces its input.
+//! A run's output never replaces its input, or any other file of the user's.
 
 use super::{COMMUNITY, Folder, SCENARIO};
 
@@ -55,5 +55,41 @@ fn no_output_replaces_an_input() {
         for (name, text) in inputs {
             assert!(folder.read(name) == text, "{line} changed {name}");
         }
+    }
+}
+
+#[test]
+fn only_an_earlier_runs_output_is_replaced() {
+    let folder = Folder::with(SCENARIO);
+    folder.write("bare.toml", "title = 'Bare'\nduration = '1s'\n");
+    let own = [
+        ("members.csv", "name,iban\nAnn,XX00\n"),
+        ("report.html", "<!doctype html>\n<p>The board's report</p>\n"),
+        ("notes.txt", "12.500 kWh were shared\n"),
+        ("3-voters-intact.toml", "title = 'Mine'\nseed = 1\nnodes = 3\n"),
+    ];
+    for (name, text) in own {
+        folder.write(name, text);
+    }
+
+    for line in [
+        "scenario noon.toml --out .",
+        "sweep noon.toml --out .",
+        "scenario bare.toml --html report.html",
+        "run --log notes.txt",
+        "raft --log notes.txt",
+        "disaster --history notes.txt",
+        "exhaust --nodes 3 --only intact --out .",
+        "shrink bare.toml --out notes.txt",
+    ] {
+        let said = folder.sim(line, 2);
+        assert!(said.contains("which no run has written"), "{line}: {said}");
+        for (name, text) in own {
+            assert!(folder.read(name) == text, "{line} changed {name}");
+        }
+    }
+
+    for _ in 0..2 {
+        folder.sim("scenario noon.toml --log trace --history requests", 0);
     }
 }

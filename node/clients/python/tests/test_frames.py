@@ -140,8 +140,19 @@ def test_a_changed_step_is_not_taken_as_gaps():
     with pytest.raises(gridseal.StudyError, match="from row 0, rows are 60 minutes apart and not 15"):
         gridseal.study(PAIR, frame)
     assert gridseal.study(PAIR, [Frame(frame[:3], step="1h"), frame[3:]]).quarters["used_wh"].sum() == 5000
+    with pytest.raises(gridseal.StudyError, match="missing-values"):
+        gridseal.study(PAIR, Frame(frame, step="15min"))
+    accepting = PAIR | {"accept": ["missing-values"]}
     with pytest.warns(gridseal.StudyWarning, match="counted as 0"):
-        assert gridseal.study(PAIR, Frame(frame, step="15min")).quarters["used_wh"].sum() == 2750
+        assert gridseal.study(accepting, Frame(frame, step="15min")).quarters["used_wh"].sum() == 2750
+
+
+@pytest.mark.parametrize(("zone", "hour"), [("europe/berlin", 14), ("UTC+1", 13), ("+05:30", 17)])
+def test_a_zone_is_spelled_as_on_the_command_line(zone, hour):
+    times = pd.date_range("2026-06-01 12:00", periods=4, freq="15min", tz="UTC")
+    config = PAIR | {"time_zone": zone}
+    results = gridseal.study(config, pd.DataFrame({"=A_used_wh": 100, "B_used_wh": 0}, times))
+    assert results.quarters["time"].iloc[0].hour == hour
 
 
 @pytest.mark.parametrize(("efficiency", "watts"), [(0.95, 4000), (0.8, 3333), (1, 3333)])

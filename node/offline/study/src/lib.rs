@@ -34,6 +34,7 @@ pub use certify::{Certification, Comparison, Group, ManifestEntry, SealFigures, 
 pub use input::community::terms::{Member, Ppa};
 pub use input::community::{Community, Delivery};
 pub use input::error::CommunityError;
+pub use input::gaps::CAUSES;
 pub use input::meter_table::{MeterReading, MeterTable};
 pub use input::meter_values::MeterValues;
 pub use input::quantity::{Price, Share, WattHours};

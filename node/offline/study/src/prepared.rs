@@ -33,6 +33,8 @@ pub struct Supplied {
     pub no_guess: bool,
     /// Replaces the seed of every market with random bids.
     pub bid_seed: Option<u64>,
+    /// The names of the causes that are accepted besides those in the community's `accept`.
+    pub accept: Vec<String>,
 }
 
 impl Supplied {
@@ -64,6 +66,12 @@ impl Supplied {
                 None => others.push((kind, path.clone())),
             }
         }
+
+        let accepted = community
+            .accepted
+            .names()
+            .chain(self.accept.iter().map(String::as_str));
+        community.accepted = accepted.collect();
         others
     }
 }
@@ -164,6 +172,10 @@ impl PreparedStudy {
             variant.community.add_random_agreements(&sellers)?;
         }
         let count = trade_files::read_all(&mut variants, &values.market_files.folder, &timeline)?;
+
+        let communities = Vec::from_iter(variants.iter().map(|variant| &variant.community));
+        values.accepted = values.gaps.check(&communities)?;
+
         values.sources.add_terms(text, &values.market_files.folder, files);
         values.sources.attached.clone_from(&supplied.files);
         Ok(Self {

@@ -355,3 +355,31 @@ fn a_community_battery_plans_against_what_other_agreements_leave() {
         assert_eq!(column(&study, "variants", "battery_gap"), ["", ""]);
     }
 }
+
+#[test]
+fn a_plan_that_may_not_be_optimal_costs_no_more_than_an_idle_battery_or_own_bill() {
+    // The plan stores `a`'s energy at the members' mean feed-in price, though `a` would get 28 ct for it.
+    let values = meters(&[
+        ("a", &[(0, 600), (0, 0)]),
+        ("b", &[(0, 0), (600, 0)]),
+        ("c", &[(0, 9_000), (0, 0)]),
+    ]);
+    let rest = format!(
+        "{SHARING}[[tariff]]\nname = 'new'\nbuy = '30 ct'\nsell = '7 ct'\n[[member]]\nname = 'c'\ntariff = 'new'\n\
+         [[variant]]\nname = 'idle'\nbattery = false\n\
+         [[variant]]\nname = 'own'\nbattery = [{{ name = 'home', control = 'own-bill' }}]\n"
+    );
+
+    for (sell, is_idle) in [("28 ct", true), ("8 ct", false)] {
+        let tariff = format!("buy = '30 ct'\nsell = '{sell}'");
+        let study = run(&text(&tariff, 90, "'community'", &rest), &values);
+        let [_, planned, idle, own] = numbers(&study, "variants", "bill")[..] else {
+            panic!("four variants");
+        };
+        assert!(
+            planned <= idle && planned <= own,
+            "{sell}: {planned} {idle} {own}"
+        );
+        assert_eq!(planned == idle, is_idle, "{sell}");
+    }
+}

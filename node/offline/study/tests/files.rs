@@ -82,7 +82,8 @@ fn hours_without_values_are_named() {
         "571313174000000002",
         &[(9, "0,4"), (10, "0,4"), (11, "0,4"), (12, "0,4"), (13, "0,4")],
     );
-    let (study, folder) = study(COMMUNITY, &[("anna.csv", &anna), ("ben.csv", &ben)]).expect("it runs");
+    let accepting = format!("accept = ['missing-values']{COMMUNITY}");
+    let (study, folder) = study(&accepting, &[("anna.csv", &anna), ("ben.csv", &ben)]).expect("it runs");
     assert_eq!(
         study.values.missing,
         ["Anna: 12 quarter-hours missing, 11 June 10:00–13:00, counted as 0"]
@@ -108,6 +109,7 @@ fn a_month_without_sun_is_no_gap() {
         "*.csv\" }",
         "*.csv\", layout = { meter = \"571313174000000001\", stamp = \"start\" } }",
     );
+    let community = format!("accept = ['missing-values']{community}");
     let (study, _) = study(&community, &[("12.csv", &winter), ("1.csv", &spring)]).expect("it runs");
     assert_eq!(
         study.values.missing,

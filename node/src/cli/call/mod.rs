@@ -12,10 +12,13 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ::causes::{Accepted, Cause as _};
 use clap::Args;
 use hyper::body::Bytes;
+use protocol::request;
 use protocol::response::books::metering::{CounterReading, Ignored};
 use protocol::response::books::write::Written;
+use protocol::spec::Access;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
@@ -25,7 +28,7 @@ use super::support::client::{Credentials, check_listening};
 pub(super) use super::support::client::{addresses, print, random_key};
 use super::support::epoch_clock::EpochClock;
 use super::support::wait_notice::with_notices;
-use super::{Failure, text};
+use super::{Failure, causes, text};
 use server::api;
 use server::base::help::fitted;
 use server::base::output;
@@ -43,7 +46,7 @@ const DEFAULT_TIMEOUT_S: u64 = 20;
 ///
 /// An energy may have a unit (1.5kWh), and so may a price (20ct). An epoch may be a time in it
 /// (2026-12-01T12:00+01:00), or `last` for the last one that has ended. A plain number is in watt-hours, or
-/// in millionths of the currency per kWh, and gets a warning if it looks like another unit.
+/// in millionths of the currency per kWh. Nothing is sent if it looks like another unit, as price=20 does.
 /// `gridseal call ACTION --help` lists an action's parameters.
 #[derive(Debug, Args)]
 #[command(after_help = "\
@@ -83,6 +86,9 @@ pub(super) struct Call {
     /// connections. A node that is working on a bill gets 600, unless this is more.
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
+    /// Send the numbers as they are, in spite of this cause.
+    #[arg(long, value_name = "NAME", value_parser = causes::names(&[numbers::Slip::NAMES]))]
+    accept: Vec<String>,
     /// Print compact JSON on one line.
     #[arg(long)]
     json: bool,
@@ -144,6 +150,9 @@ impl Call {
             *parameter = converted;
         }
         let (body, content_type) = body(&action, &self.parameters)?;
+        let accepted = Accepted::from_iter(self.accept);
+        let warnings = check_numbers(&action, &body, &explicit, &accepted, self.json)?;
+
         if self.patience.is_none() {
             check_listening(&nodes).await?;
         }
@@ -166,7 +175,8 @@ impl Call {
 
         let answer = client.call(0, &ask).await?;
         print(&answer.body, self.json)?;
-        let mut extra_notes = write_notes::of(&ask, &answer, &explicit, clock).await;
+        let mut extra_notes = if answer.is_ok() { warnings } else { Vec::new() };
+        extra_notes.extend(write_notes::of(&ask, &answer, clock).await);
         extra_notes.extend(contracts::notes(&client, &ask, &answer).await);
         extra_notes.extend(labels::note(&client, &ask, &answer).await);
         notes(&ask.action, &answer)
@@ -180,6 +190,31 @@ impl Call {
         }
         Ok(answer.ok(&ask.action).map(drop)?)
     }
+}
+
+/// Stops a write whose numbers are probably wrong, and returns the warnings about the others. `explicit` names
+/// the parameters that were written with a unit.
+fn check_numbers(
+    action: &str,
+    body: &[u8],
+    explicit: &[&str],
+    accepted: &Accepted,
+    prints_json: bool,
+) -> Result<Vec<String>, Failure> {
+    let Some(spec) = request::find(action).filter(|spec| spec.access == Access::Write) else {
+        return Ok(Vec::new());
+    };
+    let findings = numbers::check(spec, &write_notes::items(body), explicit);
+
+    let open = accepted.open(&findings.causes);
+    if !open.is_empty() {
+        if prints_json {
+            causes::print_json(&open);
+        }
+        return Err(causes::stop("nothing was sent", &open));
+    }
+    causes::note_accepted(&findings.causes);
+    Ok(findings.warnings)
 }
 
 /// What the user should know about a response, besides its body.

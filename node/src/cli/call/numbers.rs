@@ -1,10 +1,13 @@
-//! Warnings about the numbers of a write: those that look like other units, a missing price, and an epoch far
-//! ahead. No I/O.
+//! Checks the numbers of a write: those that look like other units, a missing price, and an epoch far ahead.
+//! No I/O.
 //!
-//! Programs rely on what plain numbers mean, so none is refused.
+//! A likely slip is a cause, which stops the write. What programs also send on purpose, such as a value of a
+//! few watt-hours, only gets a warning.
 
+use causes::{Cause, Remedy, Report};
 use ledger::base::units::round_decimal;
 use protocol::spec::{Spec, Unit};
+use serde::Serialize;
 use serde_json::Value;
 
 use crate::cli::support::epoch_clock::EpochClock;
@@ -18,6 +21,39 @@ const SMALL_VALUE_WH: f64 = 10.0;
 /// A tenth of a cent per kWh.
 const SMALL_PRICE: f64 = 1_000.0;
 const YEAR_MS: u64 = 365 * 86_400_000;
+
+/// What is probably wrong with a write.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(super) enum Slip {
+    /// `count` plain numbers of a parameter look like another unit. The first is `value`.
+    DoubtfulUnit {
+        parameter: &'static str,
+        value: f64,
+        count: usize,
+    },
+    /// `count` new contracts have no price.
+    NoPrice { count: usize },
+}
+
+impl Cause for Slip {
+    const NAMES: &'static [&'static str] = &["doubtful-unit", "no-price"];
+
+    fn name(&self) -> &'static str {
+        match self {
+            Self::DoubtfulUnit { .. } => "doubtful-unit",
+            Self::NoPrice { .. } => "no-price",
+        }
+    }
+}
+
+/// What the check of a write has found.
+#[derive(Default)]
+pub(super) struct Findings {
+    pub(super) causes: Vec<Report>,
+    /// To be shown if the write succeeds.
+    pub(super) warnings: Vec<String>,
+}
 
 /// Why a number was probably meant in another unit.
 #[derive(Clone, Copy, PartialEq)]
@@ -52,28 +88,44 @@ impl Doubt {
         }
     }
 
-    /// The warning for a parameter on the command line.
+    /// What a parameter on the command line means.
     fn of_one(self, name: &str, value: f64) -> String {
         let whole = round_decimal(&value.to_string()).unwrap_or_default();
-        let for_kwh = format!("For kilowatt-hours, write {name}={value}kWh");
         let meaning = match self {
             Self::RoundedToZero | Self::Rounded => {
-                format!("was rounded to {whole} Wh, because energy is counted in whole watt-hours. {for_kwh}")
+                format!("is rounded to {whole} Wh, because energy is counted in whole watt-hours")
             }
-            Self::SmallEnergy => format!("is {whole} Wh, because a plain number is in watt-hours. {for_kwh}"),
+            Self::SmallEnergy => format!("is {whole} Wh, because a plain number is in watt-hours"),
             Self::SmallPrice => format!(
-                "is {} per kWh, because a plain number is in millionths of the currency. For cents, write {name}={value}ct",
+                "is {} per kWh, because a plain number is in millionths of the currency",
                 formatting::decimal(whole.into(), 6)
             ),
         };
-        format!("warning: {name}={value} {meaning}")
+        format!("{name}={value} {meaning}")
+    }
+
+    fn advice_for_one(self, name: &str, value: f64) -> String {
+        match self {
+            Self::SmallPrice if value.abs() < 1.0 => {
+                format!("For whole units of the currency, write {name}={value}EUR/kWh, with its own code")
+            }
+            Self::SmallPrice => format!("For cents, write {name}={value}ct"),
+            _ => format!("For kilowatt-hours, write {name}={value}kWh"),
+        }
+    }
+
+    fn advice_for_many(self) -> &'static str {
+        match self {
+            Self::SmallPrice => "If the prices are in cents, multiply them by 10000",
+            _ => "If the energies are in kilowatt-hours, multiply them by 1000",
+        }
     }
 
     /// What is wrong with values in a list, which can't have units.
     fn of_many(self) -> &'static str {
         match self {
-            Self::RoundedToZero => "was rounded to 0, because energy is counted in whole watt-hours",
-            Self::Rounded => "was rounded, because energy is counted in whole watt-hours",
+            Self::RoundedToZero => "is rounded to 0, because energy is counted in whole watt-hours",
+            Self::Rounded => "is rounded, because energy is counted in whole watt-hours",
             Self::SmallEnergy => "is very small, because energy is counted in watt-hours",
             Self::SmallPrice => {
                 "is less than a tenth of a cent, because prices are in millionths of the currency per kWh"
@@ -90,64 +142,106 @@ fn number(value: &Value) -> Option<f64> {
     }
 }
 
-/// The warnings about energies and prices, except for the parameters in `explicit`, which had a unit.
-pub(super) fn other_units(spec: &Spec, items: &[Value], explicit: &[&str]) -> Vec<String> {
-    let plain = spec.params.iter().filter(|param| !explicit.contains(&param.name));
-    let fields = Vec::from_iter(plain.filter_map(|param| Some((param.name, param.unit?))));
-    let list = spec.body.is_list().then_some("items");
-    let mut warnings = check(&Vec::from_iter(items), &fields, list);
-    if spec.declares("orders") {
-        let orders = items
-            .iter()
-            .filter_map(|item| item["orders"].as_array())
-            .flatten();
-        let fields = [("energy", Unit::Energy), ("price", Unit::Price)];
-        warnings.extend(check(&Vec::from_iter(orders), &fields, Some("orders")));
-    }
-    warnings
-}
+/// Checks the energies and prices, except for the parameters in `explicit`, which had a unit.
+pub(super) fn check(spec: &Spec, items: &[Value], explicit: &[&str]) -> Findings {
+    let mut findings = Findings::default();
 
-/// One warning for each field and kind of doubt. `list` is what the objects are called, unless there is a
-/// single one.
-fn check(objects: &[&Value], fields: &[(&str, Unit)], list: Option<&str>) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for &(name, unit) in fields {
-        let values = Vec::from_iter(objects.iter().filter_map(|object| number(&object[name])));
-        for doubt in Doubt::ALL {
-            let is_doubted = |value: &&f64| Doubt::of(name, unit, **value) == Some(doubt);
-            let Some(&first) = values.iter().find(is_doubted) else {
-                continue;
-            };
-            let count = values.iter().filter(is_doubted).count();
-            warnings.extend(match list {
-                None => Some(doubt.of_one(name, first)),
-                // Small values are normal among larger ones.
-                Some(_) if doubt == Doubt::SmallEnergy && count < values.len() => None,
-                Some(noun) => Some(format!(
-                    "warning: in {count} of {} {noun}, {name} {}. The first had {first}",
-                    objects.len(),
-                    doubt.of_many()
-                )),
-            });
+    let objects = Vec::from_iter(items);
+    let list = spec.body.is_list().then_some("items");
+    for param in spec.params.iter().filter(|param| !explicit.contains(&param.name)) {
+        if let Some(unit) = param.unit {
+            findings.check_field(&objects, param.name, unit, list);
         }
     }
-    warnings
+
+    if spec.declares("orders") {
+        let orders = items.iter().filter_map(|item| item["orders"].as_array());
+        let orders = Vec::from_iter(orders.flatten());
+        findings.check_field(&orders, "energy", Unit::Energy, Some("orders"));
+        findings.check_field(&orders, "price", Unit::Price, Some("orders"));
+    }
+
+    findings.causes.extend(missing_price(spec, items));
+    findings
 }
 
-/// The warning about new contracts that don't state their price.
-pub(super) fn missing_price(spec: &Spec, items: &[Value]) -> Option<String> {
+impl Findings {
+    /// Adds a finding for each kind of doubt about a field. `list` is what the objects are called, unless
+    /// there is a single one.
+    fn check_field(&mut self, objects: &[&Value], name: &'static str, unit: Unit, list: Option<&str>) {
+        let values = Vec::from_iter(objects.iter().filter_map(|object| number(&object[name])));
+        let is_all_small = values.iter().all(|value| value.abs() < SMALL_VALUE_WH);
+        let is_limit = LIMITS.contains(&name);
+
+        for doubt in Doubt::ALL {
+            let doubted = values
+                .iter()
+                .filter(|value| Doubt::of(name, unit, **value) == Some(doubt));
+            let count = doubted.clone().count();
+            let Some(&value) = doubted.into_iter().next() else {
+                continue;
+            };
+            // Small values are normal among larger ones.
+            if doubt == Doubt::SmallEnergy && count < values.len() {
+                continue;
+            }
+
+            let (message, advice) = match list {
+                None => (doubt.of_one(name, value), doubt.advice_for_one(name, value)),
+                Some(noun) => (
+                    format!(
+                        "in {count} of {} {noun}, {name} {}. The first has {value}",
+                        objects.len(),
+                        doubt.of_many()
+                    ),
+                    doubt.advice_for_many().to_owned(),
+                ),
+            };
+
+            // A meter does measure a few watt-hours at times, and a program's list may have fractions of them.
+            let is_slip = match doubt {
+                Doubt::SmallPrice => true,
+                Doubt::SmallEnergy => is_limit && list != Some("orders"),
+                Doubt::Rounded | Doubt::RoundedToZero => list.is_none() || is_all_small,
+            };
+            if is_slip {
+                let slip = Slip::DoubtfulUnit {
+                    parameter: name,
+                    value,
+                    count,
+                };
+                self.causes
+                    .push(Report::of(&slip, message).remedy(Remedy::new(advice)));
+            } else {
+                self.warnings.push(format!("warning: {message}. {advice}"));
+            }
+        }
+    }
+}
+
+/// The cause for new contracts that don't state their price.
+fn missing_price(spec: &Spec, items: &[Value]) -> Option<Report> {
     let is_contract = spec.declares("partnerId") && spec.declares("price");
     let count = items.iter().filter(|item| item["price"].is_null()).count();
-    (is_contract && count > 0).then(|| if spec.body.is_list() {
-format!(
-            "warning: {count} of {} contracts have no price, so their energy is free",
-            items.len()
+    if !is_contract || count == 0 {
+        return None;
+    }
+
+    let (message, advice) = if spec.body.is_list() {
+        (
+            format!(
+                "{count} of {} contracts have no price, so their energy would be free",
+                items.len()
+            ),
+            "Give each a `price`, such as 200000 for 20 ct, or 0 if its energy is free",
         )
-} else {
-"warning: the contract has no price, so its energy is free. If you didn't mean that, cancel it, and make another with a \
-                  price such as price=20ct"
-            .to_owned()
-})
+    } else {
+        (
+            "the contract has no price, so its energy would be free".to_owned(),
+            "Add one such as price=20ct, or price=0 if the energy is free",
+        )
+    };
+    Some(Report::of(&Slip::NoPrice { count }, message).remedy(Remedy::new(advice)))
 }
 
 /// The latest epoch that the write names by number, with its parameter. A contract may well end years from
@@ -189,57 +283,72 @@ mod tests {
     const SET: &str = "balancing.setSettlement";
     const ADD: &str = "contract.add";
 
-    /// All warnings about these items, in epoch 2 000 000.
+    /// All findings about these items, in epoch 2 000 000. Each begins with its cause's name, or `warning`.
     fn warnings(action: &str, items: &[Value], explicit: &[&str]) -> Vec<String> {
         let spec = request::find(action).expect("an action");
         let clock = EpochClock {
             epoch_ms: 900_000,
             now: 2_000_000 * 900_000,
         };
-        let mut all = other_units(spec, items, explicit);
-        all.extend(missing_price(spec, items));
+        let Findings { causes, warnings } = check(spec, items, explicit);
+        let describe =
+            |cause: Report| format!("{}: {}. {}", cause.name, cause.message, cause.remedies[0].advice);
+
+        let mut all = Vec::from_iter(causes.into_iter().map(describe).chain(warnings));
         all.extend(latest_epoch(spec, items).and_then(|latest| years_ahead(latest, clock)));
         all
     }
 
     #[test]
-    fn each_likely_mistake_gets_one_warning() {
+    fn a_likely_slip_is_a_cause_and_what_programs_also_send_gets_a_warning() {
+        const UNIT: &str = "doubtful-unit";
+        const WARNING: &str = "warning";
         let order = |energy, price| json!({"energy": energy, "price": price});
-        for (action, item, words) in [
-            (SET, json!({"drawn": 1.5}), "drawn=1.5 was rounded to 2 Wh"),
-            (SET, json!({"drawn": "-0.4"}), "write drawn=-0.4kWh"),
-            (SET, json!({"drawn": -3}), "drawn=-3 is -3 Wh"),
-            (SET, json!({"epoch": 2_035_040}), "over a year ahead"),
-            ("metering.updateReading", json!({"reading": 12_345.6}), "12346 Wh"),
+        let orders = json!({"orders": [order(3, 150_000), order(2_000, 15)]});
+        let batch = "balancing.setSettlements";
+
+        for (action, item, kind, words) in [
+            (SET, json!({"drawn": 1.5}), UNIT, "drawn=1.5 is rounded to 2 Wh"),
+            (SET, json!({"drawn": "-0.4"}), UNIT, "write drawn=-0.4kWh"),
+            (SET, json!({"drawn": -3}), WARNING, "drawn=-3 is -3 Wh"),
+            (SET, json!({"epoch": 2_035_040}), WARNING, "over a year ahead"),
+            (
+                "metering.updateReading",
+                json!({"reading": 12_345.6}),
+                UNIT,
+                "12346 Wh",
+            ),
             (
                 "balancing.sealEpochs",
                 json!({"epochs": [1, 2_200_000]}),
+                WARNING,
                 "over 5 years",
             ),
-            (ADD, json!({"energy": 50, "price": 0}), "write energy=50kWh"),
-            (ADD, json!({"price": 15}), "price=15 is 0.000015 per kWh"),
+            (ADD, json!({"energy": 50, "price": 0}), UNIT, "write energy=50kWh"),
+            (ADD, json!({"price": 15}), UNIT, "price=15 is 0.000015 per kWh"),
             (
                 ADD,
                 json!({"price": 0, "valid_from": 20_261_201}),
+                WARNING,
                 "valid_from=20261201",
             ),
-            (ADD, json!({"energy": 5_000}), "no price"),
-            ("contract.propose", json!({"price": null}), "no price"),
-            ("contract.addMany", json!({}), "1 of 1 contracts"),
-            ("market.open", json!({"max_price": 33}), "write max_price=33ct"),
+            (ADD, json!({"energy": 5_000}), "no-price", "price=0"),
+            ("contract.propose", json!({"price": null}), "no-price", "price=0"),
+            ("contract.addMany", json!({}), "no-price", "1 of 1 contracts"),
             (
-                "market.setOrders",
-                json!({"orders": [order(3, 150_000), order(2_000, 15)]}),
-                "in 1 of 2 orders, price",
+                "market.open",
+                json!({"max_price": 33}),
+                UNIT,
+                "write max_price=33ct",
             ),
-            (
-                "balancing.setSettlements",
-                json!({"drawn": 2}),
-                "drawn is very small",
-            ),
+            ("market.setOrders", orders, UNIT, "in 1 of 2 orders, price"),
+            (batch, json!({"drawn": 2}), WARNING, "drawn is very small"),
+            (batch, json!({"drawn": 0.25}), UNIT, "multiply them by 1000"),
+            (batch, json!({"drawn": 212.5}), WARNING, "drawn is rounded"),
         ] {
             let found = warnings(action, &[item], &[]);
-            assert!(found.len() == 1 && found[0].contains(words), "{words}: {found:?}");
+            let is_expected = found.len() == 1 && found[0].starts_with(kind) && found[0].contains(words);
+            assert!(is_expected, "{words}: {found:?}");
         }
     }
 

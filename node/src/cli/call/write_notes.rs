@@ -17,20 +17,14 @@ use server::client::{ApiRequest, ApiResponse, Client, simulated_nodes};
 /// How long the command waits for the epoch length, which it needs only for a warning.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// `explicit` names the parameters that were written with a unit. `clock` is given if it is known already.
-pub(super) async fn of(
-    sent: &ApiRequest,
-    answer: &ApiResponse,
-    explicit: &[&str],
-    clock: Option<EpochClock>,
-) -> Vec<String> {
+/// `clock` is given if it is known already.
+pub(super) async fn of(sent: &ApiRequest, answer: &ApiResponse, clock: Option<EpochClock>) -> Vec<String> {
     let spec = request::find(&sent.action).filter(|spec| spec.access == Access::Write);
     let Some(spec) = spec.filter(|_| answer.is_ok()) else {
         return Vec::new();
     };
     let items = items(sent.body.as_deref().unwrap_or_default());
-    let mut notes = numbers::other_units(spec, &items, explicit);
-    notes.extend(numbers::missing_price(spec, &items));
+    let mut notes = Vec::new();
     if let Some(latest) = numbers::latest_epoch(spec, &items) {
         let clock = match clock {
             None if may_be_ahead(latest.0) => fetch_clock(answer).await,

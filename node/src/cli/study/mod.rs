@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::printed_commands::{as_called, quoted};
 use super::progress::Progress;
-use super::{Failure, table, text};
+use super::{Failure, causes, table, text};
 use server::outln;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
@@ -45,6 +45,10 @@ pub(super) struct Command {
     no_guess: bool,
     #[command(flatten)]
     certify: certify::Certify,
+    /// Go on in spite of this cause, as `accept = ["NAME"]` in the community's file does. The report and the
+    /// manifest record it.
+    #[arg(long, value_name = "NAME", conflicts_with = "example", value_parser = causes::names(&[study::CAUSES]))]
+    accept: Vec<String>,
 }
 
 impl From<study::Error> for Failure {
@@ -70,6 +74,7 @@ impl Command {
         let supplied = study::Supplied {
             strict: self.strict,
             no_guess: self.no_guess,
+            accept: self.accept,
             ..study::Supplied::default()
         };
         let study = compare(&file, &out, &supplied)?;
@@ -100,7 +105,10 @@ fn simulate(file: &Path, supplied: &study::Supplied) -> Result<Study, study::Err
 }
 
 fn compare(file: &Path, out: &Path, supplied: &study::Supplied) -> Result<Study, Failure> {
-    let study = simulate(file, supplied)?;
+    let study = simulate(file, supplied).map_err(|error| match error {
+        study::Error::Causes(open) => causes::stop("nothing was written", &open),
+        error => error.into(),
+    })?;
     let assessment = study.assess()?;
     for line in study
         .values

@@ -3,12 +3,15 @@
 //! A gap is a night if the same hours held almost none of the plant's energy on the days around it. On a dark
 //! day the plant starts late and stops early, so those hours count only as much as the plant was still
 //! running at the gap's edge. The bounds pass whole years of real roofs in California and Brittany.
+//!
+//! This crate is internal to GridSeal, and its interface may change in any release.
 
 use std::ops::Range;
 
-use super::case::Time;
-use super::survey::MAX_MARGIN_DAYS;
-use crate::archive::meter_shape::MeterShape;
+/// A gap is compared with this many days before it, and as many after it.
+pub const COMPARED_DAYS: u64 = 7;
+
+const DAY_MS: u64 = 86_400_000;
 
 /// A gap of this length is never a night.
 const MAX_NIGHT_MS: u64 = 20 * 3_600_000;
@@ -18,6 +21,30 @@ const MAX_SHARE: f64 = 0.2;
 
 /// The greatest mean power that a night is expected to have lost, as a share of the plant's mean power.
 const MAX_POWER: f64 = 0.03;
+
+/// A meter that feeds in.
+pub trait Plant {
+    /// Those of these epochs in which it fed in, in order, each with its watt-hours.
+    fn feed_ins(&self, epochs: Range<u64>) -> impl Iterator<Item = (u64, u64)>;
+}
+
+/// The watt-hours that a plant fed in during consecutive epochs.
+#[derive(Debug)]
+pub struct FeedIns {
+    /// The epoch of the first value.
+    pub first: u64,
+    /// An epoch without a value has 0.
+    pub energy_wh: Vec<u64>,
+}
+
+impl Plant for FeedIns {
+    fn feed_ins(&self, epochs: Range<u64>) -> impl Iterator<Item = (u64, u64)> {
+        let end = self.first + self.energy_wh.len() as u64;
+        let known = epochs.start.max(self.first)..epochs.end.min(end);
+        let values = known.map(|epoch| (epoch, self.energy_wh[(epoch - self.first) as usize]));
+        values.filter(|(_, energy_wh)| *energy_wh > 0)
+    }
+}
 
 /// What a plant fed in on the days around a gap.
 #[derive(Default)]
@@ -31,13 +58,14 @@ struct Around {
     late_wh: u64,
 }
 
-pub(super) fn is_night(shape: &MeterShape, gap: &Range<u64>, time: Time) -> bool {
+/// Whether these epochs without values are a night.
+pub fn is_night(shape: &impl Plant, gap: &Range<u64>, epoch_ms: u64) -> bool {
     let length = gap.end - gap.start;
-    if length * time.epoch_ms >= MAX_NIGHT_MS {
+    if length * epoch_ms >= MAX_NIGHT_MS {
         return false;
     }
 
-    let day = time.epochs_per_day();
+    let day = (DAY_MS / epoch_ms).max(1);
     let around = around(shape, gap, day);
     if around.total_wh == 0 || (around.early_wh + around.late_wh) as f64 > MAX_SHARE * around.total_wh as f64
     {
@@ -56,9 +84,9 @@ pub(super) fn is_night(shape: &MeterShape, gap: &Range<u64>, time: Time) -> bool
 }
 
 /// Sums the days before and after the one that begins with the gap.
-fn around(shape: &MeterShape, gap: &Range<u64>, day: u64) -> Around {
+fn around(shape: &impl Plant, gap: &Range<u64>, day: u64) -> Around {
     let length = gap.end - gap.start;
-    let reach = MAX_MARGIN_DAYS * day;
+    let reach = COMPARED_DAYS * day;
     let before = shape.feed_ins(gap.start.saturating_sub(reach)..gap.start);
     let after = shape.feed_ins(gap.start + day..gap.start + day + reach);
 
@@ -82,35 +110,25 @@ mod tests {
     use std::f64::consts::TAU;
 
     use super::*;
-    use crate::archive::meter_history::Booking;
-    use crate::base::epoch_set::EpochSet;
 
     const DAY: u64 = 96;
-    const TIME: Time = Time {
-        epoch_ms: 900_000,
-        current_epoch: u64::MAX,
-    };
+    const EPOCH_MS: u64 = 900_000;
 
     /// The gaps that are no nights, of a plant that has rows only while it feeds in.
     fn gaps(days: u64, fed_in_wh: impl Fn(u64) -> i64) -> Vec<Range<u64>> {
-        let mut shape = MeterShape::new(TIME.days_of(&(0..1)));
-        let mut absent = EpochSet::default();
-        for epoch in 0..days * DAY {
-            let booking = Booking {
-                meter: 0,
-                order: 0,
-                label: "feed-in".parse().expect("a label"),
-                drawn: -fed_in_wh(epoch),
-            };
-            if booking.drawn == 0 {
-                absent.push(epoch);
-            } else {
-                shape.add(epoch, &[booking]);
-            }
-        }
+        let epochs = Vec::from_iter(0..days * DAY);
+        let plant = FeedIns {
+            first: 0,
+            energy_wh: epochs
+                .iter()
+                .map(|epoch| fed_in_wh(*epoch).unsigned_abs())
+                .collect(),
+        };
 
-        let gaps = absent.ranges().iter().filter(|gap| !is_night(&shape, gap, TIME));
-        gaps.cloned().collect()
+        let absent = Vec::from_iter(epochs.into_iter().filter(|epoch| fed_in_wh(*epoch) == 0));
+        let runs = absent.chunk_by(|one, next| one + 1 == *next);
+        let gaps = runs.map(|run| run[0]..run[0] + run.len() as u64);
+        gaps.filter(|gap| !is_night(&plant, gap, EPOCH_MS)).collect()
     }
 
     /// A roof with days of 8 to 16 hours, and weather. Its inverter sleeps below 15 Wh.

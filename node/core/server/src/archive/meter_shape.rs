@@ -67,6 +67,12 @@ pub(crate) struct MeterShape {
     spread: EpochSet,
 }
 
+impl nights::Plant for MeterShape {
+    fn feed_ins(&self, epochs: Range<u64>) -> impl Iterator<Item = (u64, u64)> {
+        MeterShape::feed_ins(self, epochs)
+    }
+}
+
 impl MeterShape {
     pub(crate) fn new(days: Days) -> MeterShape {
         MeterShape {

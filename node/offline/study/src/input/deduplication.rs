@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use meters::overlap::precedence::{self, Standing};
 use meters::overlap::{Amount, Channel, Channels, Fate, Verdict, compare};
 use meters::{Flow, Report};
+use nights::FeedIns;
 
 /// No value of that quarter-hour.
 const MISSING: i32 = i32::MIN;
@@ -334,6 +335,22 @@ impl Deduplicator {
         let (first, _) = series().filter_map(|series| series.values().next()).min()?;
         let (last, _) = series().filter_map(|series| series.values().next_back()).max()?;
         Some(first..last + 1)
+    }
+
+    /// The course of a meter's feed-in: in each epoch, the most that any file and channel has.
+    pub(crate) fn feed_ins(&self, meter: &str, epochs: &Range<u64>) -> FeedIns {
+        let mut energy_wh = vec![0; epochs.clone().count()];
+        let sources = self.meters.get(meter).into_iter().flatten();
+        for (epoch, drawn) in sources.flat_map(|source| source.series.values()) {
+            if drawn < 0 && epochs.contains(&epoch) {
+                let most = &mut energy_wh[(epoch - epochs.start) as usize];
+                *most = u64::from(drawn.unsigned_abs()).max(*most);
+            }
+        }
+        FeedIns {
+            first: epochs.start,
+            energy_wh,
+        }
     }
 
     /// Moves these meters into a deduplicator of their own, for another thread to drain.

@@ -7,12 +7,14 @@ use std::sync::Arc;
 
 use formatting::abridged_list;
 use formatting::name::Spellings;
-use meters::{Clock, Coverage};
+use meters::{Clock, Coverage, Gaps};
+use nights::FeedIns;
 
 use crate::input::community::Community;
 use crate::input::community::assignment::meters_of;
 use crate::input::community::terms::Member;
 use crate::input::deduplication::Deduplicator;
+use crate::input::gaps::MissingValues;
 use crate::input::meter_values::{self, MeterValues};
 use crate::input::served_meters::{self, Demand};
 use crate::input::timeline::Timeline;
@@ -89,7 +91,7 @@ impl MeterTable {
         let period = covered.time();
         limits::check_span(&period, covered.meters().count(), &clock)?;
         let mut table = Self::default();
-        let mut missing = std::mem::take(&mut files.missing);
+        let mut missing = std::mem::take(&mut files.gaps.partial);
         for id in covered.meters() {
             let step = |epoch: u64| (epoch - period.start) as usize;
             let mut rows = vec![Some([0, 0]); step(period.end)];
@@ -147,8 +149,9 @@ impl MeterTable {
         let period = &assignment.epochs;
         let mut unassigned: BTreeSet<&str> = by_meter.keys().copied().collect();
         let mut columns = Vec::new();
-        let mut missing = Vec::new();
-        for (Member { name, .. }, meters) in community.member.iter().zip(&assignment.meters) {
+        let mut missing = MissingValues::default();
+        for (member, meters) in assignment.meters.iter().enumerate() {
+            let Member { name, .. } = &community.member[member];
             let mut flows = vec![(0_u32, 0_u32); (period.end - period.start) as usize];
             for (id, epochs) in meters {
                 unassigned.remove(id.as_str());
@@ -156,14 +159,10 @@ impl MeterTable {
                     .iter()
                     .filter(|row| epochs.contains(&epoch(row)));
                 let gaps = gaps(id, rows.clone().map(epoch), epochs, &clock)?;
-                if !gaps.is_empty() {
-                    let whose = if meters.len() > 1 {
-                        &format!("{name} ({id})")
-                    } else {
-                        name
-                    };
-                    missing.push(clock.missing(whose, &gaps) + ", counted as 0");
-                }
+                let all_rows = &by_meter[id.as_str()];
+                let gaps = self.by_direction(gaps, all_rows);
+                missing.add(community, member, id, gaps, || self.feed_ins(all_rows, period));
+
                 for row in rows {
                     let (used, made) = &mut flows[(epoch(row) - period.start) as usize];
                     for (sum, amount) in [(used, self.used[*row]), (made, self.made[*row])] {
@@ -185,10 +184,8 @@ impl MeterTable {
 
             let within = rows.iter().map(epoch).filter(|epoch| period.contains(epoch));
             let gaps = gaps(id, within, period, &clock)?;
-            if !gaps.is_empty() {
-                let whose = format!("{} ({id})", community.member[load.member].name);
-                missing.push(clock.missing(&whose, &gaps) + ", counted as 0");
-            }
+            let gaps = self.by_direction(gaps, rows);
+            missing.add(community, load.member, id, gaps, || self.feed_ins(rows, period));
 
             let mut demand = Demand::new(period.clone());
             for row in rows {
@@ -199,7 +196,8 @@ impl MeterTable {
             values.served.insert(id.to_owned(), demand.finish(&load, &clock)?);
         }
 
-        values.missing = abbreviated(missing);
+        values.missing = missing.lines(&clock);
+        values.gaps = missing;
         values.add_warnings(&assignment.warnings);
         if !unassigned.is_empty() {
             let ids: Vec<&str> = unassigned.into_iter().collect();
@@ -208,6 +206,31 @@ impl MeterTable {
         }
         values.load_series(community, folder)?;
         Ok(values)
+    }
+
+    /// A row has both directions, so the gaps are those of a plant only if the meter never draws.
+    fn by_direction(&self, gaps: Vec<Range<u64>>, rows: &[usize]) -> Gaps {
+        let mut by_direction = Gaps::default();
+        if rows.iter().all(|row| self.used[*row] == 0) {
+            by_direction.fed_in = gaps;
+        } else {
+            by_direction.drawn = gaps;
+        }
+        by_direction
+    }
+
+    fn feed_ins(&self, rows: &[usize], period: &Range<u64>) -> FeedIns {
+        let mut energy_wh = vec![0; period.clone().count()];
+        for row in rows {
+            let epoch = self.epoch[*row].unsigned_abs();
+            if period.contains(&epoch) {
+                energy_wh[(epoch - period.start) as usize] = self.made[*row].unsigned_abs();
+            }
+        }
+        FeedIns {
+            first: period.start,
+            energy_wh,
+        }
     }
 
     /// Checks each row, and returns the rows of each meter that has any, in the order of time.

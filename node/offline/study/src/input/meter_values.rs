@@ -13,6 +13,7 @@ use crate::input::community::Community;
 use crate::input::community::assignment::{Assignment, meters_of};
 use crate::input::community::terms::Member;
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues, Origin};
+use crate::input::gaps::MissingValues;
 use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;
 use crate::input::series::Series;
@@ -21,7 +22,7 @@ use crate::input::sources::expand_glob;
 use crate::input::{layout_syntax, parallel};
 use crate::{CommunityError, Error};
 
-/// The most meter ids, or members with gaps, that a message lists.
+/// The most meter ids that a message lists.
 const NAMED: usize = 20;
 /// Files that are read at once. A workbook takes much memory meanwhile.
 const MAX_OPEN_FILES: usize = 4;
@@ -57,6 +58,10 @@ pub struct MeterValues {
     pub notes: Vec<String>,
     /// Descriptions of the gaps in the members' values.
     pub missing: Vec<String>,
+    /// The same gaps as values.
+    pub(crate) gaps: MissingValues,
+    /// The causes in spite of which the study was made.
+    pub accepted: Vec<causes::Report>,
 }
 
 impl Column {
@@ -137,21 +142,25 @@ impl MeterValues {
                 );
             }
 
+            let owned = (load.meter.clone(), values.epochs());
+            values.find_gaps(community, load.member, &owned, &covered, &readings);
+
             let mut demand = Demand::new(values.epochs());
             readings
                 .drain(&load.meter, |epoch, drawn| demand.add(epoch, drawn))
                 .map_err(|found| conflict_error(&found, &names, &clock))?;
-            let whose = format!("{} ({})", community.member[load.member].name, load.meter);
-            for gaps in covered.gaps(&load.meter, &values.epochs()) {
-                values
-                    .missing
-                    .push(clock.missing(&whose, &gaps) + ", counted as 0");
-            }
             values.add_warnings(demand.warning(&load.meter).as_slice());
             values
                 .served
                 .insert(load.meter.clone(), demand.finish(&load, &clock)?);
         }
+
+        for (member, meters) in assignment.meters.iter().enumerate() {
+            for owned in meters {
+                values.find_gaps(community, member, owned, &covered, &readings);
+            }
+        }
+        values.missing = values.gaps.lines(&clock);
 
         let overruled = readings.overruled.clone();
         values.columns =
@@ -173,7 +182,6 @@ impl MeterValues {
             let note = format!("{} {belong} to no member: {ids}", unassigned.len());
             values.notes.push(note);
         }
-        values.find_gaps(&community.member, &assignment, &covered, &clock);
         values.load_series(community, folder)?;
 
         let mut spread = Vec::new();
@@ -275,26 +283,20 @@ impl MeterValues {
         self.assumed.extend_from_slice(warnings);
     }
 
-    fn find_gaps(&mut self, members: &[Member], assignment: &Assignment, covered: &Coverage, clock: &Clock) {
-        for (member, meters) in members.iter().zip(&assignment.meters) {
-            for (meter, epochs) in meters {
-                let whose = match member.meters.len() {
-                    0 | 1 => member.name.clone(),
-                    _ => format!("{} ({meter})", member.name),
-                };
-                let gaps = covered.gaps(meter, epochs);
-                let words = gaps
-                    .iter()
-                    .map(|gaps| clock.missing(&whose, gaps) + ", counted as 0");
-                self.missing.extend(words);
-            }
-        }
-        if self.missing.len() > NAMED {
-            let others = self.missing.len() - NAMED;
-            self.missing.truncate(NAMED);
-            self.missing
-                .push(format!("{others} more meters have gaps, counted as 0"));
-        }
+    /// Notes the gaps of a meter in the epochs in which it is a member's.
+    fn find_gaps(
+        &mut self,
+        community: &Community,
+        member: usize,
+        (meter, epochs): &(String, Range<u64>),
+        covered: &Coverage,
+        readings: &Deduplicator,
+    ) {
+        let period = self.epochs();
+        let gaps = covered.gaps_by_direction(meter, epochs);
+        self.gaps.add(community, member, meter, gaps, || {
+            readings.feed_ins(meter, &period)
+        });
     }
 
     /// Keeps the values of the `wanted` meters, or of all.
@@ -337,7 +339,7 @@ impl MeterValues {
             files.push(file);
             covered.join(&own);
             self.notes.extend(part.notes);
-            self.missing.extend(part.missing);
+            self.gaps.partial.extend(part.gaps.partial);
             self.assumed.extend(part.assumed);
         }
         Ok(files)
@@ -391,7 +393,8 @@ impl MeterValues {
 
         self.assumed
             .extend(layout_syntax::assumptions(name, summary.guesses()));
-        self.missing
+        self.gaps
+            .partial
             .extend(summary.incomplete().map(|gaps| format!("{name}: {gaps}")));
         if summary.began_anew > 0 {
             lines.push(format!(

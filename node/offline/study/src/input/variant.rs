@@ -178,6 +178,7 @@ fn same_meters(described: &Community, change: &Table) -> Result<(), CommunityErr
         "time_zone",
         "currency",
         "operation",
+        "accept",
     ]
     .iter()
     .find(|key| change.contains_key(**key))

@@ -37,6 +37,9 @@ pub(crate) struct Manifest {
     pub(crate) meter_values_sha256: String,
     /// The digests of the files in the folder, by name.
     pub(crate) files: BTreeMap<String, String>,
+    /// The causes in spite of which the study was made, each with its facts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) accepted: Vec<causes::Report>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) certified: Option<Certified>,
 }
@@ -92,6 +95,7 @@ impl Manifest {
             inputs: sources.files()?,
             meter_values_sha256,
             files: BTreeMap::new(),
+            accepted: study.values.accepted.clone(),
             certified: None,
         };
         for table in ["variants", "members", "quarters", "flows"] {
@@ -184,7 +188,8 @@ pub(crate) fn meter_values_digest(study: &Study) -> String {
 /// Removes the manifest of an earlier run, and the files that only some runs write.
 pub(crate) fn remove(folder: &Path) -> Result<(), Error> {
     // Beside a saved study, the same table is an input.
-    if read(folder, FILE).is_ok_and(|text| text.contains(USED_TABLE)) {
+    let earlier = serde_json::from_str::<Manifest>(&read(folder, FILE).unwrap_or_default());
+    if earlier.is_ok_and(|earlier| earlier.files.contains_key(&format!("{USED_TABLE}.csv"))) {
         crate::table::remove(folder, USED_TABLE)?;
     }
     for name in [FILE, TERMS, used_series::FILE, ORDERS] {

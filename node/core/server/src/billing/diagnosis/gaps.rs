@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use ledger::Label;
+use nights::is_night;
 
 use super::case::Time;
-use super::nights::is_night;
 use crate::archive::meter_history::{MeterHistory, Series};
 use crate::archive::meter_shape::MeterShape;
 use crate::base::epoch_set::EpochSet;
@@ -70,7 +70,10 @@ pub(super) fn missing<'a>(
     }
     for register in fed_in {
         let absent = needed.without(&register.present);
-        let by_day = absent.ranges().iter().filter(|gap| !is_night(shape, gap, time));
+        let by_day = absent
+            .ranges()
+            .iter()
+            .filter(|gap| !is_night(shape, gap, time.epoch_ms));
         add(register, by_day.cloned().collect());
     }
     Ok(gaps)

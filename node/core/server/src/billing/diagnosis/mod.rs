@@ -23,7 +23,6 @@ mod flaws;
 mod found;
 mod gaps;
 mod idle;
-mod nights;
 mod sides;
 mod sight;
 mod source;

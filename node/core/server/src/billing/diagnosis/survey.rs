@@ -18,7 +18,7 @@ const MAX_WORK: usize = 16_000_000;
 /// A meter counts as at least this many epochs, because it takes memory however short the period is.
 const MIN_METER_WORK: usize = 512;
 /// The number of days on each side of a period that show a meter's registers and nights.
-pub(super) const MAX_MARGIN_DAYS: u64 = 7;
+const MAX_MARGIN_DAYS: u64 = nights::COMPARED_DAYS;
 
 /// An asset at or below a side.
 pub(super) struct Meter {

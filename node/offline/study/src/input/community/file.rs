@@ -34,6 +34,8 @@ pub(super) struct CommunityFile {
     no_guess: bool,
     #[serde(default)]
     series: Vec<SeriesBlock>,
+    #[serde(default)]
+    accept: causes::Accepted,
     tariff: Vec<TariffBlock>,
     member: Vec<MemberBlock>,
     #[serde(default)]
@@ -134,6 +136,7 @@ impl From<CommunityFile> for Community {
             no_guess: file.no_guess,
             series: file.series,
             tariffs: file.tariff,
+            accepted: file.accept,
             member: file.member.into_iter().map(member).collect(),
             batteries: file.battery,
             lines: file.line,

@@ -58,6 +58,8 @@ pub struct Community {
     /// Whether every guess about a meter file is refused.
     pub(crate) no_guess: bool,
     pub(crate) series: Vec<SeriesBlock>,
+    /// The causes that don't stop a study.
+    pub(crate) accepted: causes::Accepted,
     pub(crate) tariffs: Vec<TariffBlock>,
     /// The members, in the order of the file.
     pub member: Vec<Member>,
