@@ -30,7 +30,7 @@ const FILES: [(&str, &str, &str); 4] = [
         "Bakery,5;Number 8,6;Number 12,7;House 3,8;Wind,9;Mill,4;M-204,3;pump,2",
     ),
     ("anna/2026-06.csv", "start,Consumption (Wh)", "5"),
-    ("prices.csv", "time,Day-ahead,CO2", "80,300"),
+    ("prices.csv", "start,Day-ahead,CO2", "80,300"),
     (
         "trades.csv",
         "time,seller,buyer,energy_wh,price",

@@ -218,20 +218,26 @@ fn a_saved_layout_serves_strict_imports_and_studies() {
 }
 
 #[test]
-fn a_layout_that_is_saved_without_guessing_leaves_its_guesses_open() {
+fn a_saved_layout_leaves_its_guesses_open() {
     let folder = tempfile::tempdir().expect("a folder");
     let (day, layout) = (
         write(folder.path(), "day.csv", DAY),
         folder.path().join("layout.toml").display().to_string(),
     );
     let run = |options: &[&str], expected, words: &str| {
-        let Output { code, stdout, stderr } = gridseal(&[&["import", "--no-guess", &day], options].concat());
+        let Output { code, stdout, stderr } = gridseal(&[&["import", &day], options].concat());
         assert!(
             code == expected && format!("{stdout}{stderr}").contains(words),
             "{options:?}: {stdout}{stderr}"
         );
     };
     run(&["--dry-run"], 2, "0.350 kWh at stake: use --time-zone");
+    run(
+        &["--dry-run"],
+        2,
+        "if the guesses below are right: quarter-hours of Europe/Vienna",
+    );
+    assert_eq!(gridseal(&["import", "--dry-run", "--json", &day]).stdout, "");
     run(&["--save-layout", &layout], 0, "open points (1)");
     run(
         &["--dry-run", "--layout", &layout],
@@ -285,6 +291,7 @@ fn a_counter_continues_across_the_files_of_an_import_and_a_study() {
         "{stdout}{stderr}"
     );
     let layout = "counter = true\nmeter = 'm'";
-    let reading = study::MeterTable::read(&[folder.path().join("*.csv")], layout, None).expect("two files");
+    let reading =
+        study::MeterTable::read(&[folder.path().join("*.csv")], layout, None, false).expect("two files");
     assert_eq!(reading.table.used.iter().sum::<i64>(), 2_300);
 }

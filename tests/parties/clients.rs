@@ -57,7 +57,7 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
     let epoch = grid.now().get() / 900_000 - 2;
     let time = |epoch: u64| jiff::Timestamp::from_second((epoch * 900).cast_signed()).expect("a time");
     let values = format!(
-        "time,consumption (kWh)\n{},0.1\n{},0.2\n",
+        "start,consumption (kWh)\n{},0.1\n{},0.2\n",
         time(epoch),
         time(epoch + 1)
     );

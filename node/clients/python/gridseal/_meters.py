@@ -27,6 +27,7 @@ def read_meters(
     *,
     layout: Mapping[str, Any] | None = None,
     time_zone: str | None = None,
+    guess: bool = False,
     no_guess: bool = False,
 ) -> pd.DataFrame:
     """Reads meter files in any supported format, and returns a row for each meter and quarter-hour.
@@ -37,14 +38,13 @@ def read_meters(
         paths: Files; `*` is a wildcard. Values that are in several files count once.
         layout: What the files don't specify, as `layout` in a community file.
         time_zone: The zone of files that specify none, and of the column `time`, which is otherwise in UTC.
-        no_guess: Whether a guess raises a `StudyError` with a draft layout, instead of a warning.
+        guess: Whether a guess is a warning. By default, it raises a `StudyError` with a draft layout.
+        no_guess: The opposite of `guess`.
     """
     files = [os.fspath(path) for path in ([paths] if isinstance(paths, str | os.PathLike) else paths)]
     if not files:
         raise StudyError("`paths` is empty; name at least one meter file")
-    if no_guess:
-        layout = {**(layout or {}), "no_guess": True}
-    columns, notes, warnings = _native.read_meters(files, to_toml(layout or {}), time_zone)
+    columns, notes, warnings = _native.read_meters(files, to_toml(layout or {}), time_zone, guess and not no_guess)
     frame = to_frame(columns)
     if frame.empty:
         raise StudyError("; ".join(notes))
@@ -136,8 +136,8 @@ def _wide(frames: list[tuple[Reader, str | None]]) -> pd.DataFrame:
         for heading in reader.data.columns:
             meter, kind = (split_unit(heading)[0], given) if given else _meter_and_kind(heading)
             if kind is None:
-                kind = "net"
-                reader.assume("columns are taken as use less production", 'meters={"net": …}')
+                question = f"is `{heading}` use, production, or use less production?"
+                raise reader.invalid(f'{question} Write meters={{"used": …}}, or "produced" or "net"')
             times, energy = meters.setdefault(meter, (ordered, {}))
             if kind in energy or (energy and "net" in (kind, *energy)):
                 raise reader.invalid(f"`{heading}` would count energy of {meter} twice; remove a column")

@@ -118,7 +118,8 @@ class Supplied:
 
     def _series(self, block: dict[str, Any]) -> dict[str, Any]:
         data = block.pop("data" if "data" in block else "path")
-        reader = Reader(data, f"the series {block.get('name')!r}", self.zone, self.assumed)
+        # Prices are often published in another zone than the community's, so naive times must state theirs.
+        reader = Reader(data, f"the series {block.get('name')!r}", None, self.assumed)
         if "path" in block or "layout" in block or reader.options.unit:
             raise reader.invalid("with a frame, the block has `name`, `data`, `unit` and optionally `column`")
         headings = reader.data.columns
@@ -153,7 +154,7 @@ def _rows(reader: Reader, kind: str, notes: list[str]) -> pd.DataFrame:
         energy: dict[str, Any] = {f"{names[0]}_wh": reader.watt_hours(heading, epochs, keys)}
         if kind == "trades":
             if "epoch" in data and data["epoch"].tolist() != epochs[:, 0].tolist():
-                reader.assume("`epoch` contradicts the times, which are taken as right", '.drop(columns="epoch")')
+                raise reader.invalid("`epoch` contradicts the times; drop the column that is wrong")
             rounding = energy["energy_wh"] - reader.exact_watt_hours(heading, epochs.shape[1])
             if epochs.shape[1] > 1 or (np.abs(rounding) > TOLERANCE).any():
                 energy["rounding_wh"] = rounding.round(3)

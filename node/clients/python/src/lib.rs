@@ -123,9 +123,10 @@ fn read_meters(
     paths: Vec<PathBuf>,
     layout: String,
     time_zone: Option<String>,
+    guess: bool,
 ) -> PyResult<Noted<Vec<Column<'_>>>> {
     let reading = worker::run(py, move |_| {
-        MeterTable::read(&paths, &layout, time_zone.as_deref())
+        MeterTable::read(&paths, &layout, time_zone.as_deref(), guess)
     })?;
     let table = reading.table;
     let table = vec![

@@ -33,7 +33,7 @@ COMMUNITY = """\
 name = "Two houses"
 time_zone = "Europe/Vienna"
 grid_co2 = "400 g/kWh"
-files = [{ path = "meters.csv" }]
+files = [{ path = "meters.csv", layout = { counter = false } }]
 tariff = [{ name = "standard", buy = "20 ct", sell = "6 ct", grid = "9 ct" }]
 member = [{ name = "House_1" }, { name = "House_2" }]
 sharing = { key = "dynamic", price = "12 ct" }
@@ -92,7 +92,7 @@ def interface(_folder):
 
 def studies(folder):
     file = community(folder)
-    meters = gridseal.read_meters([folder / "*.csv"], layout={"stamp": "start"}, time_zone="Europe/Vienna")
+    meters = gridseal.read_meters([folder / "*.csv"], layout={"counter": False}, time_zone="Europe/Vienna")
     study = gridseal.Study(file)
     results = pickle.loads(pickle.dumps(study)).run(out=folder / "out")
     for same in (gridseal.study(COMMUNITY, folder=folder), gridseal.study(study.config, meters)):
@@ -426,8 +426,6 @@ def assert_unchanged(recorded, current, path):
 @pytest.mark.parametrize("program", PROGRAMS)
 @pytest.mark.filterwarnings("ignore:.*no meter backs")
 @pytest.mark.filterwarnings("ignore:.*different unserved energy")
-# Three rising values could be a counter, and the reader warns of every guess.
-@pytest.mark.filterwarnings("ignore:.*not counter readings")
 def test_a_program_gets_the_results_of_the_last_release(program, tmp_path):
     recorded = json.loads(BASELINE.read_text())[program.__name__]
     assert_unchanged(recorded, program(tmp_path), program.__name__)

@@ -69,9 +69,10 @@ def test_naive_times_and_longer_intervals_keep_the_running_total(day, step, unit
 @pytest.mark.parametrize(
     ("meters", "words"),
     [
-        (NET, "needs a unit"),
+        ({"net": NET}, "needs a unit"),
+        (Frame(NET, unit="kW"), "use, production, or use less production"),
         ({"load": NET}, "expected `used`"),
-        (Frame(NET.add_suffix("_kwh"), unit="kW"), "contradicts"),
+        (Frame(NET.add_suffix("_net_kwh"), unit="kW"), "contradicts"),
         (Frame(NET.rename_axis("start"), unit="kW", stamp="end"), "contradicts stamp"),
         (Frame(NET, unit="kW", step=60), "`step` is 60"),
         (Frame(NET.resample("5min").ffill(), unit="kW"), "the mean of power"),
@@ -176,7 +177,7 @@ def test_series_and_trades_may_have_arrow_types():
     results = gridseal.study(config, METERS)
     assert results.variants["bill"].tolist() == [1.2, 0.6]
     assert "the table `trades`: ignored `km`" in results.notes
-    with pytest.warns(gridseal.StudyWarning, match="`epoch` contradicts the times"):
+    with pytest.raises(gridseal.StudyError, match="`epoch` contradicts the times"):
         gridseal.study(PAIR | {"trades": results.used_trades.assign(epoch=7)}, METERS)
 
 

@@ -106,11 +106,11 @@ def test_gaps_count_as_zero_and_a_members_meters_add_up(config, day):
     assert results.members["used_wh"][0] == own["used_wh"].sum()
 
 
-def test_a_guess_is_a_warning_or_with_no_guess_an_error(tmp_path):
+def test_a_guess_is_an_error_or_on_request_a_warning(tmp_path):
     file = tmp_path / "m.csv"
     file.write_text("start,Delivered (Wh)\n2026-06-01T10:00Z,90\n2026-06-01T10:15Z,50\n")
     with pytest.warns(gridseal.StudyWarning, match=r"is drawn, with 0\.140 kWh at stake"):
-        gridseal.read_meters(file)
+        gridseal.read_meters(file, guess=True)
     with pytest.raises(gridseal.StudyError, match=r'flow = "\?"'):
-        gridseal.read_meters(file, no_guess=True)
+        gridseal.read_meters(file)
     assert gridseal.read_meters(file, layout={"flow": "fed-in"}, no_guess=True)["produced_wh"].sum() == 140

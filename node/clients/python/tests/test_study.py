@@ -174,7 +174,7 @@ def test_assumptions_about_files_and_doubtful_figures_are_warnings(config, batte
     config["series"] = [{"name": "spot", "path": tmp_path / "p.csv", "column": "price", "unit": "ct/kWh"}]
     config["tariff"][0]["sell"] = "90 ct"
     with pytest.warns(gridseal.StudyWarning) as warned:
-        gridseal.study(config | {"battery": [battery | {"control": "own-bill"}]}, day)
+        gridseal.study(config | {"guess": True, "battery": [battery | {"control": "own-bill"}]}, day)
     assert "p.csv: assumed that times are the start" in str(warned[0].message)
     assert "may not be optimal" in str(warned[-1].message)
 

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use crate::counters::ends::{CounterEnds, MAX_CONTEXT};
 use crate::counters::seams::Seams;
-use crate::saved::Layout;
+use crate::saved::{Guesses, Layout};
 
 /// The lines at each end: the context, and some more for a heading and for a quarter-hour that two files
 /// share.
@@ -42,7 +42,7 @@ fn ends_of(path: &Path, layout: &Layout) -> Option<CounterEnds> {
     // A pipe can't be read twice.
     let text = path.is_file().then(|| without_middle(path))?.ok()?;
     let mut layout = layout.clone();
-    layout.no_guess = false;
+    layout.guesses = Guesses::Pass;
     layout.counters.begin_first_pass(Seams::default());
     let name = path.file_name()?.to_string_lossy();
     let mut report = crate::file::read(&name, &mut text.as_slice(), &layout, &mut |_| {}).ok()?;

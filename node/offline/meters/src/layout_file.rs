@@ -11,7 +11,7 @@ use crate::base::number::DecimalMark;
 use crate::base::timestamp::{DateOrder, IntervalLabel};
 use crate::counters::{CountAt, CounterOptions, MaxKw};
 use crate::options::{Column, IGNORE, OPEN, Options, RegisterKind, entries};
-use crate::saved::{Layout, NEGATIVE, SavedTable};
+use crate::saved::{Guesses, Layout, NEGATIVE, SavedTable};
 
 /// All keys of a layout. The fields of [`Layout`] and [`Options`] explain them.
 ///
@@ -103,7 +103,11 @@ impl LayoutFile {
                 accepted: accepted.clone(),
                 ..CounterOptions::default()
             },
-            no_guess: self.no_guess,
+            guesses: if self.no_guess {
+                Guesses::AlwaysStop
+            } else {
+                Guesses::Stop
+            },
             time_format: self.time_format,
             hold: self.hold,
             inclusive_end: self.inclusive_end,
@@ -156,7 +160,7 @@ impl Layout {
             max_kw: self.counters.max_kw,
             restarts: self.counters.restarts,
             count_at: self.counters.count_at,
-            no_guess: self.no_guess,
+            no_guess: self.guesses == Guesses::AlwaysStop,
             time_format: self.time_format.clone(),
             hold: self.hold,
             inclusive_end: self.inclusive_end,

@@ -17,8 +17,9 @@
 //! | `counters` | a layout's keys about counters, and how a counter continues in other files |
 //! | `heading`, `options`, `base` | interpret headings; the user's options; numbers, times and errors |
 //!
-//! A file is read in one pass and in bounded memory. Amounts stay exact until a quarter-hour is complete. An
-//! ambiguous file gives [`Error::Ask`]. The [`Report`] records the [`Reason`] for each decision.
+//! A file is read in one pass and in bounded memory. Amounts stay exact until a quarter-hour is complete. A
+//! file that needs a guess gives [`Error::Ask`], unless [`Layout::allow_guesses`] was called.
+//! The [`Report`] records the [`Reason`] for each decision.
 //! `layout/interval/step.rs` explains how long a value lasts.
 
 mod base;

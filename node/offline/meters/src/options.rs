@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::base::energy::{Flow, Unit};
 use crate::base::number::DecimalMark;
+use crate::base::text::as_typed;
 use crate::base::timestamp::{DateOrder, IntervalLabel};
 
 /// What decides where a table can be read in two ways: the keys that a layout shares with a saved table, a
@@ -181,6 +182,7 @@ impl Options {
         let heading = heading.trim();
         self.columns
             .get(heading)
+            .or_else(|| self.columns.get(&*as_typed(heading)))
             .or_else(|| self.columns.get(self.pattern(heading)?))
     }
 
@@ -264,12 +266,12 @@ impl Options {
 }
 
 /// Whether a key of `columns` names a heading.
-fn matches(key: &str, heading: &str) -> bool {
+pub(crate) fn matches(key: &str, heading: &str) -> bool {
     if !key.contains('*') {
-        return key == heading;
+        return key == heading || !heading.is_ascii() && key == as_typed(heading);
     }
-    let key = key.to_lowercase();
-    let heading = heading.to_lowercase();
+    let key = as_typed(key).to_lowercase();
+    let heading = as_typed(heading).to_lowercase();
     let mut parts = key.split('*');
     let first = parts.next().unwrap_or_default();
     let last = parts.next_back().unwrap_or_default();

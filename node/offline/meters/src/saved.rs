@@ -25,8 +25,6 @@ pub struct Layout {
     pub options: Options,
     /// Refuse tables that no layout describes. A layout with saved tables always does.
     pub strict: bool,
-    /// Refuse every guess.
-    pub no_guess: bool,
     /// How times are written, in the notation of `strptime`.
     pub time_format: Option<String>,
     /// Whether each power holds until the next row.
@@ -40,13 +38,12 @@ pub struct Layout {
     /// Whether to read what a house's meter counted, as a bill needs, and not its consumption and production,
     /// as a study does.
     pub prefers_grid: bool,
+    pub(crate) guesses: Guesses,
     /// The number of columns before the first heading, where rows have more cells than headings.
     pub(crate) heading_offset: Option<u16>,
     /// The drawn columns whose negative numbers are drawn.
     pub(crate) inverted: BTreeSet<String>,
-    /// Whether tables without times of day are left out, because they may sum up the other files of an
-    /// archive.
-    pub(crate) skips_days: bool,
+    pub(crate) bare_dates: BareDates,
     /// Whether the file is read only to find its open points for a draft.
     pub(crate) is_drafting: bool,
     /// Whether a draft has made up a unit, so that any number may be a power.
@@ -64,6 +61,30 @@ pub struct Layout {
     pub(crate) is_recording: bool,
     /// For a series of prices or the like: the Unix seconds that are needed.
     pub(crate) series_period: Option<Range<i64>>,
+}
+
+/// What happens where the reader has to guess.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Guesses {
+    #[default]
+    Stop,
+    /// The layout has `no_guess`, which holds even in a study that allows guesses.
+    AlwaysStop,
+    Pass,
+}
+
+/// How dates without times of day are read.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum BareDates {
+    /// Only by a `time_format`, because their table may sum up another one that is yet to come.
+    #[default]
+    Undecided,
+    /// Not at all, because they may sum up the other files of an archive.
+    Skipped,
+    /// The file has no shorter intervals.
+    Days,
+    /// The same, and each date stands for the month that it begins.
+    Months,
 }
 
 /// The shape of a table, and the options that reproduce how it was read.
@@ -99,7 +120,8 @@ impl From<Options> for Layout {
 impl Layout {
     /// Reads one column of prices or other rates: a value's `drawn` is its mean over the quarter-hour, in
     /// millionths. Invalid rows outside `epochs` are skipped.
-    pub fn of_series(mut options: Options, column: &str, epochs: &Range<u64>) -> Self {
+    pub fn into_series(mut self, column: &str, epochs: &Range<u64>) -> Self {
+        let options = &mut self.options;
         // Like a price, a power holds throughout its interval, and 4 MW for a quarter-hour are a million
         // watt-hours.
         options.peak_kw = Some("4".to_owned());
@@ -116,8 +138,19 @@ impl Layout {
         let seconds = |epoch: u64| epoch.cast_signed().saturating_mul(EPOCH_SECONDS);
         Self {
             series_period: Some(seconds(epochs.start)..seconds(epochs.end)),
-            ..options.into()
+            ..self
         }
+    }
+
+    /// Lets guesses pass, unless the layout has `no_guess`. The caller must record [`crate::Report::guesses`].
+    pub fn allow_guesses(&mut self) {
+        if self.guesses == Guesses::Stop {
+            self.guesses = Guesses::Pass;
+        }
+    }
+
+    pub(crate) fn allows_guesses(&self) -> bool {
+        self.guesses == Guesses::Pass
     }
 
     /// Whether it has saved tables.
@@ -131,15 +164,6 @@ impl Layout {
             Column::Values(values) => values.negative,
             Column::Role(_) | Column::Quality { .. } => None,
         }
-    }
-
-    /// Whether the options or a saved table give the direction of the column under a heading.
-    pub(crate) fn states_flow(&self, heading: &str) -> bool {
-        let saved = self.tables.iter().map(|table| &table.read);
-        saved.chain([&self.options]).any(|options| {
-            options.flow.is_some()
-                || matches!(options.column(heading), Some(Column::Values(values)) if values.flow.is_some())
-        })
     }
 
     pub(crate) fn is_strict(&self) -> bool {

@@ -2,7 +2,7 @@
 
 use meters::Layout;
 
-use crate::support::{Read, answer, clock, read, read_by, read_or_draft, save, try_read};
+use crate::support::{Read, answer, clock, guessing, read, read_by, read_or_draft, save, try_read};
 
 const SURE: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
 const NAMES: [&str; 4] = ["Consumption", "Production", "Grid import", "Grid export"];
@@ -277,7 +277,7 @@ fn a_batterys_own_columns_are_left_out_or_listed_beside_the_house() {
 }
 
 fn for_import(layout: &str) -> Layout {
-    let mut layout = Layout::from_toml(layout).expect(layout);
+    let mut layout = guessing(layout);
     layout.prefers_grid = true;
     layout
 }

@@ -1,7 +1,7 @@
 //! Files in the layouts of real portals, with made-up values. Beside each, `NAME.expected` lists what it
 //! means.
 
-use crate::support::{JUNE, Read, clock, kwh, load, path, quarters, question, read, surplus};
+use crate::support::{JUNE, Read, clock, guessing, kwh, load, path, quarters, question, read, surplus};
 
 fn bytes(file: &str) -> Vec<u8> {
     std::fs::read(path("tests/cases").join(file)).expect("the case is in the repository")
@@ -215,7 +215,7 @@ fn every_known_layout_reads_its_sample() {
             let (found, expected) = read.and_expected(&file);
             assert_eq!(found, expected, "{name}: {:?}", read.summary.notes());
             read.assert_notes(&format!("known layout {name}"));
-            let mut strict = meters::Layout::from_toml(&options).expect("a layout");
+            let mut strict = guessing(&options);
             strict.strict = true;
             crate::support::read_by("a.csv", &sample, &strict).expect(&name);
         }

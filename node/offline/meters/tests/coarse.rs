@@ -119,12 +119,13 @@ fn a_month_covers_all_its_days() {
             };
             let rows = String::from_iter(months.iter().zip([31, 22, 27]).take(count).map(row));
             let file = format!("{heading},Consumption (kWh)\n{rows}");
-            let error = try_read("a.csv", file.as_bytes(), "")
-                .err()
-                .expect("it is refused");
-            assert!(error.to_string().contains(format), "{error}");
-
             let found = read("a.csv", file.as_bytes(), &layout);
+            let without_format = read(
+                "a.csv",
+                file.as_bytes(),
+                "time_zone = 'Europe/Berlin'\ncounter = false",
+            );
+            assert_eq!(without_format.values, found.values, "{file}");
             assert_eq!(
                 between(&found, &months[..=count]),
                 [31_000, 22_000, 27_000][..count],

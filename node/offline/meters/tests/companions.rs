@@ -54,15 +54,18 @@ fn extremes_of_power_are_not_added_to_its_mean() {
     }
 }
 
+/// The totals of two columns about which the reader must ask, if the user adds them up.
+fn both_as_drawn(headings: &str) -> (i64, i64) {
+    let choices = Vec::from_iter(headings.split(';').map(|heading| (heading, DRAWN)));
+    read_as_chosen("a.csv", &beside_load(headings, surplus), VIENNA, &choices).totals()
+}
+
 #[test]
 fn a_lone_tariff_counts_only_if_the_other_column_lacks_it() {
     let headings = "Verbrauch (kWh);Verbrauch NT (kWh)";
     let within = beside_load(headings, |at| if at < 8 { load(at) } else { 0 });
     assert_eq!(read("a.csv", &within, VIENNA).totals(), (6_000, 0));
-    assert_eq!(
-        read("a.csv", &beside_load(headings, surplus), VIENNA).totals(),
-        (7_920, 0)
-    );
+    assert_eq!(both_as_drawn(headings), (7_920, 0));
 }
 
 #[test]
@@ -85,8 +88,10 @@ fn columns_of_other_periods_are_asked_about() {
             "{headings}"
         );
     }
-    let flats = beside_load("Verbrauch 2001 (kWh);Verbrauch 2002 (kWh)", surplus);
-    assert_eq!(read("a.csv", &flats, VIENNA).totals(), (7_920, 0));
+    assert_eq!(
+        both_as_drawn("Verbrauch 2001 (kWh);Verbrauch 2002 (kWh)"),
+        (7_920, 0)
+    );
 }
 
 #[test]

@@ -7,7 +7,7 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
-use crate::support::{JUNE, Read, answer, read, read_by, read_or_draft, save, try_read, workbook};
+use crate::support::{JUNE, Read, answer, guessing, read, read_by, read_or_draft, save, try_read, workbook};
 
 const COUNTER: &str = "counter = true\nmeter = 'm'\n";
 const SURE: &str = "counter = true\nmeter = 'm'\nno_guess = true\n";
@@ -88,6 +88,14 @@ fn a_leap_that_sets_the_limit_itself_is_a_question_and_old_layouts_answer_it() {
     );
 }
 
+/// Reads a file after confirming the guesses that its draft asks about, one of which must have these words.
+#[track_caller]
+fn confirmed(file: &[u8], layout: &str, words: &str) -> Read {
+    let draft = draft(file, layout);
+    assert!(draft.contains(words), "{draft}");
+    try_read("a.csv", file, &draft.replace("\"?\"", "true")).expect("a table")
+}
+
 #[test]
 fn restarts_are_evident_if_they_are_daily_and_otherwise_a_question() {
     let daily = file(HOUR, 95, |at| 20 + 5_000 * i64::from(at % 24 > 9));
@@ -95,9 +103,8 @@ fn restarts_are_evident_if_they_are_daily_and_otherwise_a_question() {
     let once = file(HOUR, 8, |at| 1_000 * at * i64::from(at != 4));
     let with = |restarts| answer(&draft(&once, SURE), &[("restarts", restarts)]);
     assert_eq!(read("a.csv", &once, &with("false")).totals(), (8_000, 0));
-    let restarting = try_read("a.csv", &once, &with("true")).expect("a table");
+    let restarting = confirmed(&once, &with("true"), "is new energy");
     assert_eq!(restarting.totals(), (11_000, 0));
-    restarting.assert_notes("is new energy, with 5.000 kWh at stake");
     read("a.csv", &once, COUNTER).assert_notes("3.000 kWh at stake (otherwise use --restarts true)");
 }
 
@@ -201,7 +208,7 @@ fn together(files: &[Vec<u8>]) -> BTreeMap<u64, i64> {
 }
 
 fn together_by(files: &[Vec<u8>], layout: &str) -> BTreeMap<u64, i64> {
-    let mut layout = Layout::from_toml(layout).expect("a layout");
+    let mut layout = guessing(layout);
     layout.counters.begin_first_pass(Seams::default());
     let ends = Vec::from_iter(files.iter().map(|file| {
         read_by("a", file, &layout)
@@ -343,10 +350,11 @@ fn a_count_that_returns_after_a_false_zero_is_a_question() {
         assert_eq!(denied.totals(), (9_600, 0));
 
         read("a.csv", &file, COUNTER).assert_notes("(otherwise use --restarts false)");
-        let confirmed = try_read("a.csv", &file, &answer(&draft, &[("restarts", "true")]));
-        confirmed
-            .expect("a table")
-            .assert_notes("warning: assumed that a counter's return");
+        confirmed(
+            &file,
+            &answer(&draft, &[("restarts", "true")]),
+            "a counter's return",
+        );
     }
 }
 
@@ -421,15 +429,19 @@ fn frozen_readings() -> Vec<(i64, i64)> {
 #[test]
 fn a_stated_limit_allows_a_catch_up_over_the_whole_standstill() {
     let file = text("Time", &frozen_readings());
-    let with = |kw| try_read("a.csv", file.as_bytes(), &format!("{SURE}max_kw = {kw}")).expect("a table");
 
-    let mut counted = with("15");
+    let mut counted = confirmed(
+        file.as_bytes(),
+        &format!("{SURE}max_kw = 15"),
+        "is energy, and no new meter",
+    );
     counted.values.sort_by_key(|value| value.epoch);
-    counted.assert_notes("is energy, and no new meter, with 350.000 kWh at stake");
+
     let found = counted.values.iter().map(|value| (value.drawn, value.estimated));
     assert!(found.eq((0..960).map(|at| (500, (100..800).contains(&at)))));
 
-    with("1.9").assert_notes("not taken: 350.000 kWh of the jump");
+    let limited = try_read("a.csv", file.as_bytes(), &format!("{SURE}max_kw = 1.9")).expect("a table");
+    limited.assert_notes("not taken: 350.000 kWh of the jump");
 }
 
 #[test]
@@ -441,7 +453,7 @@ fn files_share_a_catch_up_wherever_they_end() {
                 .chunks(length)
                 .map(|rows| text("Time", rows).into_bytes()),
         );
-        let values = together_by(&files, &format!("{SURE}max_kw = 15"));
+        let values = together_by(&files, &format!("{COUNTER}max_kw = 15"));
         assert!(values.into_values().eq([500; 960]), "{length} rows");
     }
 }
@@ -478,7 +490,8 @@ fn an_accepted_leap_raises_the_derived_limit_of_its_file() {
     ] {
         let layout = format!("{SURE}{accepted}\n");
         assert_eq!(read("a.csv", &leaping(9, 1), &layout).totals().0, 204_800);
-        let longer = try_read("a.csv", &leaping(9, 2), &layout).expect("a table");
+        assert!(draft(&leaping(9, 2), &layout).contains("max_kw = \"?\""));
+        let longer = try_read("a.csv", &leaping(9, 2), &format!("{COUNTER}{accepted}")).expect("a table");
         assert_eq!(longer.totals().0, 404_800);
         assert!(draft(&leaping(20, 1), &layout).contains("max_kw = \"?\""));
 
@@ -492,7 +505,7 @@ fn an_accepted_leap_raises_the_derived_limit_of_its_file() {
 fn each_jump_that_counts_beside_an_accepted_leap_is_named() {
     let leap = |time| format!("a counter's leap at {time} is energy, and no false reading or new meter");
     let check = |file: &[u8], accepted, energy, named: &[(&'static str, i64)]| {
-        let layout = format!("{SURE}accepted = [{:?}]", leap(accepted));
+        let layout = format!("{COUNTER}accepted = [{:?}]", leap(accepted));
         let found = try_read("a.csv", file, &layout).expect("a table");
         assert_eq!(found.totals().0, energy);
 

@@ -2,7 +2,7 @@
 
 use meters::Layout;
 
-use crate::support::{answer, clock, load, quarters, read, read_or_draft, save, try_read};
+use crate::support::{answer, clock, guessing, load, quarters, read, read_or_draft, save, try_read};
 
 const BERLIN: &str = "time_zone = 'Europe/Berlin'\n";
 const SURE: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
@@ -29,7 +29,7 @@ fn draft(file: &[u8], layout: &str) -> String {
 
 #[track_caller]
 fn refusal(file: &[u8], layout: &str) -> String {
-    let layout = Layout::from_toml(layout).expect("a layout");
+    let layout = guessing(layout);
     let result = layout.read_or_draft("a.csv", file, || Ok(file), &mut |_| ());
     result
         .map(|report| report.notes())
@@ -126,7 +126,7 @@ fn consumption_that_is_nearly_always_negative_is_a_question_on_its_own_line() {
 }
 
 #[test]
-fn a_stated_flow_with_both_signs_is_only_a_warning() {
+fn a_stated_flow_does_not_settle_numbers_that_are_nearly_all_negative() {
     let file = negative("Usage (Wh)", true);
     let saved = save("a.csv", &table("Usage (Wh)", |at| load(at).to_string()), BERLIN).expect("saved");
     for layout in [
@@ -134,11 +134,9 @@ fn a_stated_flow_with_both_signs_is_only_a_warning() {
         saved,
     ] {
         let layout = format!("no_guess = true\n{layout}");
-        let read = try_read("a.csv", &file, &layout).expect("it is read");
-        assert_eq!(read.totals(), (1, USED - 332));
-        read.assert_notes(
-            "warning: assumed that Usage (Wh) is fed in, since nearly all its numbers are negative",
-        );
+        let completed = answer(&draft(&file, &layout), &[("negative", "'drawn'")]);
+        let read = try_read("a.csv", &file, &completed).expect(&completed);
+        assert_eq!(read.totals(), (USED - 332, 1));
         assert!(draft(&negative("Usage (Wh)", false), &layout).contains("negative = \"?\""));
     }
     let net = table("Usage (Wh)", |at| {

@@ -12,7 +12,9 @@ mod sheets;
 
 use std::io::Write as _;
 
-use meters::{Error, Layout, Report, Value};
+use meters::{Error, Report, Value};
+
+use crate::support::guessing;
 
 /// 1 June 2026, 10:00 UTC.
 const TEN: u64 = 1_978_120;
@@ -82,7 +84,7 @@ impl Read {
 }
 
 fn try_read(bytes: impl AsRef<[u8]>, layout: &str) -> Result<Read, Error> {
-    let layout = Layout::from_toml(layout).expect("a layout");
+    let layout = guessing(layout);
     let mut values = Vec::new();
     let summary = layout.read("home.dat", bytes.as_ref(), &mut |value| {
         values.push(value.clone())

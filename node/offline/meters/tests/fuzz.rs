@@ -1,7 +1,8 @@
 //! Damaged files of every kind: they are refused or read in part, and never crash.
 
-use meters::Layout;
 use rand::{RngExt as _, SeedableRng as _, rngs::StdRng};
+
+use crate::support::guessing;
 
 const SEEDS: &[&str] = &[
     "Hour,2026-06-15 (kWh),PV 16.06.2026 (kWh),Total\n1 a.m.,0.1,0.2,0.3\n2 a.m.,0.2,0.1,0.3\n3 p. m.,0,1,1\n",
@@ -61,7 +62,7 @@ fn damaged_files_never_crash() {
             "hold = true\ntime_zone = 'UTC'\nheading_offset = 1",
             "time_format = '%Y-%m-%d %H:%M'",
         ];
-        let layout = Layout::from_toml(layouts[round % layouts.len()]).expect("a layout");
+        let layout = guessing(layouts[round % layouts.len()]);
         // A draft reads the file several times, so only some rounds get one.
         let reopen = || {
             (round % 13 == 0)

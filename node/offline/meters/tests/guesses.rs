@@ -4,7 +4,7 @@
 use meters::{Draft, Layout, Reason};
 
 use crate::support::{
-    JUNE, Read, answer, clock, path, question, read, read_by, read_or_draft, save, try_read,
+    JUNE, Read, answer, clock, guessing, path, question, read, read_by, read_or_draft, save, try_read,
 };
 
 const BERLIN: &str = "time_zone = 'Europe/Berlin'\n";
@@ -162,7 +162,7 @@ fn columns_that_repeat_or_sum_each_other_are_one_question() {
 #[test]
 fn a_draft_has_totals_and_flags_are_advised_only_if_they_settle_everything() {
     let advice = |file: &[u8]| {
-        Layout::default()
+        guessing("")
             .read_or_draft("a.csv", file, || Ok(file), &mut |_| ())
             .expect_err("a question")
             .to_string()
@@ -270,7 +270,11 @@ fn a_guess_is_a_warning_with_its_energy_or_is_refused() {
 #[test]
 fn a_saved_guess_is_a_question_where_the_file_contradicts_it() {
     for heading in ["Start;PV (Wh);PV 2 (Wh)", "Start;Delivered (Wh);Received (Wh)"] {
-        let saved = save("a.csv", &table(heading, |hour| [load(hour), sun(hour)]), BERLIN).expect("saved");
+        // 0.12.0 also saved the sum of columns that are no peers.
+        let peers = table(&heading.replace("PV (", "PV 1 ("), |hour| [load(hour), sun(hour)]);
+        let saved = save("a.csv", &peers, BERLIN)
+            .expect("saved")
+            .replace("PV 1 (", "PV (");
         let first = heading.split(';').nth(1).expect("a column");
         assert_eq!(
             after_one_edit(&table(heading, |hour| [sun(hour); 2]), &saved, &[(first, FED_IN)]).totals(),

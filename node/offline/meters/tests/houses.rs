@@ -1,12 +1,14 @@
 //! Exports of inverters and energy managers: directions and consistent pairs of columns.
 
-use meters::{Error, Layout, Report, Value};
+use meters::{Error, Report, Value};
+
+use crate::support::guessing;
 
 /// The first quarter-hour of 1 June 2026 in Vienna.
 const JUNE: u64 = 1_978_072;
 
 fn read(text: &str, layout: &str) -> (Vec<(u64, i64)>, Result<Report, Error>) {
-    let mut layout = Layout::from_toml(layout).expect("a layout");
+    let mut layout = guessing(layout);
     layout
         .options
         .time_zone

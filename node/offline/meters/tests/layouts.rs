@@ -1,9 +1,11 @@
 //! Common table layouts, with made-up values.
 
-use meters::{Error, Layout, Report, Value};
+use meters::{Error, Report, Value};
+
+use crate::support::guessing;
 
 fn read(text: &[u8], layout: &str) -> (Vec<(u64, i64)>, Result<Report, Error>) {
-    let layout = Layout::from_toml(layout).expect("a layout");
+    let layout = guessing(layout);
     let mut values = Vec::new();
     let mut take = |value: &Value| values.push((value.epoch, value.drawn));
     let summary = layout.read("home.csv", text, &mut take);

@@ -2,7 +2,7 @@
 
 use meters::Error;
 
-use crate::support::{Read, kwh, quarters, read, save, try_read, workbook};
+use crate::support::{Read, kwh, quarters, read, read_or_draft, save, try_read, workbook};
 
 const OPTIONS: &str = "time_zone = 'UTC'\nstamp = 'start'\ndecimal = 'comma'\n";
 const ROWS: usize = 48;
@@ -150,7 +150,7 @@ fn listed_devices_add_up() {
 }
 
 #[test]
-fn a_listed_sum_counts_once_with_a_warning_unless_the_headings_leave_that_open() {
+fn it_is_a_guess_that_a_listed_sum_counts_once_unless_the_headings_leave_that_open() {
     for roof in roofs(&PEERS).into_iter().chain(roofs(&NAMED)) {
         let Some(sum) = roof.sum else { continue };
         let Some(read) = roof.read(&roof.headings()) else {
@@ -201,7 +201,7 @@ fn peers_above_the_columns_or_as_sheets_are_meters_and_their_total_is_not() {
 }
 
 #[test]
-fn a_saved_fallback_to_a_peer_keeps_its_result_with_a_warning() {
+fn a_saved_fallback_to_a_peer_keeps_its_result_if_that_is_confirmed() {
     let roof = two_inverters();
     let [first, second] = roof.headings()[..] else {
         panic!("two columns")
@@ -214,16 +214,23 @@ fn a_saved_fallback_to_a_peer_keeps_its_result_with_a_warning() {
 
     // Release 0.11.0 saved the second inverter as a fallback.
     let older = format!("no_guess = true\n{saved}\n[table.fallbacks]\n'{second}' = '{first}'\n");
-    let one = try_read("roof.csv", text.as_bytes(), &older).expect("it is read");
+    let draft = read_or_draft("roof.csv", text.as_bytes(), &older)
+        .err()
+        .expect("a draft");
+    assert!(
+        draft.contains("although their headings name two devices"),
+        "{draft}"
+    );
+
+    let one = try_read("roof.csv", text.as_bytes(), &draft.replace("\"?\"", "true")).expect("it is read");
     assert_eq!(
         one.totals(),
         (0, (0..ROWS).map(|row| roof.yield_wh(0, row)).sum())
     );
-    assert!(warns_of(&one, second), "{:?}", one.summary.notes());
 }
 
 #[test]
-fn a_saved_layout_that_adds_a_sum_to_its_parts_keeps_its_result_with_a_warning() {
+fn it_is_a_guess_that_a_saved_layout_still_adds_a_sum_to_its_parts() {
     let sum = "Plant yield (kWh)";
     let roof = Roof {
         sum: Some(sum),
@@ -462,7 +469,7 @@ fn the_phases_of_like_devices_add_up() {
 }
 
 #[test]
-fn a_saved_layout_that_adds_tariffs_to_phases_keeps_its_result_with_a_warning() {
+fn it_is_a_guess_that_a_saved_layout_still_adds_tariffs_to_phases() {
     let (tariff_marks, phase_marks) = DIVISIONS[0];
     let phases = phases_of("Yield", phase_marks);
     let tariffs = tariffs_of(&phases, tariff_marks);

@@ -1,6 +1,8 @@
 //! Portal tables with codes, shares, sums, several tables and time zones.
 
-use meters::{Error, Layout, Report, Value};
+use meters::{Error, Report, Value};
+
+use crate::support::guessing;
 
 /// The first quarter-hour of 1 June 2026 in Vienna.
 const JUNE: u64 = 1_978_072;
@@ -8,7 +10,7 @@ const JUNE: u64 = 1_978_072;
 type Values = Vec<(String, u64, i64)>;
 
 fn read(text: &[u8], layout: &str) -> (Values, Result<Report, Error>) {
-    let layout = Layout::from_toml(layout).expect("a layout");
+    let layout = guessing(layout);
     let mut values = Values::new();
     let mut take = |value: &Value| values.push((value.meter.to_string(), value.epoch, value.drawn));
     let summary = layout.read("home.csv", text, &mut take);
@@ -146,7 +148,8 @@ fn another_table_below_is_not_taken_for_more_of_the_same() {
         ],
     );
     let days = "Datum;Verbrauch (kWh)\n01.06.2026;8,5\n02.06.2026;9,1\n";
-    assert!(matches!(read(days.as_bytes(), "").1, Err(Error::OnlyDays(1))));
+    let (values, _) = read(days.as_bytes(), "");
+    assert_eq!(values.iter().map(|(.., wh)| wh).sum::<i64>(), 17_600);
     assert!(matches!(
         read(b"<html><body>Please log in</body></html>", "").1,
         Err(Error::NoFeed)
@@ -287,7 +290,7 @@ fn a_file_may_be_called_export_whatever_is_in_it() {
     for (name, sign) in [("export-2026.csv", 1), ("Einspeisung Juni.csv", -1)] {
         let mut values = Vec::new();
         let mut take = |value: &Value| values.push(value.drawn);
-        Layout::default()
+        guessing("")
             .read(name, text.as_bytes(), &mut take)
             .expect("it can be read");
         assert_eq!(values, [100 * sign, 200 * sign], "{name}");

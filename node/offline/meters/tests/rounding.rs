@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use meters::{Layout, Report, Value};
+use meters::{Report, Value};
+
+use crate::support::guessing;
 
 /// Reads quarter-hours counted from 1 June 2026, 00:00 in Vienna. Returns the values by label.
 fn read(headings: &str, cells: &str, quarters: Range<u32>) -> (BTreeMap<String, Vec<i64>>, Report) {
@@ -23,7 +25,7 @@ fn read(headings: &str, cells: &str, quarters: Range<u32>) -> (BTreeMap<String, 
             .or_default()
             .push(value.drawn)
     };
-    let summary = Layout::default().read("home.csv", text.as_bytes(), &mut take);
+    let summary = guessing("").read("home.csv", text.as_bytes(), &mut take);
     (values, summary.expect("readable"))
 }
 

@@ -6,6 +6,7 @@ use crate::support::{JUNE, Read, kwh, load, path, quarters, read, read_by, save,
 
 fn strictly(file: &str, layout: &str) -> Result<Read, String> {
     let mut layout = Layout::from_toml(layout).map_err(|error| error.to_string())?;
+    layout.allow_guesses();
     layout.strict = true;
     read_by("a.csv", file.as_bytes(), &layout).map_err(|error| error.to_string())
 }

@@ -17,12 +17,17 @@ pub(crate) struct Read {
     pub(crate) summary: Report,
 }
 
+/// A layout as a study with `--guess` uses it, so that a test sees the likely reading. With `no_guess = true`,
+/// it reads as every command does by default.
+#[track_caller]
+pub(crate) fn guessing(text: &str) -> Layout {
+    let mut layout = Layout::from_toml(text).unwrap_or_else(|error| panic!("{text}: {error}"));
+    layout.allow_guesses();
+    layout
+}
+
 pub(crate) fn try_read(name: &str, bytes: &[u8], layout: &str) -> Result<Read, Error> {
-    read_by(
-        name,
-        bytes,
-        &Layout::from_toml(layout).unwrap_or_else(|error| panic!("{layout}: {error}")),
-    )
+    read_by(name, bytes, &guessing(layout))
 }
 
 pub(crate) fn read_by(name: &str, bytes: &[u8], layout: &Layout) -> Result<Read, Error> {
@@ -31,7 +36,7 @@ pub(crate) fn read_by(name: &str, bytes: &[u8], layout: &Layout) -> Result<Read,
     Ok(Read { values, summary })
 }
 
-/// The layout that `--save-layout` writes.
+/// A saved layout in which all guesses are confirmed, as 0.12.0 wrote it.
 pub(crate) fn save(name: &str, bytes: &[u8], options: &str) -> Result<String, Error> {
     let mut layout = Layout::from_toml(options).expect("options").to_recording();
     layout.record(&read_by(name, bytes, &layout)?.summary);
@@ -40,7 +45,7 @@ pub(crate) fn save(name: &str, bytes: &[u8], options: &str) -> Result<String, Er
 }
 
 /// Reads a file that must have no bad rows. If it is small, its saved layout must give the same energy, and
-/// `no_guess` must give either that or a draft.
+/// without guesses it must give either that or a draft.
 #[track_caller]
 pub(crate) fn read(name: &str, bytes: &[u8], layout: &str) -> Read {
     let start = String::from_utf8_lossy(&bytes[..bytes.len().min(400)]);
@@ -63,11 +68,7 @@ pub(crate) fn read(name: &str, bytes: &[u8], layout: &str) -> Read {
         ) {
             Ok(sure) => assert_eq!(
                 (sure.flows(true), read.summary.guesses().count()),
-                // A value in the skipped hour is only warned of, and so is a listed column that is left out.
-                (
-                    read.flows(true),
-                    usize::from(sure.summary.may_lack_summer_time()) + sure.listed_but_left_out()
-                ),
+                (read.flows(true), 0),
                 "{start}"
             ),
             Err(draft) => assert!(
@@ -82,10 +83,8 @@ pub(crate) fn read(name: &str, bytes: &[u8], layout: &str) -> Read {
 /// Reads a file as the commands do. The error is the draft layout of its question.
 #[track_caller]
 pub(crate) fn read_or_draft(name: &str, bytes: &[u8], layout: &str) -> Result<Read, String> {
-    let (given, mut values) = (
-        Layout::from_toml(layout).unwrap_or_else(|error| panic!("{layout}: {error}")),
-        Vec::new(),
-    );
+    let given = guessing(layout);
+    let mut values = Vec::new();
     match given.read_or_draft(name, bytes, || Ok(bytes), &mut |value| values.push(value.clone())) {
         Ok(summary) => Ok(Read { values, summary }),
         Err(error) => {
@@ -204,13 +203,6 @@ impl Read {
     pub(crate) fn totals(&self) -> (i64, i64) {
         let sum = |sign: i64| self.values.iter().map(|value| (value.drawn * sign).max(0)).sum();
         (sum(1), sum(-1))
-    }
-
-    fn listed_but_left_out(&self) -> usize {
-        let guesses = self.summary.guesses();
-        guesses
-            .filter(|guess| guess.what.ends_with("although the layout lists it"))
-            .count()
     }
 
     /// Each meter's balance.

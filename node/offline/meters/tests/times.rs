@@ -3,7 +3,9 @@
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::support::{JUNE, Read, answer, load, question, read, read_by, read_or_draft, save, try_read};
+use crate::support::{
+    JUNE, Read, answer, guessing, load, question, read, read_by, read_or_draft, save, try_read,
+};
 
 const BERLIN: &str = "time_zone = 'Europe/Berlin'\nno_guess = true\n";
 const START: i64 = JUNE.cast_signed() * 900;
@@ -219,7 +221,7 @@ fn a_stated_zone_wins_over_that_of_a_date_but_not_of_a_time() {
         assert_placed(&read("a.csv", file.as_bytes(), STARTS), START, HOUR);
     }
 
-    let mut layout = meters::Layout::default();
+    let mut layout = guessing("");
     assert_placed(
         &read_by("a.csv", bare.as_bytes(), &layout).expect("a table"),
         START + 2 * HOUR,
@@ -234,7 +236,7 @@ fn a_stated_zone_wins_over_that_of_a_date_but_not_of_a_time() {
 }
 
 #[test]
-fn a_layout_that_was_saved_with_the_offset_of_the_dates_keeps_it_and_warns() {
+fn a_layout_that_was_saved_with_the_offset_of_the_dates_keeps_it_if_that_is_confirmed() {
     // As 0.8.0 saved it.
     const SAVED: &str = "[[table]]
 headings = ['date', 'time', 'Consumption (Wh)']
@@ -242,12 +244,20 @@ local_times = false
 step_seconds = [3600]
 read.columns.'Consumption (Wh)' = { counter = false, flow = 'drawn', unit = 'Wh' }";
 
-    for (format, warnings) in [("%FT00:00:00Z;%T", 1), ("%FT00:00:00Z;%TZ", 0)] {
+    for (format, questions) in [("%FT00:00:00Z;%T", 1), ("%FT00:00:00Z;%TZ", 0)] {
         let file = table("date;time", START, HOUR, |at| utc(at, format));
-        let found = try_read("a.csv", file.as_bytes(), &format!("{STARTS}{SAVED}")).expect(format);
+        let mut layout = format!("{STARTS}{SAVED}");
+        let draft = read_or_draft("a.csv", file.as_bytes(), &layout)
+            .err()
+            .unwrap_or_default();
+        assert_eq!(draft.matches("\"?\"").count(), questions, "{draft}");
+        if questions > 0 {
+            layout = draft.replace("\"?\"", "true");
+        }
+
+        let found = try_read("a.csv", file.as_bytes(), &layout).expect(format);
 
         assert_placed(&found, START, HOUR);
-        assert_eq!(found.summary.guesses().count(), warnings, "{format}");
     }
 }
 

@@ -2,7 +2,6 @@
 
 use jiff::civil::{DateTime, date};
 use jiff::{SignedDuration, ToSpan as _};
-use meters::Error;
 
 use crate::support::{Read, load, question, read, try_read};
 
@@ -58,8 +57,10 @@ fn a_file_without_summer_time_is_noticed_and_the_advice_works() {
                 let starts = starts(minutes);
                 let file = table(*form, &starts, minutes, has_night_load);
 
-                let found =
-                    try_read("a.csv", file.as_bytes(), &format!("{CHICAGO}no_guess = true")).expect(form.0);
+                let (_, answers) = question("a.csv", file.as_bytes(), &format!("{CHICAGO}no_guess = true"));
+                assert!(answers.ends_with(ADVICE), "{answers}");
+
+                let found = try_read("a.csv", file.as_bytes(), CHICAGO).expect(form.0);
                 found.assert_notes(ADVICE);
                 let problem = found.summary.problems.first();
                 assert_eq!(
@@ -120,7 +121,7 @@ fn the_advice_is_each_zones_standard_time() {
 }
 
 #[test]
-fn dates_without_times_are_estimates_once_their_format_is_stated() {
+fn dates_without_times_are_estimates() {
     const AMOUNTS: [i64; 3] = [310, 220, 270];
     const COUNTS: [i64; 4] = [12_000, 12_310, 12_530, 12_800];
     // Each period has the change to summer time.
@@ -140,16 +141,15 @@ fn dates_without_times_are_estimates_once_their_format_is_stated() {
                 .zip(numbers)
                 .map(|(day, number)| format!("{day},{number}\n"));
             let file = format!("date,consumption (kWh)\n{}", String::from_iter(rows));
-            assert!(matches!(
-                try_read("a.csv", file.as_bytes(), CHICAGO),
-                Err(Error::OnlyDays(1))
-            ));
 
             let found = read(
                 "a.csv",
                 file.as_bytes(),
                 &format!("{CHICAGO}{key}\ntime_format = '%Y-%m-%d'"),
             );
+            let without_format = read("a.csv", file.as_bytes(), &format!("{CHICAGO}{key}"));
+            assert_eq!(without_format.values, found.values, "{key} {step}");
+
             let edges = Vec::from_iter(days.iter().map(|day| epoch(*day, "America/Chicago")));
             let amounts = Vec::from_iter(edges.windows(2).map(|pair| energy(&found, pair[0]..pair[1])));
             assert_eq!(amounts, AMOUNTS.map(|kwh| kwh * 1_000), "{key} {step}");

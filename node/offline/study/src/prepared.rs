@@ -29,8 +29,8 @@ pub struct Supplied {
     pub mechanisms: Vec<String>,
     /// Whether meter files need a saved or known layout, or a standard format.
     pub strict: bool,
-    /// Whether every guess about a meter file is refused, whatever the community says.
-    pub no_guess: bool,
+    /// Whether the study goes on where the reader has to guess, whatever the community says.
+    pub guess: Option<bool>,
     /// Replaces the seed of every market with random bids.
     pub bid_seed: Option<u64>,
 }
@@ -52,7 +52,7 @@ impl Supplied {
             market.bids = Bids::Random(seed);
         }
         community.strict = self.strict;
-        community.no_guess |= self.no_guess;
+        community.allows_guesses = self.guess.unwrap_or(community.allows_guesses);
         let mut others = Vec::new();
         for (kind, path) in community.files_mut() {
             match self

@@ -142,7 +142,7 @@ impl Random {
                 i32::from(self.below(300)) - 80
             )
         };
-        let prices = "time,price\n".to_owned() + &(0..48).map(row).collect::<String>();
+        let prices = "start,price\n".to_owned() + &(0..48).map(row).collect::<String>();
         let text = self.community(is_free) + rest;
         let study = folder::study(&text, &[("m.csv", &meters(&members)), ("p.csv", &prices)]);
         study.unwrap_or_else(|error| panic!("{error}\n{text}")).0

@@ -12,7 +12,7 @@ fn run(rest: &str) -> Result<Study, String> {
         + rest;
     let wind = [8_000, 0, 0, 0, 0, 0, 0, 1_000].map(|made| (0, made));
     let values = meters(&[("Wind", &wind), ("Mill", &[(500, 0); 8])]);
-    let prices = "time,price\n2026-06-01T10:00Z,-10\n2026-06-01T11:00Z,120\n";
+    let prices = "start,price\n2026-06-01T10:00Z,-10\n2026-06-01T11:00Z,120\n";
     folder::study(&text, &[("m.csv", &values), ("p.csv", prices)]).map(|(study, _)| study)
 }
 

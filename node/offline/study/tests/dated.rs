@@ -141,7 +141,7 @@ fn used(ben: &str, rest: &str, meters: &str) -> (Vec<i64>, Vec<String>) {
     let (study, folder) = folder::study(&community("", ben, rest), &[("m.csv", meters)]).expect("it runs");
     let mut source = Source::read(&folder.path().join("community.toml")).expect("read");
     source.meters = Some(
-        MeterTable::read(&[folder.path().join("m.csv")], "", Some("Europe/Berlin"))
+        MeterTable::read(&[folder.path().join("m.csv")], "", Some("Europe/Berlin"), false)
             .expect("read")
             .table,
     );

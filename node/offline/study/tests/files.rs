@@ -177,14 +177,14 @@ fn a_file_whose_clock_is_known_keeps_it() {
 }
 
 #[test]
-fn no_guess_needs_a_layout_that_settles_every_point() {
+fn a_study_needs_a_layout_that_settles_every_point() {
     let file = [(
         "m.csv",
         "Zeit;Verbrauch (W)\n0h00 2026-152;400\n0h30 2026-152;800\n0h45 2026-152;0\n",
     )];
     let terms = |layout: &str| {
         let entry = format!("'m.csv', layout = {{ time_format = '%Hh%M %Y-%j', {layout} }}");
-        "no_guess = true\n".to_owned() + &community(&["m"], "buy = '24 ct'").replace("'m.csv'", &entry)
+        community(&["m"], "buy = '24 ct'").replace("'m.csv'", &entry)
     };
     refused(
         &terms("hold = false"),
@@ -195,6 +195,41 @@ fn no_guess_needs_a_layout_that_settles_every_point() {
         used(&study(&terms("hold = true"), &file).expect("it runs").0),
         [400]
     );
+}
+
+#[test]
+fn a_study_that_allows_guesses_records_each_in_its_report_and_manifest() {
+    let files = [
+        (
+            "m.csv",
+            "start,Delivered (Wh)\n2026-06-01T10:00Z,90\n2026-06-01T10:15Z,50\n",
+        ),
+        ("p.csv", "start,price\n2026-06-01 10:00,80\n2026-06-01 11:00,70\n"),
+    ];
+    let terms = community(&["m"], "buy = { series = 'spot' }")
+        + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = 'EUR/MWh'\n";
+    refused(&terms, &files, &["flow = \"?\""]);
+    refused(
+        &format!("guess = true\nno_guess = true\n{terms}"),
+        &files,
+        &["flow = \"?\""],
+    );
+
+    let (study, folder) = study(&format!("guess = true\n{terms}"), &files).expect("it runs");
+    let out = folder.path().join("out");
+    study.write(&out).expect("written");
+
+    for name in ["report.html", "manifest.json"] {
+        let text = std::fs::read_to_string(out.join(name)).expect(name);
+        assert!(
+            text.contains("m.csv: assumed that Delivered (Wh) is drawn"),
+            "{name}"
+        );
+        assert!(
+            text.contains("p.csv: assumed that times are those of UTC"),
+            "{name}"
+        );
+    }
 }
 
 #[test]

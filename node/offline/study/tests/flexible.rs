@@ -79,7 +79,7 @@ fn a_table_in_memory_gives_the_same_bills() {
         folder::study(&terms("'community'", SHARING), &[("m.csv", &values(&PUMP))]).expect("it runs");
     let mut source = Source::read(&folder.path().join("community.toml")).expect("readable");
     source.meters = Some(
-        MeterTable::read(&[folder.path().join("m.csv")], "", None)
+        MeterTable::read(&[folder.path().join("m.csv")], "", None, false)
             .expect("readable")
             .table,
     );

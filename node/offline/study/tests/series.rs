@@ -14,7 +14,7 @@ fn run(tariff: &str, unit: &str, rest: &str, file: &str) -> Result<Study, String
 
 const SPOT: &str = "buy = { series = 'spot' }";
 const HOURLY: &str =
-    "time,price,co2\n2026-06-01T10:00Z,100.01,200\n2026-06-01T11:00Z,-20.5,100\n2026-06-01T12:00Z,7,0\n";
+    "start,price,co2\n2026-06-01T10:00Z,100.01,200\n2026-06-01T11:00Z,-20.5,100\n2026-06-01T12:00Z,7,0\n";
 
 #[test]
 fn an_hourly_price_holds_for_four_quarter_hours() {
@@ -48,20 +48,72 @@ fn six_decimals_and_zeros_are_read_exactly() {
 }
 
 #[test]
-fn the_communitys_zone_is_a_guess_for_prices_that_even_no_guess_allows() {
-    let file = HOURLY.replace('Z', "");
-    let notes = |layout: &str| {
-        let text = format!(
-            "no_guess = true\n{}[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = 'EUR/MWh'\n{layout}",
-            community(&["Ann"], SPOT)
-        );
+fn one_draft_asks_for_the_zone_and_the_stamp_of_prices() {
+    let file = HOURLY
+        .replace('Z', "")
+        .replace("start", "time")
+        .replace("2026-06-01T10:00", "2026-06-01T09:00,1,1\n2026-06-01T10:00");
+
+    let error = run(SPOT, "EUR/MWh", "", &file).err().expect("a question");
+    let (_, draft) = error.split_once("these lines:\n").expect(&error);
+    let keys = draft
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .filter_map(|line| line.split("  #").next());
+    assert_eq!(Vec::from_iter(keys), ["time_zone = \"?\"", "stamp = \"?\""]);
+
+    let study = run(
+        SPOT,
+        "EUR/MWh",
+        "layout = { time_zone = 'UTC', stamp = 'start' }",
+        &file,
+    )
+    .expect("it runs");
+    assert_eq!(column(&study, "quarters", "buy_price")[0], "0.100010");
+    assert_eq!(study.values.warnings(), [""; 0]);
+}
+
+#[test]
+fn cents_in_any_spelling_contradict_whole_euros() {
+    let study_with = |heading: &str, unit: &str| {
+        let series =
+            format!("[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = '{heading}'\nunit = '{unit}'\n");
         let values = meters(&[("Ann", &[(1_000, 0); 8])]);
-        let (study, _) = folder::study(&text, &[("m.csv", &values), ("p.csv", &file)]).expect("it runs");
-        study.values.notes.concat()
+        let prices = HOURLY.replace("price", heading);
+        let files = [("m.csv", values.as_str()), ("p.csv", &prices)];
+        folder::study(&(community(&["Ann"], SPOT) + &series), &files)
+            .map(|(study, _)| study.variants[0].1.accounts[0].bill)
     };
-    let guess = "warning: assumed that times are those of UTC, the community's time zone";
-    assert!(notes("").contains(guess));
-    assert!(!notes("layout = { time_zone = 'UTC' }").contains(guess));
+
+    for heading in [
+        "Hinta (snt/kWh)",
+        "Prix (centimes/kWh)",
+        "Prix [centimes d’euro/kWh]",
+        "Precio (céntimos/kWh)",
+        "Prijs (€ct/kWh)",
+        "Price (cent EUR/kWh)",
+        "Preis in Cent",
+        "price_ct",
+        "Ár (eurócent/kWh)",
+    ] {
+        let error = study_with(heading, "EUR/kWh").expect_err(heading);
+        assert!(
+            error.contains("unit = \"ct/kWh\"") || error.contains("unit = \"ct/kwh\""),
+            "{error}"
+        );
+        assert_eq!(
+            study_with(heading, "ct/kWh"),
+            Ok(4 * (1_000_100 - 205_000)),
+            "{heading}"
+        );
+    }
+    for heading in ["Hinta (€/kWh)", "Price/kWh", "Central price", "Price CT"] {
+        assert_eq!(
+            study_with(heading, "EUR/kWh"),
+            Ok(400 * (1_000_100 - 205_000)),
+            "{heading}"
+        );
+    }
 }
 
 #[test]
@@ -117,7 +169,7 @@ fn a_gap_or_a_bad_row_is_an_error_with_file_and_line() {
         ("08:00Z,1 09:00Z,1 10:00Z,1x2 11:00Z,1", "p.csv: line 4"),
     ] {
         let rows: Vec<String> = rows.split(' ').map(|row| format!("2026-06-01T{row}\n")).collect();
-        let error = run(SPOT, "ct/kWh", "", &format!("time,price\n{}", rows.concat()))
+        let error = run(SPOT, "ct/kWh", "", &format!("start,price\n{}", rows.concat()))
             .err()
             .expect("refused");
         assert!(error.contains(words), "{words}: {error}");
@@ -434,7 +486,7 @@ fn a_column_that_is_not_found_is_explained() {
         (&HOURLY.replace("price", "spot"), "\"spot\", \"co2\""),
         (&HOURLY.replace("Z,", "Z,$"), "\"$100.01\""),
         (";1;2;3\nprice;7,5;8,5;9,5\n", "across a row"),
-        ("time,price\n", "no values"),
+        ("start,price\n", "no values"),
         ("", "is empty"),
     ] {
         let error = cents("", file).expect_err(cause);

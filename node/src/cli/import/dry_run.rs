@@ -1,12 +1,13 @@
 //! `gridseal import --dry-run`: what the files would book in an empty cluster.
 
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
 
-use meters::Value;
+use meters::{Draft, Layout, Value};
 
 use super::super::{Failure, text};
 use super::figures::Preview;
-use super::reading::read;
+use super::reading::{name, read};
 use super::window::{Files, Overruled};
 use server::base::output;
 
@@ -57,6 +58,38 @@ pub(super) fn run(
     lines.failed.map_or(Ok(()), |error| {
         Err(Failure::Broken(format!("standard output: {error}")))
     })
+}
+
+/// Shows the first file that needs a guess as it would be read with its guesses, which helps to answer its
+/// draft. Nothing goes to standard output, where a program might take it for the file's values.
+pub(super) fn show_likely_reading(files: &[PathBuf], layouts: &[Layout]) {
+    for (path, layout) in files.iter().zip(layouts) {
+        let Ok(file) = Draft::reopen(path) else {
+            return;
+        };
+        let mut preview = Preview::default();
+        let Ok(report) = layout
+            .to_recording()
+            .read(&name(path), file, &mut |value| preview.add(value))
+        else {
+            return;
+        };
+        if report.guesses().next().is_none() {
+            continue;
+        }
+
+        text::note(&format!(
+            "{}, if the guesses below are right: {report}",
+            name(path)
+        ));
+        for note in report.notes() {
+            text::note(&format!("  {note}"));
+        }
+        text::note("");
+        preview.table(&report.zone).lines().for_each(text::note);
+        text::note("");
+        return;
+    }
 }
 
 /// Buffered standard output.

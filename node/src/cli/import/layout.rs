@@ -33,7 +33,7 @@ pub(super) struct Layout {
     /// The unit of the values.
     #[arg(long, value_name = "UNIT", value_parser = ["Wh", "kWh", "MWh", "Ws", "W", "kW", "MW"])]
     unit: Option<String>,
-    /// The direction of the energy.
+    /// The direction of the energy, where the file names none. It doesn't say which columns count.
     #[arg(long, value_name = "WAY", value_parser = ["drawn", "fed-in"])]
     flow: Option<String>,
     /// The length of an interval.
@@ -71,9 +71,9 @@ pub(super) struct Layout {
     /// Read only by a saved or known layout, or a standard format.
     #[arg(long)]
     strict: bool,
-    /// Refuse every guess, and print a draft layout with the open points instead.
-    #[arg(long)]
-    no_guess: bool,
+    /// Stop at a guess, and print a draft layout with the open points. An import always does.
+    #[arg(id = "no_guess", long = "no-guess")]
+    _no_guess: bool,
 }
 
 /// A layout keeps the zone as it was written.
@@ -95,7 +95,6 @@ impl Layout {
         given.options.meter = given.options.meter.or(base.options.meter);
         given.options.usual_zone = base.options.usual_zone;
         given.strict = base.strict;
-        given.no_guess |= base.no_guess;
         Ok(given)
     }
 
@@ -106,7 +105,6 @@ impl Layout {
         counters.max_kw = self.max_kw.or(counters.max_kw);
         counters.restarts = self.restarts.or(counters.restarts);
         counters.count_at = self.count_at.or(counters.count_at);
-        layout.no_guess |= self.no_guess;
         layout.hold = self.hold.then_some(true).or(layout.hold);
         layout.inclusive_end = self.inclusive_end.or(layout.inclusive_end);
         layout.time_format = self.time_format.clone().or(layout.time_format.take());

@@ -52,7 +52,7 @@ type Counts = BTreeMap<u64, u64>;
 #[command(after_help = "\
 Examples: gridseal import --dry-run readings.csv            summarise the file; needs no cluster
           gridseal import --dry-run --json readings.csv     a line of JSON for each value
-          gridseal import --no-guess --seal 2025/*.csv
+          gridseal import --seal 2025/*.csv
           gridseal import --clear mill --month 2025-06      undo the wrong imports of a meter")]
 pub(super) struct Import {
     /// The files.
@@ -62,7 +62,8 @@ pub(super) struct Import {
     /// to check it by.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seal", "json", "strict"])]
     save_layout: Option<PathBuf>,
-    /// Book nothing, but show how the files are read, with their totals and average day.
+    /// Book nothing, but show how the files are read, with their totals and average day. Beside a draft layout,
+    /// it shows the likely reading.
     #[arg(long)]
     dry_run: bool,
     /// For programs: with --dry-run a line of JSON for each value, else the summary as JSON.
@@ -134,7 +135,12 @@ impl Import {
             seen: preview,
         } = self
             .settings
-            .survey(&self.files, &mut layouts, Preview::default, look)?;
+            .survey(&self.files, &mut layouts, Preview::default, look)
+            .inspect_err(|_| {
+                if self.dry_run {
+                    dry_run::show_likely_reading(&self.files, &layouts);
+                }
+            })?;
         if counts.is_empty() {
             return Err(survey::no_values(&self.files));
         }

@@ -3,7 +3,7 @@
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 
-use meters::{Clock, Draft, Layout, Report, Value};
+use meters::{Clock, Draft, Layout, Reason, Report, Value};
 use server::outln;
 
 use super::super::{Failure, text};
@@ -26,11 +26,10 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
     let guessing = given.to_recording();
     let mut layout = guessing.clone();
     let mut comments = Vec::new();
+    let mut guesses = Vec::new();
     let mut guessed = Vec::new();
     for path in files {
-        if given.no_guess {
-            draft.examine(&name(path), || Draft::reopen(path));
-        }
+        draft.examine(&name(path), || Draft::reopen(path));
         let (report, digest) = read_with_digest(path, &guessing, |_| {})?;
         if let Some(problem) = report.problems.first() {
             return Err(Failure::Usage(format!(
@@ -39,7 +38,15 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
             )));
         }
         comments.push(format!("{}: {report}", name(path)));
-        comments.extend(report.notes().iter().map(|note| format!("  {note}")));
+        // The guesses become open points, and would be stale comments once these are answered.
+        let mut settled = report.clone();
+        settled.assumed.retain(|one| one.reason != Reason::Guessed);
+        comments.extend(settled.notes().iter().map(|note| format!("  {note}")));
+        guesses.extend(
+            report
+                .guesses()
+                .map(|guess| format!("{}: it is a guess that {}", name(path), guess.with_stake())),
+        );
         let clock = Clock::of(Some(&report.zone));
         let covered = &report.covered;
         let time = covered.time();
@@ -72,13 +79,14 @@ pub(super) fn run(files: &[PathBuf], given: Layout, target: &Path) -> Result<(),
             )));
         }
     }
-    let toml = if given.no_guess {
+    // A guess is never saved as a fact.
+    let toml = if draft.open_points() > 0 {
         draft.to_toml(&layout, &comments)
     } else {
         toml
     };
     std::fs::write(target, toml).map_err(|error| failed(&error))?;
-    comments.iter().for_each(|line| text::note(line));
+    comments.iter().chain(&guesses).for_each(|line| text::note(line));
     outln!(
         "Totals, and the average day as mean kW by the hours of the file's time zone:\n{}",
         profiles.table()

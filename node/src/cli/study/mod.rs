@@ -40,7 +40,11 @@ pub(super) struct Command {
     /// Read meter files only by a saved or known layout, or as a standard format.
     #[arg(long, conflicts_with = "example")]
     strict: bool,
-    /// Refuse every guess about a meter file, as `no_guess = true` in the community's file does.
+    /// Go on where a meter file or a series needs a guess, as `guess = true` in the community's file does. The
+    /// report and the manifest record each guess.
+    #[arg(long, conflicts_with = "example", overrides_with = "no_guess")]
+    guess: bool,
+    /// Stop at a guess, and print a draft layout with the open points. This is the default.
     #[arg(long, conflicts_with = "example")]
     no_guess: bool,
     #[command(flatten)]
@@ -69,7 +73,7 @@ impl Command {
         let out = self.out.unwrap_or_else(|| file.with_file_name("results"));
         let supplied = study::Supplied {
             strict: self.strict,
-            no_guess: self.no_guess,
+            guess: (self.guess || self.no_guess).then_some(self.guess),
             ..study::Supplied::default()
         };
         let study = compare(&file, &out, &supplied)?;

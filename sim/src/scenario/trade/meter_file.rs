@@ -181,18 +181,9 @@ fn describe(report: &Report) -> Vec<String> {
     notes
 }
 
-/// What was guessed or is missing. The advice names a layout's keys, and no flags.
+/// What is missing.
 fn warnings(report: &Report) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for guess in report.guesses() {
-        warnings.push(format!(
-            "assumed that {} (otherwise use {})",
-            guess.with_stake(),
-            guess.option_in_layout()
-        ));
-    }
-
-    warnings.extend(report.incomplete());
+    let mut warnings = Vec::from_iter(report.incomplete());
     if report.began_anew > 0 {
         warnings.push(format!(
             "a counter restarted or jumped {} times; the energy of those intervals is unknown",

@@ -116,8 +116,6 @@ pub struct Assumption {
     pub(crate) point: Point,
     pub(crate) advice: Advice,
     pub(crate) strict: Strict,
-    /// Whether even `no_guess` lets this guess pass, because the layout has all but stated it.
-    pub(crate) only_warns: bool,
 }
 
 impl Assumption {
@@ -132,11 +130,10 @@ impl Assumption {
             watt_hours: None,
             point: point.into(),
             strict: Strict::NeedsKnownLayout,
-            only_warns: false,
         }
     }
 
-    /// A guess that only `no_guess` refuses.
+    /// A guess that strict reading lets pass in a study that allows guesses.
     pub(crate) fn guess(point: impl Into<Point>, what: impl Into<String>) -> Self {
         let point = point.into();
         let option = match point {
@@ -146,12 +143,9 @@ impl Assumption {
         Self::inferred(point, what, option).strict(Strict::Passes)
     }
 
-    /// A guess that nothing refuses, because the layout has all but stated it.
-    pub(crate) fn warning(point: impl Into<Point>, what: impl Into<String>, advice: Advice) -> Self {
-        Self {
-            only_warns: true,
-            ..Self::inferred(point, what, advice).strict(Strict::Passes)
-        }
+    /// A guess that no key can state, so that the user must accept it or follow the advice.
+    pub(crate) fn to_confirm(what: impl Into<String>, advice: Advice) -> Self {
+        Self::inferred(Point::Other, what, advice).strict(Strict::Passes)
     }
 
     pub(crate) fn because(self, reason: Reason) -> Self {
@@ -176,6 +170,19 @@ impl Assumption {
             "the layout denies that {}, but doesn't say what is right instead",
             self.what
         )
+    }
+
+    /// What answers it where no draft can be made, as for a pipe.
+    pub(crate) fn answers(&self) -> Advice {
+        match &self.point {
+            Point::Key(key) => Advice::choices(*key),
+            Point::Sign(_) => self.advice.clone(),
+            Point::Other => {
+                let accepted = format!("accepted = [{}]", toml::Value::from(self.what.as_str()));
+                Advice::layout(accepted).then(" if that is right, and otherwise ", self.advice.clone())
+            }
+            point => Advice::layout(format!("`{}`", point.key())),
+        }
     }
 
     /// Like [`Self::option`], for a user who writes layouts instead of flags.

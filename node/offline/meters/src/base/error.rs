@@ -30,9 +30,9 @@ pub enum Error {
         "no meter readings in this XML or HTML (Green Button, SDAT, ConsumptionRecord and HTML tables are supported): does the portal offer a table (CSV, Excel)?"
     )]
     NoFeed,
-    /// A table's rows are whole days.
+    /// A table has dates without times, and its rows are not known to be whole days.
     #[error(
-        "line {0}: the table has days, but no times. To spread its energy over the days as estimates, state the `time_format` of its dates, such as \"%Y-%m-%d\". If it has times, state a `time_format` that includes them"
+        "line {0}: the table has dates, but no times of day that can be read. State a `time_format` that includes them. If the rows of one date belong to several meters, list that column as \"meter\" in a layout's `columns`"
     )]
     OnlyDays(u64),
     /// A layout names a column that no table of the file has.

@@ -33,6 +33,14 @@ pub(crate) fn plain_spaces(text: &str) -> Cow<'_, str> {
     text.replace(char::is_whitespace, " ").into()
 }
 
+/// A heading as a user types it: with ordinary spaces, and each accented letter as one character.
+pub(crate) fn as_typed(heading: &str) -> Cow<'_, str> {
+    if heading.is_ascii() {
+        return heading.into();
+    }
+    String::from_iter(plain_spaces(heading).nfc()).into()
+}
+
 pub(crate) fn stem(name: &str) -> String {
     std::path::Path::new(name)
         .file_stem()

@@ -175,7 +175,8 @@ impl Draft {
         // The other kinds of numbers add only points about time and counters. All else would be about a file
         // that doesn't exist.
         let is_first = self.numbers == Numbers::Amounts;
-        if is_first {
+        // The column of a series is given, and has no energy to show.
+        if is_first && self.given.series_period.is_none() {
             self.add_columns(std::mem::take(&mut report.outlines));
         }
         if let Err(Error::Question(question)) = result
@@ -207,14 +208,6 @@ impl Draft {
         let advice = guess.advice.render(self.given.syntax);
         if self.given.denied.contains(&guess.what) {
             self.findings.insert(format!("{}: use {advice}", guess.denial()));
-            return;
-        }
-        // A direction that was only made up excuses no guess.
-        let is_made_up = match &guess.point {
-            Point::Sign(name) => !self.given.states_flow(name) || self.open_columns.contains(name),
-            _ => self.keys.contains_key(&Key::Flow) || !self.registers.is_empty(),
-        };
-        if guess.only_warns && !is_made_up {
             return;
         }
         self.guesses.insert(guess.what.clone());

@@ -48,7 +48,7 @@ impl Draft {
     /// Like [`Layout::to_toml`], but what the saved layout has only guessed is left open.
     pub fn to_toml(&self, saved: &Layout, comments: &[String]) -> String {
         let saved = Layout {
-            no_guess: self.given.no_guess,
+            guesses: self.given.guesses,
             ..saved.clone()
         };
         [head(comments), self.lines(&saved)].concat().join("\n") + "\n"
@@ -196,6 +196,14 @@ impl Draft {
         let is_open = |key| self.keys.contains_key(&key);
         layout.accepted.retain(|what| !self.guesses.contains(what));
         layout.options.flow.take_if(|_| self.lists_columns());
+        if layout.series_period.is_some() {
+            // `Layout::into_series` has added these, and adds them again.
+            layout.options.peak_kw = None;
+            layout
+                .options
+                .columns
+                .retain(|_, column| matches!(column, Column::Role(_)));
+        }
         for table in &mut layout.tables {
             let read = &mut table.read;
             read.time_zone.take_if(|_| is_open(Key::Zone));

@@ -199,7 +199,8 @@ fn table(random: &mut StdRng) -> (String, Options) {
 /// Reads a file with and without the fast paths, and returns the number of values and the report if both
 /// agree.
 fn compare(seed: u64, text: &str, options: &Options) -> (usize, Result<Report, Error>) {
-    let layout = Layout::from(options.clone());
+    let mut layout = Layout::from(options.clone());
+    layout.allow_guesses();
     let read = || {
         let mut values = Vec::new();
         let report = layout.read("a.csv", text.as_bytes(), &mut |value| values.push(value.clone()));

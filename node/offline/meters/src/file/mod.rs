@@ -8,7 +8,6 @@ pub(crate) mod records;
 
 use std::io::Read;
 
-use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason};
 use crate::base::error::Error;
 use crate::base::limits;
@@ -33,7 +32,7 @@ pub(crate) fn read(
         report.counter_ends.forecast = forecast.clone();
     }
     let is_denied = |one: &&Assumption| one.reason != Reason::Stated && layout.denied.contains(&one.what);
-    let is_refused = |one: &&Assumption| layout.no_guess && one.reason == Reason::Guessed && !one.only_warns;
+    let is_refused = |one: &&Assumption| one.reason == Reason::Guessed && !layout.allows_guesses();
     // What looks like a jump or a restart may be a glitch that began in another file.
     let can_wait = |one: &&Assumption| {
         matches!(
@@ -55,11 +54,7 @@ pub(crate) fn read(
     }
     if let Some(guess) = due.into_iter().find(is_refused) {
         let finding = format!("it would be a guess that {}", guess.with_stake());
-        let advice = match guess.point {
-            Point::Sign(_) => guess.advice.clone(),
-            _ => Advice::layout(format!("`{}`", guess.point.key())),
-        };
-        return Err(Error::ask(guess.point.clone(), finding, advice));
+        return Err(Error::ask(guess.point.clone(), finding, guess.answers()));
     }
     Ok(report)
 }
@@ -75,12 +70,9 @@ pub(crate) fn read_into(
     report.series_period.clone_from(&layout.series_period);
     let result = read_format(name, input, layout, sink, report);
 
-    // A draft has nothing to ask about a mere warning.
-    if !layout.is_drafting
-        && let Some(skipped) = report.summer_time.doubt().cloned()
-    {
+    if let Some(skipped) = report.summer_time.doubt().cloned() {
         skipped.explain(&mut report.problems, layout.syntax);
-        report.decide(skipped.warning());
+        report.decide(skipped.guess());
     }
 
     report.weigh_guesses(&layout.accepted);

@@ -7,6 +7,8 @@ use super::vocabulary::{AMOUNT, COUNTER, ENERGY, IDENTIFIER, POWER};
 
 /// Words whose direction depends on who speaks: a utility delivers what a producer receives.
 const RELATIVE: &[&str] = &["delivered", "received", "lieferung"];
+/// What `Phase A` and `Phase R` number.
+pub(crate) const PHASE: &str = "phase";
 const GRID: &[&str] = &["grid", "togrid", "fromgrid", "netz", "net"];
 const TOWARDS: &[&str] = &["to", "into", "ins", "zu", "zum", "naar", "vers"];
 /// Words that name no particular load or plant.
@@ -28,6 +30,14 @@ fn is_general(word: &str) -> bool {
 /// Whether it may number a thing, as `2`, `wr2` and `b` do.
 fn is_number(word: &str) -> bool {
     word.len() == 1 || word.ends_with(|c: char| c.is_ascii_digit())
+}
+
+/// 2 for `2`, `wr2` and `b`.
+fn ordinal(word: &str) -> Option<u32> {
+    match word.as_bytes() {
+        [letter @ b'a'..=b'z'] => Some(u32::from(letter - b'a') + 1),
+        _ => word.trim_start_matches(char::is_alphabetic).parse().ok(),
+    }
 }
 
 /// What a word numbers, if it is a number, a phase or a tariff. `before` are the words that precede it.
@@ -205,9 +215,39 @@ impl Heading {
         self.is_total() && !all.iter().any(|other| self.is_peer_of(other))
     }
 
-    /// Whether it has a number, as `Inverter 1` and `WR1` do.
-    pub(crate) fn is_numbered(&self) -> bool {
-        self.label.contains(|c: char| c.is_ascii_digit())
+    /// Whether both are tariffs, or both phases, and differ in nothing else.
+    pub(crate) fn is_division_like(&self, other: &Self) -> bool {
+        if self.obis.is_some() && other.obis.is_some() {
+            return true;
+        }
+
+        // A tariff may have several words, as `off peak` does.
+        let other_words = |one: &Self| one.words.iter().filter(|word| !quantity::is_tariff(word)).count();
+        self.subject() == other.subject()
+            && self.period() == other.period()
+            && other_words(self) == other_words(other)
+    }
+
+    /// What these headings count through, if they differ in nothing else: `inverter` for `Inverter 1` and
+    /// `Inverter 2`. Other marks, as in `Power P` and `Power S` or in `P50` and `P90`, name other quantities.
+    pub(crate) fn counted_kind<'a>(all: &[&'a Self]) -> Option<&'a str> {
+        let (first, others) = all.split_first()?;
+        let is_shared = |pattern: &Pattern<'_>| {
+            others
+                .iter()
+                .all(|other| other.is_peer_of(first) && other.patterns().contains(pattern))
+        };
+        let pattern = first.patterns().into_iter().find(is_shared)?;
+        if pattern.kind == PHASE {
+            return Some(pattern.kind);
+        }
+
+        let place = pattern.words.iter().position(|word| *word == "#")?;
+        let ordinals: Option<Vec<u32>> = all.iter().map(|one| ordinal(&one.words[place])).collect();
+        let mut ordinals = ordinals?;
+        ordinals.sort_unstable();
+        let counts_up = ordinals[0] <= 1 && ordinals.windows(2).all(|pair| pair[0] + 1 == pair[1]);
+        counts_up.then_some(pattern.kind)
     }
 
     /// Whether one is a tariff and the other a phase, which divide the same energy in two ways.

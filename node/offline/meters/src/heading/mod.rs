@@ -10,7 +10,7 @@ use crate::heading::obis::Obis;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::{Form, Measure};
 
-mod certainty;
+pub(crate) mod certainty;
 pub(crate) mod exclusions;
 pub(crate) mod flag;
 pub(crate) mod measurement;

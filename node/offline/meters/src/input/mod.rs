@@ -3,6 +3,7 @@
 pub(crate) mod csv;
 pub(crate) mod edifact;
 pub(crate) mod encoding;
+pub(crate) mod months;
 pub(crate) mod sheet;
 pub(crate) mod time_format;
 mod typical_year;

@@ -72,7 +72,7 @@ pub(crate) fn apply<'a>(
     Ok(Rows::new(std::iter::from_fn(move || match rows.next() {
         Ok(Some(mut row)) => Some(format.rewrite(&mut row).map(|()| row)),
         Ok(None) if !format.has_matched => Some(Err(Error::Unreadable(format!(
-            "no cell has the time format {:?}; for example, \"%d/%m/%Y %I %p\" reads 15/06/2026 1 PM",
+            "no cell has the time format {:?}. Leave it out for the usual formats of dates and times; otherwise, for example, \"%d/%m/%Y %I %p\" reads 15/06/2026 1 PM",
             format.text
         )))),
         other => other.transpose(),

@@ -87,11 +87,9 @@ impl Counters {
             let what =
                 "each count was read at its row's time, and not at the end of the interval that starts then";
             let guess = Assumption::inferred(Key::CountAt, what, Advice::set(Key::CountAt, "interval-end"));
-            notes.decide(Assumption {
-                // A layout that was saved before this key existed must go on reading its files.
-                only_warns: table.saved.is_some(),
-                ..guess.strict(Strict::Passes)
-            });
+            // A layout that was saved before this key existed means the row's time.
+            let reason = Reason::Stated.only_if(table.saved.is_some());
+            notes.decide(guess.strict(Strict::Passes).because(reason));
         }
     }
 
@@ -432,9 +430,13 @@ impl Group<'_> {
 
         let evidence = self.evidence;
         let may_be_counter = |trend: &Trend| {
+            // A net meter runs backwards while it feeds in, but hardly moves beside what it shows.
+            if trend.is_erratic() {
+                return trend.rises > 0 && trend.starts_above(CLEAR_COUNTER);
+            }
             let is_high =
                 trend.starts_above(LIKELY_COUNTER) && (trend.rises > 0 || starts_like_a_reading(trend));
-            !trend.is_erratic() && (evidence.is_counter_like(trend) || is_high)
+            evidence.is_counter_like(trend) || is_high
         };
         let has_intervals = !evidence.has_moments() || has_start_heading(evidence.table, evidence.when);
         Reason::Known.only_if(has_intervals && !self.has(may_be_counter))

@@ -1,6 +1,7 @@
 //! The steps from a heading and its sampled rows to a [`Layout`].
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use super::candidate::{Candidate, Settings};
 use super::columns::{self, Selection};
@@ -15,8 +16,8 @@ use super::series::{self, NumericColumns};
 use super::time::time_columns::{self, DateUnit};
 use super::time::{end_dates, periods};
 use super::{
-    Descriptors, Detected, Fill, HOUR, Layout, Notes, SHORTEST_DAY, Sample, Series, TimeColumns, Title,
-    has_day_columns, is_stamp, known, locale, quality, strict, unknown_columns,
+    Descriptors, Detected, Fill, HOUR, Layout, Notes, RowType, SHORTEST_DAY, Sample, Series, TimeColumns,
+    Title, has_day_columns, is_stamp, known, locale, quality, strict, unknown_columns,
 };
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason};
@@ -25,7 +26,7 @@ use crate::base::number::{Decimal, DecimalMark};
 use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime};
 use crate::input::csv::Row;
 use crate::output::outline::Outline;
-use crate::saved;
+use crate::saved::{self, BareDates};
 
 impl Layout {
     /// Detects what the rows below `header` are. Also fills `outlines` if a draft or a guess needs them, even
@@ -106,6 +107,9 @@ fn detect(mut table: Candidate<'_>, title: &Title, outlines: &mut Vec<Outline>) 
     table.times.clone_from(&stamps.shown);
     let descriptors = find_descriptors(&table, &when);
     table.sample.fill(Fill::new(&when, &descriptors, likely_order));
+    if has_unread_times(&table, &when, &descriptors) {
+        return Ok(Detected::Daily(Error::OnlyDays(table.line)));
+    }
 
     let detection = Detection {
         table: &table,
@@ -140,6 +144,24 @@ fn is_heading_of_values(table: &Candidate<'_>, when: &TimeColumns) -> bool {
     let first = table.sample.rows.first().and_then(|row| row.get(when.date()));
     first.is_some_and(|cell| ParsedTime::parse(cell, table.options.dates).is_some())
         && !is_stamp(&table.names[when.date()])
+}
+
+/// Whether bare dates usually have several different rows of one type, which times in an unknown format would
+/// explain.
+fn has_unread_times(table: &Candidate<'_>, when: &TimeColumns, descriptors: &Descriptors) -> bool {
+    let reads_bare_dates = matches!(table.given.bare_dates, BareDates::Days | BareDates::Months);
+    if !reads_bare_dates {
+        return false;
+    }
+
+    let times = when.columns();
+    let rows = BTreeSet::from_iter(&table.sample.rows);
+    let mut keys = BTreeSet::new();
+    for row in &rows {
+        let time = Vec::from_iter(times.iter().map(|column| row.get(*column)));
+        keys.insert((time, RowType::of(descriptors, row)));
+    }
+    keys.len() * 2 <= rows.len()
 }
 
 /// Reads the sampled times, and reads them again if they show that the file writes 24:00 as 00:00.
@@ -243,12 +265,12 @@ impl Detection<'_> {
         let unread = row_keys::unread(table, when, descriptors, &series);
         row_keys::ask_about_ids(table, &unread, descriptors, &series, title)?;
         let conflict_question = row_keys::conflict_question(table, &unread, when, descriptors, &registers);
-        let flags = quality::flags(table, &descriptors.qualities, &mut notes)?;
+        let flags = quality::flags(table, descriptors, &series, &mut notes)?;
 
         // Where each value lies in time.
         let zone = locale::zone(numeric, when, stamps.is_local, &series, &mut notes)?;
         let clock = locale::clock(&zone)?;
-        notes.assumed.extend(time_columns::saved_utc_warning(table, when));
+        notes.assumed.extend(time_columns::saved_utc_guess(table, when));
         other_times::review(
             table,
             self.all_times,
@@ -448,8 +470,7 @@ impl Detection<'_> {
             _ => None,
         };
         let is_drafting = self.table.given.is_drafting;
-        let is_in_draft = is_drafting && (layout.is_some() || !self.is_daily());
-        if !is_in_draft && !layout.is_some_and(omits_by_guess) {
+        if !is_drafting && !layout.is_some_and(omits_by_guess) {
             return;
         }
 

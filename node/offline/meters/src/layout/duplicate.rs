@@ -212,9 +212,7 @@ fn may_be_sum(table: &Candidate<'_>, total: usize, parts: &[usize]) -> bool {
     let [only] = parts_with_energy[..] else {
         return true;
     };
-    let other = &table.headings[only];
-    let may_be_other_device = !other.is_part() && (other.is_total() || heading.is_numbered());
-    !may_be_other_device || are_equal(table, total, only)
+    table.headings[only].is_part() || are_equal(table, total, only)
 }
 
 /// Whether two columns differ only by rounding, in all sampled rows in which both have a number.

@@ -147,7 +147,7 @@ fn consistent(
     // What a house uses of its own production is in neither its import nor its feed-in.
     if !overlap && has(Imported) && table.known.is_none() {
         for one in &chosen {
-            if one.quantity == Some(Made) && !one.is_flow_stated {
+            if one.quantity == Some(Made) {
                 let what = format!("all of {} is fed into the grid", table.name(one.column));
                 notes.decide(Assumption::guess(table.point([one.column]), what));
             }
@@ -235,12 +235,12 @@ fn once(table: &Candidate<'_>, same: Vec<Series>, notes: &mut Notes) -> Result<V
     // `Bezug` beside `Bezug HT` and `Bezug NT` may be their total.
     let parts = same.iter().filter(|one| heading(one).is_part()).count();
     let has_plain_and_parts = parts + 1 == same.len() && same.len() > 2;
-    if has_plain_and_parts
-        || are_of_different_periods(table, &same)
-        || same
-            .iter()
-            .any(|one| heading(one).subject() != heading(first).subject())
-    {
+    let headings = Vec::from_iter(same.iter().map(heading));
+    let are_alike = headings
+        .iter()
+        .all(|one| one.subject() == heading(first).subject())
+        || Heading::counted_kind(&headings).is_some();
+    if has_plain_and_parts || are_of_different_periods(table, &same) || !are_alike {
         let why = "is one of several columns that may count the same energy";
         return Err(Doubt::new(first, why));
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::candidate::Candidate;
 use super::suggest::quoted;
-use super::{Descriptors, Notes, TimeColumns};
+use super::{Descriptors, Notes, Series, TimeColumns};
 use crate::base::advice::Advice;
 use crate::base::decision::{Point, Reason};
 use crate::base::error::Error;
@@ -210,17 +210,30 @@ pub(super) fn find(table: &Candidate<'_>, when: &TimeColumns, descriptors: &mut 
     }
 }
 
-/// How to read each of these columns.
+/// How to read each column of flags. Only those that describe one of the `series` have to be understood.
 pub(super) fn flags(
     table: &Candidate<'_>,
-    columns: &[usize],
+    descriptors: &Descriptors,
+    series: &[Series],
     notes: &mut Notes,
 ) -> Result<BTreeMap<usize, Flags>, Error> {
     let read = |column: usize| (column, Flags::of(table, column).with_placeholders(table, column));
-    let all: BTreeMap<_, _> = columns.iter().copied().map(read).collect();
-    if !table.is_series {
-        for (column, flags) in &all {
+    let all: BTreeMap<_, _> = descriptors.qualities.iter().copied().map(read).collect();
+    if table.is_series {
+        return Ok(all);
+    }
+
+    let of_series = series.iter().filter_map(|one| one.quality_column);
+    let used = BTreeSet::from_iter(of_series.chain(descriptors.day_flags.values().copied()));
+    for (column, flags) in &all {
+        if used.contains(column) {
             review_unknown(table, *column, flags, notes)?;
+        } else if table.varies(*column) {
+            notes.skip(
+                Reason::Known,
+                table.name(*column),
+                "flags of values that are not taken",
+            );
         }
     }
     Ok(all)

@@ -77,8 +77,26 @@ pub(super) fn account(
             Omission::Guessed(why) => (Reason::Guessed, why),
         };
         notes.omit(table, one.column, basis, why);
+        if basis == Reason::Guessed && heading.unit().is_some() && one.is_power() == is_all_power(&near) {
+            doubt_house(table, &near, notes);
+        }
     }
     doubtful
+}
+
+fn is_all_power(taken: &[Series]) -> bool {
+    taken.iter().all(Series::is_power)
+}
+
+/// A column that is not understood may be the grid's, which an import would take instead of a house's
+/// consumption and production. A draft must then offer to ignore these.
+fn doubt_house(table: &Candidate<'_>, taken: &[Series], notes: &mut Notes) {
+    let is_of_house = |one: &&Series| matches!(one.quantity, Some(Quantity::Used | Quantity::Made));
+    let house = Vec::from_iter(taken.iter().filter(is_of_house).map(|one| one.column));
+    if table.given.prefers_grid && table.known.is_none() && !house.is_empty() {
+        let what = "the house's consumption and production are what its meter counted";
+        notes.decide(Assumption::guess(table.point(house), what));
+    }
 }
 
 /// Whether a column mostly has values while a drawn column has none. A connection rarely draws and feeds in
@@ -139,7 +157,7 @@ fn omission_of_energy(table: &Candidate<'_>, one: &Series, taken: &[Series]) -> 
     if table.known.is_some() && heading.flow().is_some() {
         return None;
     }
-    if one.is_power() != taken.iter().all(Series::is_power) {
+    if one.is_power() != is_all_power(taken) {
         return Some(Omission::Guessed(
             "the columns that were taken have both directions",
         ));

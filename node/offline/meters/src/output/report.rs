@@ -207,7 +207,6 @@ impl Report {
             .watt_hours
             .zip(new.watt_hours)
             .map(|(a, b)| a.saturating_add(b));
-        known.only_warns &= new.only_warns;
         known.point.extend(new.point);
     }
 

@@ -5,7 +5,7 @@ use toml::{Table, Value};
 use toml_writer::{ToTomlKey as _, TomlKeyBuilder};
 
 use crate::output::report::Report;
-use crate::saved::{Layout, SavedTable};
+use crate::saved::{Guesses, Layout, SavedTable};
 
 impl Layout {
     /// The first line of a saved layout.
@@ -17,12 +17,12 @@ impl Layout {
     pub fn to_recording(&self) -> Self {
         Self {
             is_recording: true,
-            no_guess: false,
+            guesses: Guesses::Pass,
             ..self.clone()
         }
     }
 
-    /// Saves the tables of a file.
+    /// Saves the tables of a file with their guesses, which [`crate::Draft::to_toml`] opens again.
     pub fn record(&mut self, report: &Report) {
         for table in &report.tables {
             table.clone().merge_into(&mut self.tables);

@@ -4,7 +4,7 @@
 //! with zeros, but they also repeat an hour in autumn.
 
 use crate::base::advice::{Advice, Syntax};
-use crate::base::decision::{Assumption, Key, Point, Strict};
+use crate::base::decision::{Assumption, Key};
 use crate::base::error::Problem;
 use crate::base::zone;
 
@@ -35,8 +35,8 @@ impl SummerTime {
 }
 
 impl SkippedHour {
-    /// It refuses no file, because a portal's file for March alone looks the same.
-    pub(crate) fn warning(&self) -> Assumption {
+    /// Only the user can tell, because a portal's file for March alone looks the same.
+    pub(crate) fn guess(&self) -> Assumption {
         let what = format!(
             "the file follows the summer time of {}, although it has a value in the hour that the clocks skip",
             self.zone
@@ -44,10 +44,7 @@ impl SkippedHour {
         let advice = Advice::set(Key::Zone, zone::of_offset(self.standard_offset))
             .remark(" for every file without summer time");
 
-        Assumption {
-            only_warns: true,
-            ..Assumption::inferred(Point::Other, what, advice).strict(Strict::Passes)
-        }
+        Assumption::to_confirm(what, advice)
     }
 
     /// Adds the remedy to the first invalid row from here on. If times name ends, that is the later row with
@@ -58,8 +55,8 @@ impl SkippedHour {
         };
 
         let advice = match syntax {
-            Syntax::Flags => self.warning().option,
-            Syntax::Layout => self.warning().option_in_layout(),
+            Syntax::Flags => self.guess().option,
+            Syntax::Layout => self.guess().option_in_layout(),
         };
         problem.reason += &format!(
             ". The file seems to have no summer time. If it keeps the standard time of {} all year, use {advice}, so that they stay on one clock. If it was written in another zone, such as UTC, state that",

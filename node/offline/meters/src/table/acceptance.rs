@@ -30,11 +30,11 @@ pub(super) fn check_strictly(
     given: &Layout,
     has_known_layout: bool,
 ) -> Result<(), Error> {
-    let may_be_completed_draft = given.no_guess || given.is_saved() && given.options.lists_values();
+    let may_be_completed_draft = !given.allows_guesses() || given.is_saved() && given.options.lists_values();
     let needs_acceptance = |one: &Assumption| match one.strict {
         Strict::Passes => false,
         // These are refused later, with a draft.
-        _ if given.no_guess && one.reason == Reason::Guessed => false,
+        _ if !given.allows_guesses() && one.reason == Reason::Guessed => false,
         // A completed draft states only what is neither known nor proved.
         _ if may_be_completed_draft && matches!(one.reason, Reason::Known | Reason::Proved) => false,
         Strict::NeedsKnownLayout => !has_known_layout,

@@ -5,14 +5,19 @@
 
 use std::collections::BTreeSet;
 
+use jiff::Timestamp;
 use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
 
+use crate::base::energy::EPOCH_SECONDS;
+use crate::base::error::Error;
 use crate::base::timestamp::{IntervalLabel, Moment, at};
 use crate::layout::{Layout, SHORTEST_DAY};
+use crate::output::coverage::Epochs;
 use crate::output::report::Report;
 use crate::output::summer_time::SkippedHour;
 use crate::table::stamp::{Stamp, first_instant, second_before, start_by_new_clock};
-use crate::table::time_span::{DAY, Day};
+use crate::table::time_span::{DAY, Day, HOUR, TimeSpan};
 
 /// One register's times at the clock changes.
 #[derive(Default)]
@@ -80,6 +85,35 @@ pub(super) fn observe_numbered(line: u64, day: Day, elapsed: i64, layout: &Layou
     if length < DAY && elapsed > length {
         note_skipped(line, day.midnight - DAY, layout, report);
     }
+}
+
+/// The error about a second value for `span`, if that is next to the hour that the clocks repeat, and this hour
+/// has come only once. Skipping such a row would lose its energy.
+pub(super) fn wrong_hour_repeated(
+    line: u64,
+    span: TimeSpan,
+    zone: &TimeZone,
+    booked: &Epochs,
+) -> Option<Error> {
+    let earlier = Timestamp::from_second(span.start - 2 * HOUR).ok()?;
+    let change = zone.following(earlier).next()?;
+    let changes_at = change.timestamp().as_second();
+
+    let goes_back = change.offset() < zone.to_offset(earlier);
+    let hours_after_change = (span.start - changes_at).div_euclid(HOUR);
+    // The repeated hour comes just before the change, and again just after it.
+    let is_next_to_it = matches!(hours_after_change, -2 | 1);
+    if !goes_back || !is_next_to_it || booked.has(changes_at / EPOCH_SECONDS) {
+        return None;
+    }
+
+    let by_clocks = zone.to_datetime(change.timestamp()).hour();
+    let in_file = zone.to_datetime(Timestamp::from_second(span.start).ok()?).hour();
+    let message = format!(
+        "the clocks go back in this night and repeat the hour from {by_clocks:02}:00, but the file repeats the hour from \
+         {in_file:02}:00. Correct the times of these rows, or state the time zone whose clocks the file follows"
+    );
+    Some(Error::broken(line, message))
 }
 
 /// `before_change` is any moment in standard time, in Unix seconds.

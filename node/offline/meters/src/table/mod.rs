@@ -15,6 +15,7 @@ mod clock_change;
 mod day_columns;
 mod header;
 mod headless;
+mod long_periods;
 mod lookahead;
 mod outside;
 pub(crate) mod register;
@@ -34,13 +35,15 @@ use crate::heading::Heading;
 use crate::input::csv::{Row, Rows};
 use crate::input::untimed;
 use crate::layout::{Detected, Layout, Sample, Title, is_stamp, known};
-use crate::options::Options;
+use crate::options::{self, Options};
 use crate::output::collector::Collector;
+use crate::output::outline::Outline;
 use crate::output::report::Report;
 use crate::saved::{self, SavedTable};
 use crate::table::booking::Booking;
 use crate::table::row::RowReader;
 use header::Header;
+use long_periods::KeptRows;
 use lookahead::Lookahead;
 use outside::{MANY_ROWS, Outside, Strays};
 
@@ -113,6 +116,8 @@ struct Reader<'a, 'b, 'c> {
     clues: Clues,
     /// A question about a table of days. It matters only if no table has shorter intervals.
     daily_question: Option<Error>,
+    /// The columns that a draft would show with it.
+    daily_outlines: Vec<Outline>,
     /// The first line of metered values that belong to no table.
     unread_line: Option<u64>,
     /// Columns that the user's layout names and no heading has had yet.
@@ -128,6 +133,8 @@ struct Clues {
     unread_shape: Option<Error>,
     /// Why rows began no table.
     no_beginning: Option<Error>,
+    /// Whether there was a heading with times below it, in which the layout's columns were looked for.
+    has_heading: bool,
 }
 
 /// Reads every table of a file.
@@ -138,27 +145,25 @@ pub(crate) fn read(
     into: &mut Collector<'_>,
     report: &mut Report,
 ) -> Result<(), Error> {
-    let mut rows = Lookahead::new(rows);
     let mut reader = Reader::new(name, given, into, report);
-    let mut row = Row::default();
-    while rows.next(&mut row)? {
-        if let Some(sheet) = &row.sheet {
-            if reader.sheet.is_none() {
-                reader.houses = sheet_meters::houses(&row, &mut rows)?;
-            }
-            reader.begin_sheet(sheet)?;
-        }
+    let periods = match (reader.take_all(rows)?, &reader.clues.skipped_table) {
+        (Some(kept), Some(Error::OnlyDays(_))) => kept.into_periods(true, given)?,
+        (Some(kept), None) => kept.into_periods(false, given)?,
+        _ => None,
+    };
+    let Some((rows, given)) = periods else {
+        return reader.finish();
+    };
 
-        if row.is_empty() {
-            continue;
-        }
-        if reader.take(&row)? {
-            reader.take_run(&mut rows);
-        } else if reader.last_heading.as_ref() != Some(&row.cells) {
-            reader.take_other(&row, &mut rows)?;
-        }
+    reader.report.skipped.truncate(reader.skipped_before);
+    let mut reader = Reader::new(name, &given, into, report);
+    reader.take_all(Rows::new(rows.into_iter().map(Ok)))?;
+
+    // A table whose times can't be read may have the intervals that the days or months sum up.
+    match reader.clues.no_beginning.take() {
+        Some(error) => Err(error),
+        None => reader.finish(),
     }
-    reader.finish()
 }
 
 impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
@@ -196,9 +201,43 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
             failed_survey_bytes: 0,
             clues: Clues::default(),
             daily_question: None,
+            daily_outlines: Vec::new(),
             unread_line: None,
             missing_columns: given.options.columns.keys().filter(is_required).collect(),
         }
+    }
+
+    /// Reads a file's rows. Returns them if it has no table, but may have one of days or months.
+    fn take_all(&mut self, rows: Rows<'_>) -> Result<Option<KeptRows>, Error> {
+        let mut rows = Lookahead::new(rows);
+        let mut kept = KeptRows::new(self.given);
+        let mut row = Row::default();
+        while rows.next(&mut row)? {
+            if let Some(sheet) = &row.sheet {
+                if self.sheet.is_none() {
+                    self.houses = sheet_meters::houses(&row, &mut rows)?;
+                }
+                self.begin_sheet(sheet)?;
+            }
+
+            if !row.is_empty() {
+                if self.take(&row)? {
+                    self.take_run(&mut rows);
+                } else if self.last_heading.as_ref() != Some(&row.cells) {
+                    self.take_other(&row, &mut rows)?;
+                }
+            }
+
+            if kept.is_some() {
+                let has_table = self.tables_found > 0 || self.daily_question.is_some();
+                kept = if has_table {
+                    None
+                } else {
+                    kept.and_then(|kept| kept.with(&row))
+                };
+            }
+        }
+        Ok(kept)
     }
 
     fn begin_sheet(&mut self, name: &str) -> Result<(), Error> {
@@ -406,8 +445,13 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
         self.end_tables()?;
         self.list_strays_unless_title();
         self.stamp_column = Some(stamp_column);
-        self.missing_columns
-            .retain(|name| !heading.cells.iter().any(|cell| cell.trim() == name.as_str()));
+        self.clues.has_heading = true;
+        self.missing_columns.retain(|name| {
+            !heading
+                .cells
+                .iter()
+                .any(|cell| options::matches(name, cell.trim()))
+        });
 
         // Numbers between the heading and the first time are values that have lost their time, or else sums
         // or ids.
@@ -485,7 +529,10 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
                 && (!may_be_title || matches!(detected, Ok(Detected::Table(_))) || sample.rows.len() > 1)
             {
                 survey::add_up(rows, last, stamp_column, columns.start, &mut outlines)?;
-                self.report.outlines.append(&mut outlines);
+                match detected {
+                    Ok(Detected::Daily(_)) => self.daily_outlines.append(&mut outlines),
+                    _ => self.report.outlines.append(&mut outlines),
+                }
             }
 
             match detected {
@@ -524,6 +571,10 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
             self.describe(&new.layout);
             self.booking.into.use_zone(new.layout.clock.zone().clone());
         }
+        self.booking.local_zone = new
+            .layout
+            .has_local_times
+            .then(|| new.layout.clock.zone().clone());
         self.has_intervals |= !new.layout.is_daily;
         self.title.settle(&new.layout);
         self.tables_found += 1;
@@ -636,6 +687,7 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
         if !self.has_intervals
             && let Some(question) = self.daily_question.take()
         {
+            self.report.outlines.append(&mut self.daily_outlines);
             return Err(question);
         }
         if self.tables_found == 0 {
@@ -665,10 +717,15 @@ impl<'a, 'b, 'c> Reader<'a, 'b, 'c> {
             None => self.outside.profile_question(self.options),
             Some(_) => None,
         };
+        let missing_column = match self.missing_columns.first() {
+            Some(name) if self.clues.has_heading => Some(Error::NoColumn((*name).clone())),
+            _ => None,
+        };
         (self.clues.skipped_table)
             .or(self.clues.unread_shape)
             .or(self.clues.no_beginning)
             .or(profile_question)
+            .or(missing_column)
             .unwrap_or(Error::NoTable)
     }
 }

@@ -9,11 +9,8 @@ use crate::base::number::is_number;
 use crate::base::timestamp::ParsedTime;
 use crate::heading::Heading;
 use crate::input::csv::Row;
+use crate::input::months::MONTH_HEADINGS;
 
-const MONTH_HEADINGS: &[&str] = &[
-    "month", "months", "monat", "monate", "mois", "mes", "meses", "mese", "mesi", "maand", "maanden",
-    "maned", "maneder", "manad", "manader",
-];
 /// Other parts of a year, whose first twelve look like months.
 const OTHER_PERIOD_HEADINGS: &[&str] = &[
     "week", "weeks", "woche", "wochen", "day", "days", "tag", "tage", "quarter", "quarters", "quartal",

@@ -1,6 +1,8 @@
 use super::national_xml::record;
 use super::{JUNE, TEN, assert_refused, edit, file, read, zip};
 
+use crate::support::guessing;
+
 fn table(heading: &str, rows: &[(&str, &str)]) -> Vec<u8> {
     let rows = rows
         .iter()
@@ -74,7 +76,7 @@ fn a_file_in_an_archive_is_named_after_both() {
         ("Verbrauch.csv.zip", "Verbrauch.csv", "Verbrauch", 250),
         ("Verbrauch.zip", "Einspeisung.csv", "Einspeisung", -250),
     ] {
-        let layout = meters::Layout::from_toml("time_zone = 'Europe/Berlin'").expect("a layout");
+        let layout = guessing("time_zone = 'Europe/Berlin'");
         let mut read = Vec::new();
         layout
             .read(archive, &zip(&[(file, &values)])[..], &mut |value| {

@@ -95,7 +95,7 @@ fn a_community_member_has_its_metered_energy_booked_once() {
                 2026-06-01T00:00Z;2026-06-01T00:15Z;1-1:2.9.0 G.03;0,1;kWh\n";
     for (text, allocated) in [(consumer.as_str(), 200), (eda, 420), (rows, 100)] {
         let mut sum = 0;
-        meters::Layout::default()
+        crate::support::guessing("")
             .read_allocation("a", || Ok(text.as_bytes()), &mut |value| sum += value.drawn)
             .expect("read");
         assert_eq!(sum, allocated);

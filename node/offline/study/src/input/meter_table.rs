@@ -54,13 +54,22 @@ pub struct MeterReading {
 
 impl MeterTable {
     /// Reads all meters of some files, as a study reads its members' meters. Paths may have wildcards,
-    /// `layout` is TOML, and `time_zone` is for files that specify none.
-    pub fn read(patterns: &[PathBuf], layout: &str, time_zone: Option<&str>) -> Result<MeterReading, Error> {
+    /// `layout` is TOML, and `time_zone` is for files that specify none. With `guess`, a guess is a warning.
+    pub fn read(
+        patterns: &[PathBuf],
+        layout: &str,
+        time_zone: Option<&str>,
+        guess: bool,
+    ) -> Result<MeterReading, Error> {
         // Refuses an unknown zone.
         Timeline::new(time_zone, 0..0)?;
         let mut layout = meters::Layout::from_toml(layout)
             .map_err(|error| CommunityError::new(format!("layout: {}", error.message())))?;
         layout.options.usual_zone = time_zone.map(str::to_owned);
+        if guess {
+            layout.allow_guesses();
+        }
+
         let here = Path::new("");
         let clock = Clock::of(time_zone);
         let mut paths = Vec::new();

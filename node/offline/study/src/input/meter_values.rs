@@ -48,6 +48,8 @@ pub struct MeterValues {
     pub(crate) sources: super::sources::Sources,
     /// The part of the notes that the files did not state.
     pub(crate) assumed: Vec<String>,
+    /// The part of that which the reader has guessed, for the report and the manifest.
+    pub(crate) guesses: Vec<String>,
     /// The first epoch.
     pub first: u64,
     /// The epoch after the last.
@@ -99,7 +101,11 @@ impl MeterValues {
         let mut paths = Vec::new();
         let mut entries = Vec::new();
         for (entry, files) in community.files.iter().enumerate() {
-            let layout = Arc::new(community.layout_of(files, folder)?);
+            let mut layout = community.layout_of(files, folder)?;
+            if community.allows_guesses {
+                layout.allow_guesses();
+            }
+            let layout = Arc::new(layout);
             paths.extend(
                 expand_glob(folder, &files.path)?
                     .into_iter()
@@ -216,10 +222,11 @@ impl MeterValues {
         folder.clone_into(&mut self.schedules.folder);
         folder.clone_into(&mut self.market_files.folder);
         for block in &community.series {
-            let (series, note, assumed) = Series::read(block, community, folder, &self.epochs())?;
+            let (series, notes) = Series::read(block, community, folder, &self.epochs())?;
             self.series.insert(block.name.clone(), series);
-            self.notes.push(note);
-            self.assumed.extend(assumed);
+            self.notes.push(notes.files.join("; "));
+            self.assumed.extend(notes.assumed);
+            self.guesses.extend(notes.guesses);
         }
         Ok(())
     }
@@ -331,6 +338,7 @@ impl MeterValues {
             self.notes.extend(part.notes);
             self.missing.extend(part.missing);
             self.assumed.extend(part.assumed);
+            self.guesses.extend(part.guesses);
         }
         Ok(files)
     }
@@ -380,8 +388,9 @@ impl MeterValues {
         let mut lines = vec![format!("{name}: {summary}")];
         lines.extend(layout_syntax::notes(&summary));
 
-        self.assumed
-            .extend(layout_syntax::assumptions(name, summary.guesses()));
+        let guesses = layout_syntax::assumptions(name, summary.guesses());
+        self.assumed.extend_from_slice(&guesses);
+        self.guesses.extend(guesses);
         self.missing
             .extend(summary.incomplete().map(|gaps| format!("{name}: {gaps}")));
         if summary.began_anew > 0 {

@@ -170,6 +170,7 @@ fn reorders_agreements(described: &Community, change: &Table) -> bool {
 fn same_meters(described: &Community, change: &Table) -> Result<(), CommunityError> {
     if let Some(key) = [
         "files",
+        "guess",
         "no_guess",
         "series",
         "results",

@@ -75,7 +75,6 @@ impl Operation {
             .unwrap_or_default();
         layout.options.usual_zone = Some(self.time_zone.clone());
         layout.strict = true;
-        layout.no_guess |= self.community.no_guess;
         Ok(layout)
     }
 }

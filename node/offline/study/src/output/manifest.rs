@@ -35,6 +35,9 @@ pub(crate) struct Manifest {
     pub(crate) terms: Option<TermsFile>,
     pub(crate) inputs: Vec<InputFile>,
     pub(crate) meter_values_sha256: String,
+    /// What the reader has guessed about meter files and series.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) guesses: Vec<String>,
     /// The digests of the files in the folder, by name.
     pub(crate) files: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -91,6 +94,7 @@ impl Manifest {
             }),
             inputs: sources.files()?,
             meter_values_sha256,
+            guesses: study.values.guesses.clone(),
             files: BTreeMap::new(),
             certified: None,
         };

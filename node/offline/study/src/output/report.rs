@@ -148,6 +148,7 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
         .map(chart);
     let charts = charts.collect::<Result<Vec<Value>, Error>>()?;
     let mut warnings = Vec::from_iter(study.values.spread_warning.clone());
+    warnings.extend_from_slice(&study.values.guesses);
     warnings.extend(assessment.warnings());
     Ok(json!({
         "name": community.name, "currency": community.currency, "period": period, "agreed": agreed, "notes": study.values.notes,

@@ -18,7 +18,7 @@ use crate::input::zip::{Archive, damaged};
 use crate::output::Value;
 use crate::output::collector::Collector;
 use crate::output::report::Report;
-use crate::saved::Layout;
+use crate::saved::{BareDates, Layout};
 use merge::Merge;
 
 /// Extensions of files that accompany meter files.
@@ -138,8 +138,8 @@ impl Reader<'_, '_> {
                 let earlier = report.problems.len();
                 let mut sink = |value: &Value| self.merge.borrow_mut().add(source, value.clone());
                 let mut layout = Cow::Borrowed(self.layout);
-                if layout.time_format.is_some() {
-                    layout.to_mut().skips_days = self.merge.borrow().has_several;
+                if self.merge.borrow().has_several {
+                    layout.to_mut().bare_dates = BareDates::Skipped;
                 }
 
                 detect::read_table(rows, name, &layout, &mut sink, report)?;

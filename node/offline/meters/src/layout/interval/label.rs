@@ -1,5 +1,8 @@
 //! Decides whether a row's only time is the start or the end of its interval.
 
+use jiff::Timestamp;
+use jiff::tz::Offset;
+
 use super::{Stamps, number_of_hour};
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Key, Point, Reason};
@@ -33,6 +36,10 @@ pub(in crate::layout) fn of_stamps(
         return Ok(label);
     }
 
+    if begins_its_period(table, stamps, cell) {
+        return Ok(IntervalLabel::Start);
+    }
+
     let label = match infer(table, stamps) {
         // Prices are published by their start, and whole days of another time zone only look like ends.
         Some(IntervalLabel::End) if table.is_series && !stamps.has_hour_24 => None,
@@ -51,6 +58,19 @@ pub(in crate::layout) fn of_stamps(
     let reason = Reason::Proved.only_if(stamps.has_hour_24 && label == IntervalLabel::End);
     assume(label, reason, notes);
     Ok(label)
+}
+
+/// A date without a time begins its day, and the first of a month begins that month. Other dates may as well
+/// end a week or a month.
+fn begins_its_period(table: &Candidate<'_>, stamps: &Stamps, cell: TimeCell) -> bool {
+    let is_bare = cell.time.is_none()
+        && table
+            .written(cell.date)
+            .is_some_and(|time| time.seconds.is_none());
+    let is_first_of_month = |shown: &i64| {
+        Timestamp::from_second(*shown).is_ok_and(|time| Offset::UTC.to_datetime(time).day() == 1)
+    };
+    is_bare && (stamps.step == DAY || stamps.shown.iter().flatten().all(is_first_of_month))
 }
 
 fn contradicted_option(table: &Candidate<'_>, column: usize, given: IntervalLabel) -> Error {

@@ -1,4 +1,4 @@
-//! Warns of columns that a layout lists, but whose energy isn't added to the result.
+//! A column that a layout lists counts. Leaving it out is a guess, which the user must confirm.
 
 use std::collections::BTreeSet;
 
@@ -54,7 +54,7 @@ fn of_saved_fallback(table: &Candidate<'_>, column: usize, peer: usize) -> Assum
         table.name(peer)
     );
     let advice = Advice::words("a newly saved layout, which adds them up");
-    Assumption::warning(table.point([column]), what, advice)
+    Assumption::to_confirm(what, advice)
 }
 
 fn of_listed_column(table: &Candidate<'_>, column: usize) -> Assumption {
@@ -63,5 +63,5 @@ fn of_listed_column(table: &Candidate<'_>, column: usize) -> Assumption {
         table.name(column)
     );
     let advice = Advice::layout("a `meter` of its own for it");
-    Assumption::warning(table.point([column]), what, advice)
+    Assumption::to_confirm(what, advice)
 }

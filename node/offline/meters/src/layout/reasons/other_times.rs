@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use jiff::tz::{Offset, TimeZone};
 
 use crate::base::advice::Advice;
-use crate::base::decision::{Assumption, Point};
+use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::error::Error;
 use crate::base::timestamp::{DateOrder, IntervalLabel};
 use crate::base::zone::{self, Stated};
@@ -111,13 +111,10 @@ pub(in crate::layout) fn review(
         }
         Relation::Unrelated if table.saved.is_none() => format!("{name} and {others} give different times"),
         _ => {
-            notes.decide(Assumption {
-                only_warns: table.saved.is_some(),
-                ..Assumption::guess(
-                    point,
-                    format!("the values' times are in {name}, and not in {others}"),
-                )
-            });
+            // A saved layout has chosen its columns.
+            let reason = Reason::Stated.only_if(table.saved.is_some());
+            let what = format!("the values' times are in {name}, and not in {others}");
+            notes.decide(Assumption::guess(point, what).because(reason));
             return Ok(());
         }
     };

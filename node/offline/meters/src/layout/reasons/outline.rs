@@ -24,6 +24,8 @@ struct Outliner<'a> {
     step: Option<i64>,
     /// Whether any column has a unit.
     has_units: bool,
+    /// Whether any column with a unit names no meter.
+    has_unnamed: bool,
 }
 
 /// Their totals are still 0. `open` are the points of the table's question or assumptions.
@@ -68,6 +70,9 @@ pub(in crate::layout) fn outlines(
         taken: layout.map(taken_columns),
         step: (Spacing::of(table, descriptors, step) == Spacing::Regular).then_some(step),
         has_units: plain.iter().any(|one| has_unit(table, one)),
+        has_unnamed: named
+            .iter()
+            .any(|one| one.meter.is_none() && has_unit(table, one)),
     };
     let pairs = named.iter().zip(&plain);
     let mut outlines = Vec::from_iter(pairs.map(|(one, plain)| outliner.outline(one, plain)));
@@ -184,7 +189,8 @@ impl Outliner<'_> {
 
         // Where other columns have their units, one without may be a number or a state: `PV string`.
         let is_clear = !heading.has_doubtful_flow() && (has_unit(table, one) || !self.has_units);
-        if entry.flow.is_none() && is_clear && one.flow == heading.flow() {
+        let may_be_part = self.has_unnamed && series::has_prefix(table, plain);
+        if entry.flow.is_none() && is_clear && !may_be_part && one.flow == heading.flow() {
             entry.flow = one.flow;
         }
         entry

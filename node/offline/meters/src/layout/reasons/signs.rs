@@ -8,18 +8,8 @@ use crate::base::decision::{Assumption, Point, Strict};
 use crate::base::energy::Flow;
 use crate::layout::candidate::Candidate;
 use crate::layout::registers::{Registers, RowMeaning, RowType};
+use crate::layout::series::NEGATIVE_TO_POSITIVE;
 use crate::layout::{Descriptors, Notes, Series, TimeColumns, has_minus, is_nonzero, suggest};
-
-/// A series is nearly always negative if it has this many negative numbers for each positive one.
-const NEGATIVE_TO_POSITIVE: usize = 9;
-
-/// The direction of a row's values.
-#[derive(Clone, Copy, Default)]
-struct Direction {
-    is_drawn: bool,
-    /// Whether a layout states it.
-    is_stated: bool,
-}
 
 /// How many of a series' numbers are negative, not counting zeros.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,14 +42,10 @@ pub(in crate::layout) fn review(
             _ => continue,
         };
 
-        let of_column = Direction {
-            is_drawn: one.flow == Some(Flow::Drawn),
-            is_stated: one.is_flow_stated,
-        };
-        let directions = || of_types.iter().map(|of_type| of_type.unwrap_or(of_column));
-        let rows = table.sample.rows.iter().zip(directions());
+        let is_column_drawn = one.flow == Some(Flow::Drawn);
+        let rows = table.sample.rows.iter().zip(&of_types);
         let cells = rows
-            .filter(|(_, direction)| direction.is_drawn)
+            .filter(|(_, is_drawn)| is_drawn.unwrap_or(is_column_drawn))
             .flat_map(|(row, _)| columns.iter().filter_map(|column| row.get(*column)));
         let Some(negative) = negative_share(cells, of_types.len() * columns.len()) else {
             continue;
@@ -74,33 +60,28 @@ pub(in crate::layout) fn review(
             "inverted = [{}]",
             suggest::quoted(&table.names[one.column])
         ));
-        let is_stated = directions().all(|direction| direction.is_stated || !direction.is_drawn);
-        notes.decide(Assumption {
-            only_warns: negative == Negative::NearlyAll && is_stated,
-            ..Assumption::inferred(point, sentence(table, &name, negative), option).strict(Strict::Passes)
-        });
+        notes.decide(
+            Assumption::inferred(point, sentence(table, &name, negative), option).strict(Strict::Passes),
+        );
     }
 }
 
-/// The direction that each sampled row's type gives it, if any.
+/// For each sampled row, whether its type makes it drawn; `None` if its type has no direction.
 fn directions_of_types(
     table: &Candidate<'_>,
     descriptors: &Descriptors,
     registers: &Registers,
-) -> Vec<Option<Direction>> {
+) -> Vec<Option<bool>> {
     if descriptors.register.is_none() && descriptors.kinds.is_empty() {
         return vec![None; table.sample.rows.len()];
     }
 
-    let mut known = BTreeMap::<Vec<&str>, Option<Direction>>::new();
+    let mut known = BTreeMap::<Vec<&str>, Option<bool>>::new();
     let mut types = Vec::new();
     for row in &table.sample.rows {
         let read = || match registers.counts(&RowType::of(descriptors, row)) {
-            Ok(RowMeaning::Energy { flow, is_stated, .. }) => Some(Direction {
-                is_drawn: flow? == Flow::Drawn,
-                is_stated,
-            }),
-            _ => Some(Direction::default()),
+            Ok(RowMeaning::Energy { flow, .. }) => Some(flow? == Flow::Drawn),
+            _ => Some(false),
         };
         let key = RowType::cells(descriptors, row).collect();
         types.push(*known.entry(key).or_insert_with(read));

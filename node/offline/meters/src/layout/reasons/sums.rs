@@ -1,4 +1,5 @@
-//! Gives the reason for taking several columns, and asks where they repeat or sum each other.
+//! Columns add up only if a layout lists them, or if they are known to be parts of one meter: its tariffs, its
+//! phases, or peers. Any other sum is a question, even in a study that allows guesses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,6 +9,8 @@ use crate::base::decision::{Assumption, Reason};
 use crate::base::energy::Flow;
 use crate::base::error::Error;
 use crate::heading::Heading;
+use crate::heading::certainty::PHASE;
+use crate::heading::quantity::Quantity;
 use crate::layout::candidate::Candidate;
 use crate::layout::series::{self, NumericColumns};
 use crate::layout::{HOUR, Notes, RowType, Series, suggest};
@@ -74,6 +77,7 @@ pub(in crate::layout) fn review_columns(
     for sum in sums.values().filter(|sum| sum.len() > 1) {
         review.sum(sum, notes)?;
     }
+    review.note_prefixes(&taken, notes);
     taken
         .iter()
         .filter(|one| !review.is_stated(one))
@@ -161,8 +165,14 @@ impl<'a> Review<'a> {
         // Tariffs add up, and so do phases, but not a tariff and a phase.
         let are_meters = self.is_named_meter(sum[0]);
         let first = self.heading(sum[0]);
-        let is_part = |own: &Heading| own.is_part() && own.names_same_as(first) && !own.cuts_across(first);
-        if !are_meters && sum.iter().all(|one| is_part(self.heading(one))) {
+        let is_part = |one: &&Series| {
+            let own = self.heading(one);
+            // `kWh/day` is a rate, and no tariff of the day.
+            let is_rate = table.names[one.column].contains("Wh/");
+            let is_division = one.is_listed || own.is_division_like(first) && !is_rate;
+            own.is_part() && own.names_same_as(first) && !own.cuts_across(first) && is_division
+        };
+        if !are_meters && sum.iter().all(is_part) {
             notes.settle(Reason::Known, "which values add up");
             return Ok(());
         }
@@ -183,26 +193,59 @@ impl<'a> Review<'a> {
         }
         self.sums_beside_parts(sum, notes)?;
 
-        if sum.iter().any(|one| !one.is_listed) {
-            let what = if are_meters {
-                "each column is a meter, named after its heading".to_owned()
-            } else {
-                format!(
-                    "{} and {}{} add up",
-                    table.name(sum[0].column),
-                    table.name(sum[1].column),
-                    if sum.len() > 2 { " and others" } else { "" }
-                )
-            };
-            notes.decide(Assumption::guess(
-                table.point(sum.iter().map(|one| one.column)),
-                what,
-            ));
+        if sum.iter().all(|one| one.is_listed) {
+            return Ok(());
         }
-        Ok(())
+        if are_meters {
+            let point = table.point(sum.iter().map(|one| one.column));
+            notes.decide(Assumption::guess(
+                point,
+                "each column is a meter, named after its heading",
+            ));
+            return Ok(());
+        }
+        if self.are_peers(sum, &curves) {
+            notes.settle(Reason::Known, "which values add up");
+            return Ok(());
+        }
+
+        let finding = format!(
+            "nothing shows whether {} and {}{} are parts of one meter, which add up",
+            table.name(sum[0].column),
+            table.name(sum[1].column),
+            if sum.len() > 2 { " and others" } else { "" }
+        );
+        Err(self.ask(sum, &finding))
     }
 
-    /// Asks if a sum is about to be added to its parts. A saved layout keeps its results, so it only warns.
+    /// Whether the columns are numbered things that stand side by side. Generators and phases do, but one load
+    /// may be behind another.
+    fn are_peers(&self, sum: &[&Series], curves: &[Curve]) -> bool {
+        let headings = Vec::from_iter(sum.iter().map(|one| self.heading(one)));
+        let Some(kind) = Heading::counted_kind(&headings) else {
+            return false;
+        };
+        kind == PHASE || sum[0].quantity == Some(Quantity::Made) || !relations::may_be_nested(curves)
+    }
+
+    /// A heading like `circuit1_load` names a meter. Beside a column that names none, it may as well name a
+    /// part of that column.
+    fn note_prefixes(&self, taken: &[&Series], notes: &mut Notes) {
+        let Some(prefixed) = taken.iter().find(|one| series::has_prefix(self.table, one)) else {
+            return;
+        };
+
+        if taken.iter().any(|one| one.meter.is_none()) {
+            let what = format!(
+                "columns like {} are meters of their own",
+                self.table.name(prefixed.column)
+            );
+            let point = self.table.point(taken.iter().map(|one| one.column));
+            notes.decide(Assumption::guess(point, what));
+        }
+    }
+
+    /// Asks if a sum is about to be added to its parts. Under a saved layout, the user may confirm that.
     fn sums_beside_parts(&self, sum: &[&Series], notes: &mut Notes) -> Result<(), Error> {
         let table = self.table;
         let added = Vec::from_iter(sum.iter().copied().filter(|one| !self.is_named_meter(one)));
@@ -233,7 +276,7 @@ impl<'a> Review<'a> {
                 name_of(&columns)
             );
             let advice = Advice::words("a new layout, saved without that sum");
-            notes.decide(Assumption::warning(table.point(columns), what, advice));
+            notes.decide(Assumption::to_confirm(what, advice));
         }
         Ok(())
     }
@@ -257,16 +300,19 @@ impl<'a> Review<'a> {
         }
 
         // A counter stands still for long, and exceeds any amount.
-        if self.possible.len() > MAX_PAIRED || !heading.is_total() || heading.is_counter() {
+        if !heading.is_total() || heading.is_counter() {
             return Ok(());
         }
         let own = self.curve(one);
-        let mut others = self.possible.iter().filter(|other| {
+        let others = self.possible.iter().filter(|other| {
             other.column != one.column
                 && (&other.meter, other.quantity, other.is_power())
                     == (&one.meter, one.quantity, one.is_power())
         });
-        match others.find_map(|other| own.summarises(&self.curve(other))) {
+        match others
+            .take(MAX_PAIRED)
+            .find_map(|other| own.summarises(&self.curve(other)))
+        {
             Some(finding) => Err(self.ask(&[one], &finding)),
             None => Ok(()),
         }

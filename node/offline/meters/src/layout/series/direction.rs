@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Series;
 use crate::base::advice::Advice;
-use crate::base::decision::{Assumption, Reason};
+use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::energy::Flow;
 use crate::base::key::Key;
 use crate::heading::quantity::Quantity;
@@ -14,6 +14,8 @@ use crate::layout::{Notes, has_minus};
 /// Production is written negative if its negative numbers add up to this many times its positive ones, which
 /// are then standby consumption at night.
 const PRODUCTION_TO_STANDBY: f64 = 20.0;
+/// A series is nearly always negative if it has this many negative numbers for each positive one.
+pub(in crate::layout) const NEGATIVE_TO_POSITIVE: usize = 9;
 
 /// Whether a column's positive numbers are fed in, if the layout says what its signs mean.
 pub(super) fn stated_sign(table: &Candidate<'_>, column: usize) -> Option<bool> {
@@ -95,15 +97,23 @@ pub(in crate::layout) fn find_signs(table: &Candidate<'_>, series: &mut [Series]
                 one.quantity != Some(Quantity::Made) || negative < PRODUCTION_TO_STANDBY * positive;
             one.positive_is_fed_in = Some(is_positive);
             if is_positive {
-                notes.decide(
-                    Assumption::inferred(
-                        table.point([one.column]),
-                        format!("negative values of {} are drawn", table.name(one.column)),
-                        Advice::set(Key::Flow, "drawn"),
-                    )
-                    .because(Reason::Stated.only_if(one.is_flow_stated)),
-                );
+                notes.decide(negative_is_drawn(table, one, &numbers));
             }
         }
     }
+}
+
+/// A stated direction settles this, unless nearly all numbers would then flow the other way.
+fn negative_is_drawn(table: &Candidate<'_>, one: &Series, numbers: &[Option<f64>]) -> Assumption {
+    let what = format!("negative values of {} are drawn", table.name(one.column));
+    let negative = numbers.iter().flatten().filter(|number| **number < 0.0).count();
+    let positive = numbers.iter().flatten().filter(|number| **number > 0.0).count();
+
+    if negative >= positive * NEGATIVE_TO_POSITIVE {
+        let point = Point::Sign(table.names[one.column].clone());
+        let advice = Advice::layout(r#"negative = "drawn" or "fed-in" in its entry of `columns`"#);
+        return Assumption::inferred(point, what, advice);
+    }
+    Assumption::inferred(table.point([one.column]), what, Advice::set(Key::Flow, "drawn"))
+        .because(Reason::Stated.only_if(one.is_flow_stated))
 }

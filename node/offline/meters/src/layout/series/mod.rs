@@ -19,7 +19,7 @@ use crate::heading::Heading;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::{Form, Rank};
 use crate::options::Column;
-pub(super) use direction::find_signs;
+pub(super) use direction::{NEGATIVE_TO_POSITIVE, find_signs};
 use direction::{infer_drawn, stated_sign};
 use not_energy::exclusion;
 pub(super) use not_energy::{has_measurement_unit, may_count};
@@ -355,6 +355,13 @@ pub(super) fn is_name(table: &Candidate<'_>, one: &Series) -> bool {
     let is_only_part =
         heading.is_part() && heading.subject().is_empty() && !heading.label.starts_with(['T', 'F']);
     one.meter.is_none() && one.quantity.is_none() && !heading.is_energy() && !one.is_listed && !is_only_part
+}
+
+/// Whether a column has a meter only by the beginning of its heading, as `circuit1_load` does.
+pub(super) fn has_prefix(table: &Candidate<'_>, one: &Series) -> bool {
+    let label = &table.headings[one.column].label;
+    let rest = one.meter.as_deref().and_then(|meter| label.strip_prefix(meter));
+    !one.is_listed && rest.is_some_and(|rest| rest.starts_with('_'))
 }
 
 /// Columns that are all named after someone are a meter each.

@@ -8,13 +8,14 @@ use jiff::tz::Offset;
 
 use super::{day_rows, periods};
 use crate::base::advice::Advice;
-use crate::base::decision::{Assumption, Point};
+use crate::base::decision::Assumption;
 use crate::base::timestamp::{DateOrder, IntervalLabel, ParsedTime, at};
 use crate::heading::is_plain_meter;
 use crate::input::time_format;
 use crate::layout::candidate::Candidate;
 use crate::layout::{DAY, HOUR, MINUTE, is_nonzero};
 use crate::options::{Column, Role};
+use crate::saved::BareDates;
 
 /// The largest distance of a time zone from UTC, in seconds.
 pub(in crate::layout) const MAX_ZONE_SHIFT: i64 = 14 * HOUR;
@@ -32,11 +33,9 @@ pub(in crate::layout) enum DateUnit {
 
 impl DateUnit {
     pub(in crate::layout) fn of(table: &Candidate<'_>) -> Self {
-        if table
-            .given
-            .time_format
-            .as_deref()
-            .is_some_and(time_format::is_month)
+        let given = table.given;
+        if given.bare_dates == BareDates::Months
+            || given.time_format.as_deref().is_some_and(time_format::is_month)
         {
             Self::Month
         } else {
@@ -135,9 +134,9 @@ fn zone_overrides_dates(table: &Candidate<'_>, date: usize) -> bool {
     states_local_zone(table) && dates.all(is_utc_midnight)
 }
 
-/// The warning for a saved layout that reads times in their dates' UTC, where a new one would take the stated
+/// The guess of a saved layout that reads times in their dates' UTC, where a new one would take the stated
 /// zone.
-pub(in crate::layout) fn saved_utc_warning(table: &Candidate<'_>, when: &TimeColumns) -> Option<Assumption> {
+pub(in crate::layout) fn saved_utc_guess(table: &Candidate<'_>, when: &TimeColumns) -> Option<Assumption> {
     let (TimeColumns::Between(cell, _) | TimeColumns::One(cell, _)) = when else {
         return None;
     };
@@ -150,7 +149,7 @@ pub(in crate::layout) fn saved_utc_warning(table: &Candidate<'_>, when: &TimeCol
 
     let what = "times are in UTC like their dates, as when the layout was saved, and not in the stated zone";
     let advice = Advice::words("a new layout, saved with the zone of the times");
-    Some(Assumption::warning(Point::Other, what, advice))
+    Some(Assumption::to_confirm(what, advice))
 }
 
 /// Whether the user has stated another zone than UTC. A community's zone says nothing about prices.
@@ -166,8 +165,14 @@ fn states_local_zone(table: &Candidate<'_>) -> bool {
 /// recognised.
 fn reads_bare_dates(table: &Candidate<'_>) -> bool {
     let given = table.given;
-    let is_left_out = given.skips_days || given.is_saved() && table.saved.is_none();
-    !is_left_out && given.time_format.as_deref().is_some_and(time_format::is_date)
+    match given.bare_dates {
+        BareDates::Days | BareDates::Months => true,
+        BareDates::Skipped => false,
+        BareDates::Undecided => {
+            let is_left_out = given.is_saved() && table.saved.is_none();
+            !is_left_out && given.time_format.as_deref().is_some_and(time_format::is_date)
+        }
+    }
 }
 
 /// How a table gives each value's time.

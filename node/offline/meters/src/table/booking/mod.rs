@@ -8,6 +8,8 @@ mod houses;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::tz::TimeZone;
+
 use crate::base::advice::Advice;
 use crate::base::decision::{Assumption, Point, Reason};
 use crate::base::energy::{EPOCH_SECONDS, Energy, Flow};
@@ -20,6 +22,7 @@ use crate::layout::{Excess, SHORTEST_DAY};
 use crate::output::collector::{Collector, Conflict};
 use crate::output::coverage::Epochs;
 use crate::output::report::Report;
+use crate::table::clock_change;
 use crate::table::time_span::{HOUR, TimeSpan};
 use comparison::DroppedPart;
 use houses::Houses;
@@ -156,6 +159,8 @@ pub(crate) struct Booking<'a, 'b> {
     error: Option<Error>,
     /// What to ask if two rows have different values for the same time.
     pub(crate) conflict_question: Option<Error>,
+    /// The zone of the latest table, if its times have no offset.
+    pub(crate) local_zone: Option<TimeZone>,
 }
 
 impl<'a, 'b> Booking<'a, 'b> {
@@ -175,6 +180,7 @@ impl<'a, 'b> Booking<'a, 'b> {
             spread_epochs: 0,
             error: None,
             conflict_question: None,
+            local_zone: None,
         }
     }
 
@@ -321,7 +327,14 @@ impl<'a, 'b> Booking<'a, 'b> {
             let bad_rows_before = report.bad_rows;
             report.problem_at(Some(span), conflict.problem(amount.line));
             if report.bad_rows > bad_rows_before {
-                self.error = self.error.take().or(self.conflict_question.take());
+                let at_clock_change = self.local_zone.as_ref().and_then(|zone| {
+                    clock_change::wrong_hour_repeated(amount.line, amount.span, zone, &entry.booked)
+                });
+                self.error = self
+                    .error
+                    .take()
+                    .or(self.conflict_question.take())
+                    .or(at_clock_change);
             }
         }
     }

@@ -176,7 +176,8 @@ mod tests {
             format!("{};{}\n", 1_780_272_000 + 900 * at, 8_000_000 + 70 * shown)
         };
         let text = format!("Time;Import (Wh)\n{}", String::from_iter((0..=3_100).map(row)));
-        let layout = Layout::from_toml("counter = true\nmax_kw = 15").expect("a layout");
+        let mut layout = Layout::from_toml("counter = true\nmax_kw = 15").expect("a layout");
+        layout.allow_guesses();
 
         let mut values = Vec::new();
         layout
@@ -194,8 +195,9 @@ mod tests {
         let text = format!("Time;Import (Wh)\n{}", String::from_iter((0..=9_000).map(row)));
         let leap = |time| format!("a counter's leap at {time} is energy, and no false reading or new meter");
         let accepted = leap("2026-06-01T01:00:00Z");
-        let layout = format!("counter = true\nno_guess = true\naccepted = [{accepted:?}]");
-        let layout = Layout::from_toml(&layout).expect("a layout");
+        let layout = format!("counter = true\naccepted = [{accepted:?}]");
+        let mut layout = Layout::from_toml(&layout).expect("a layout");
+        layout.allow_guesses();
 
         let mut drawn = 0;
         let report = layout

@@ -31,6 +31,8 @@ pub(super) struct CommunityFile {
     #[serde(default)]
     files: Vec<FilesBlock>,
     #[serde(default)]
+    guess: bool,
+    #[serde(default)]
     no_guess: bool,
     #[serde(default)]
     series: Vec<SeriesBlock>,
@@ -131,7 +133,7 @@ impl From<CommunityFile> for Community {
             grid_co2: file.grid_co2,
             files: file.files,
             strict: false,
-            no_guess: file.no_guess,
+            allows_guesses: file.guess && !file.no_guess,
             series: file.series,
             tariffs: file.tariff,
             member: file.member.into_iter().map(member).collect(),

@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use meters::Layout;
-use serde::Deserialize;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 
 use super::Community;
 use crate::Error;
@@ -33,15 +34,22 @@ impl GivenLayout {
     }
 }
 
+fn from_keys(keys: &toml::Table) -> Result<Layout, String> {
+    Layout::from_toml(&keys.to_string()).map_err(|error| error.message().to_owned())
+}
+
+/// Reads a `layout` that has to be in place.
+pub(super) fn inline<'de, D: Deserializer<'de>>(input: D) -> Result<Layout, D::Error> {
+    from_keys(&toml::Table::deserialize(input)?).map_err(D::Error::custom)
+}
+
 impl TryFrom<toml::Value> for GivenLayout {
     type Error = String;
 
     fn try_from(value: toml::Value) -> Result<Self, String> {
         match value {
             toml::Value::String(path) => Ok(Self::File(path.into())),
-            toml::Value::Table(keys) => Layout::from_toml(&keys.to_string())
-                .map(|layout| Self::Inline(Box::new(layout)))
-                .map_err(|error| error.message().to_owned()),
+            toml::Value::Table(keys) => Ok(Self::Inline(Box::new(from_keys(&keys)?))),
             other => Err(format!("a layout is a table or the path of a file, not {other}")),
         }
     }
@@ -63,7 +71,6 @@ impl Community {
         };
         layout.options.usual_zone.clone_from(&self.time_zone);
         layout.strict = self.strict;
-        layout.no_guess |= self.no_guess;
         Ok(layout)
     }
 }

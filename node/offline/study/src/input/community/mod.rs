@@ -55,8 +55,8 @@ pub struct Community {
     pub(crate) files: Vec<FilesBlock>,
     /// Whether meter files are read strictly.
     pub(crate) strict: bool,
-    /// Whether every guess about a meter file is refused.
-    pub(crate) no_guess: bool,
+    /// Whether a study goes on where the reader has to guess about a meter file or a series.
+    pub(crate) allows_guesses: bool,
     pub(crate) series: Vec<SeriesBlock>,
     pub(crate) tariffs: Vec<TariffBlock>,
     /// The members, in the order of the file.

@@ -21,8 +21,8 @@ pub(crate) struct SeriesBlock {
     pub(crate) path: PathBuf,
     pub(crate) column: String,
     pub(crate) unit: String,
-    #[serde(default)]
-    pub(crate) layout: meters::Options,
+    #[serde(default, deserialize_with = "super::layouts::inline")]
+    pub(crate) layout: meters::Layout,
 }
 
 /// What a series measures.

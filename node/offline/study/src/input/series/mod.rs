@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use meters::{Clock, Layout, Problem, Report};
+use meters::{Clock, Draft, Layout, Problem, Reason, Report};
 
 use crate::input::community::Community;
 use crate::input::community::terms::{Measure, SeriesBlock};
@@ -53,14 +53,29 @@ impl Series {
         community: &Community,
         folder: &Path,
         epochs: &Range<u64>,
-    ) -> Result<(Self, String, Vec<String>), Error> {
-        let files = SeriesFiles::read(block, community, folder, epochs)?;
+    ) -> Result<(Self, SeriesNotes), Error> {
+        let mut block = block.clone();
+        if community.allows_guesses {
+            block.layout.allow_guesses();
+        }
+
+        let files = SeriesFiles::read(&block, community, folder, epochs)?;
         let values = epochs
             .clone()
             .map(|epoch| files.at(epoch).ok_or_else(|| files.gap_error(epoch)));
         let series = Self::new(epochs.start, values.collect::<Result<_, _>>()?);
-        Ok((series, files.notes.join("; "), files.assumed))
+        Ok((series, files.notes))
     }
+}
+
+/// How the files of a series were read.
+#[derive(Default)]
+pub(crate) struct SeriesNotes {
+    pub(crate) files: Vec<String>,
+    /// What the files did not state.
+    pub(crate) assumed: Vec<String>,
+    /// The part of that which the reader has guessed.
+    pub(crate) guesses: Vec<String>,
 }
 
 /// A value, with the index of its file and its line.
@@ -79,8 +94,7 @@ pub(crate) struct SeriesFiles<'a> {
     paths: Vec<PathBuf>,
     /// By epoch. It includes each file's nearest rows outside `epochs`, to locate gaps by.
     rows: BTreeMap<u64, Row>,
-    notes: Vec<String>,
-    assumed: Vec<String>,
+    notes: SeriesNotes,
 }
 
 impl<'a> SeriesFiles<'a> {
@@ -97,8 +111,7 @@ impl<'a> SeriesFiles<'a> {
             epochs,
             paths,
             rows: BTreeMap::new(),
-            notes: Vec::new(),
-            assumed: Vec::new(),
+            notes: SeriesNotes::default(),
         };
         for file in 0..files.paths.len() {
             files.read_file(file)?;
@@ -162,7 +175,7 @@ impl<'a> SeriesFiles<'a> {
             first: Problem { line, reason },
         };
         let clock = Clock::of(community.time_zone.as_deref());
-        let mut layout = Layout::of_series(block.layout.clone(), &block.column, epochs);
+        let mut layout = block.layout.clone().into_series(&block.column, epochs);
         layout.options.usual_zone.clone_from(&community.time_zone);
         layout.syntax = meters::Syntax::Layout;
         let read = Rows::read(&path, &layout, epochs);
@@ -232,9 +245,15 @@ impl<'a> SeriesFiles<'a> {
                 "assumed that {sign:?} means {currency}; otherwise convert the prices"
             ));
         }
-        self.assumed
-            .extend(layout_syntax::assumptions(&name, report.assumed.iter()));
-        self.assumed
+        let unstated = report.assumed.iter().filter(|one| one.reason != Reason::Stated);
+        self.notes
+            .guesses
+            .extend(layout_syntax::assumptions(&name, report.guesses()));
+        self.notes
+            .assumed
+            .extend(layout_syntax::assumptions(&name, unstated));
+        self.notes
+            .assumed
             .extend(note[1..].iter().map(|what| format!("{name}: {what}")));
         if guess == Currency::Unstated && measure == Measure::Price {
             note.push(format!(
@@ -244,7 +263,7 @@ impl<'a> SeriesFiles<'a> {
         // The other columns are not meant to be read.
         report.skipped.retain(meters::Skipped::concerns_rows);
         note.extend(layout_syntax::notes(&report));
-        self.notes.extend(note);
+        self.notes.files.extend(note);
         Ok(())
     }
 }
@@ -271,7 +290,8 @@ impl Rows {
         };
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let input = std::fs::File::open(path)?;
-        let report = layout.read(&name, input, &mut |value| rows.add(value))?;
+        let report =
+            layout.read_or_draft(&name, input, || Draft::reopen(path), &mut |value| rows.add(value))?;
         Ok((rows, report))
     }
 

@@ -36,6 +36,10 @@ const SIGNS: &[(&str, &str)] = &[
     ("₱", "PHP"),
     ("r", "ZAR"),
 ];
+/// Hundredths of a currency, as headings write them.
+const CENTS: &str = "ct cts ctm cent cents centen centi centů centów centavo centavos centime centimes centesimi cent€ cént céntimo \
+    céntimos cêntimo cêntimos centimo centimos snt sentti senttiä senti ¢ c€ ct€ cts€ €c €ct €cent €cents ec eurc eurct eurcent \
+    eurocent eurocents øre öre ører rappen pence gr grosz groszy hal bani";
 const SYMBOLS: &str = "€£$₺₴₽₹¥₩₪₱³";
 
 /// What a file shows of its currency, if it doesn't contradict the community's.
@@ -56,6 +60,33 @@ fn words(text: &str) -> Vec<&str> {
     words
         .filter(|word| !["", "per", "pro", "je"].contains(word))
         .collect()
+}
+
+/// The same words with `ct` for each spelling of cents, which may be followed by its currency: `cent EUR`.
+fn with_plain_cents<'a>(words: &[&'a str]) -> Vec<&'a str> {
+    let mut plain = Vec::new();
+    for word in words {
+        let follows_cents = matches!(plain.last(), Some(&("ct" | "c")));
+        if has(CENTS, word) {
+            plain.push("ct");
+        } else if !(follows_cents && has("€ eur euro d de", word)) {
+            plain.push(word);
+        }
+    }
+    plain
+}
+
+/// The word in a heading that may name cents, if no known unit was found in it: any money in `(…/kWh)`, or
+/// cents by themselves.
+fn possible_cents<'a>(heading: &str, words: &[&'a str]) -> Option<&'a str> {
+    // In capitals, it is more likely a place or a time zone.
+    let is_cents = |word: &str| has(CENTS, word) && word.len() > 2 || word == "ct" && !heading.contains("CT");
+    let heading = heading.to_lowercase().replace(' ', "").replace('[', "(");
+    let is_money = |word: &str| heading.contains(&format!("({word}/kwh"));
+    words
+        .iter()
+        .copied()
+        .find(|word| is_cents(word) || is_money(word))
 }
 
 /// The words of a caption that name money, each with the currencies that it may stand for.
@@ -179,10 +210,22 @@ pub(super) fn check(
                 .filter(|measure| place == 0 || measure.0 == own.0)?;
             Some((measure, unit))
         };
-        match words.windows(2).find_map(unit) {
+        match with_plain_cents(&words).windows(2).find_map(unit) {
             Some((stated, _)) if stated == own => break,
             Some((_, unit)) => return refuse(caption, format!("write unit = {unit:?}, or correct the file")),
             None => {}
+        }
+        let is_in_cents = SeriesBlock::measure_of("ct/kWh", own_currency) == Some(own)
+            || SeriesBlock::measure_of("ct/MWh", own_currency) == Some(own);
+        if place == 0
+            && own.0 == Measure::Price
+            && !is_in_cents
+            && let Some(word) = possible_cents(caption, &words)
+        {
+            let remedy = format!(
+                "write unit = \"ct/kWh\" if {word:?} is a hundredth of {own_currency}, or else correct the heading"
+            );
+            return refuse(caption, remedy);
         }
         // `price per MWh`
         if let Some(energy) = words.iter().find(|word| ["kwh", "mwh"].contains(word))
