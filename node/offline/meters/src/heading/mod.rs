@@ -10,7 +10,7 @@ use crate::heading::obis::Obis;
 use crate::heading::quantity::Quantity;
 use crate::heading::rank::{Form, Measure};
 
-mod certainty;
+pub(crate) mod certainty;
 pub(crate) mod exclusions;
 pub(crate) mod flag;
 pub(crate) mod measurement;
@@ -70,6 +70,11 @@ pub(crate) fn flow_of_title(text: &str) -> Option<Flow> {
     let is_file = |word: &String| matches!(word.as_str(), "export" | "import") && plain.contains(word);
     let said: Vec<String> = spoken(text).into_iter().filter(|word| !is_file(word)).collect();
     Quantity::of(&said).map(Quantity::flow)
+}
+
+/// Whether a heading is just `meter`. Its cells are names, even if they look like directions or dates.
+pub(crate) fn is_plain_meter(heading: &str) -> bool {
+    heading.trim().eq_ignore_ascii_case("meter")
 }
 
 /// What one heading says.
