@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use billing::currency;
+use formatting::currency;
+use formatting::quantity::{Figure, Quantity};
 use gridseal_table::toml_file;
 use serde::Deserialize;
 use study::Share;
@@ -182,26 +183,22 @@ fn lines(text: Option<String>) -> Vec<String> {
     text.unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
-/// Reads an amount such as `10.00 EUR` as millionths. It may have only the currency's decimals, so that
-/// `1,000` isn't taken for 1.
-fn fee(text: &str, currency: &str) -> Option<i64> {
-    let text = text.trim().to_ascii_uppercase();
-    let number = text.strip_suffix(currency).unwrap_or(&text).trim_end();
-    let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, ""));
-
-    let has_only_digits = whole
-        .bytes()
-        .chain(fraction.bytes())
-        .all(|byte| byte.is_ascii_digit());
-    if !has_only_digits || whole.is_empty() || fraction.len() > currency::decimals(currency) as usize {
+/// Reads an amount such as `10.00 EUR` or `5,00 €` as millionths. It may have only the currency's decimals,
+/// so that `1.000` isn't taken for 1.
+fn fee(text: &str, own_currency: &str) -> Option<i64> {
+    let figure = Figure::read(text)?;
+    let is_foreign = figure
+        .currency()
+        .is_some_and(|named| !currency::is_same(named, own_currency));
+    if is_foreign || figure.money_places() > currency::decimals(own_currency) as usize {
         return None;
     }
-    format!("{whole}{fraction:0<6}").parse().ok()
+    figure.exact(Quantity::MonthlyFee).ok().filter(|fee| *fee >= 0)
 }
 
 fn wrong_fee(customer: &str, currency: &str) -> Failure {
     let why = format!(
-        "expected an amount in quotes, such as \"10 {currency}\", without a sign and with at most {} decimals",
+        "expected an amount in quotes, such as \"10 {currency}\", not negative and with at most {} decimals",
         currency::decimals(currency)
     );
     wrong(&format!("{customer}.monthly_fee"), &why)
@@ -217,7 +214,14 @@ mod tests {
 
     #[test]
     fn a_fee_is_exact_or_refused() {
-        for text in ["10.5 EUR", "10,50eur", " 10.50 "] {
+        for text in [
+            "10.5 EUR",
+            "10,50eur",
+            " 10.50 ",
+            "10,50\u{a0}€",
+            "€10.50",
+            "1050 ct/month",
+        ] {
             assert_eq!(fee(text, "EUR"), Some(10_500_000), "{text}");
         }
         for text in [
@@ -226,9 +230,9 @@ mod tests {
             "1,000",
             "1.000,00",
             "-1",
-            "+1",
+            "1.000 €",
             "10 USD",
-            "10 ct",
+            "10 $",
             "1e3",
             "99999999999999",
         ] {
