@@ -46,7 +46,7 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
     ok(factory, "call asset.upsert assetId=factory --key own.key");
     ok(
         coop,
-        "call contract.propose assetId=coop/roof partnerId=factory direction=to energy=9 --key own.key",
+        "call contract.propose assetId=coop/roof partnerId=factory direction=to energy=9Wh price=0 --key own.key",
     );
     assert!(follow(factory, "own.key", "confirm").contains("Signed, and in effect from epoch"));
     assert_eq!(
@@ -57,7 +57,7 @@ fn admins_grant_a_meter_imports_and_a_buyer_confirms() {
     let epoch = grid.now().get() / 900_000 - 2;
     let time = |epoch: u64| jiff::Timestamp::from_second((epoch * 900).cast_signed()).expect("a time");
     let values = format!(
-        "time,consumption (kWh)\n{},0.1\n{},0.2\n",
+        "start,consumption (kWh)\n{},0.1\n{},0.2\n",
         time(epoch),
         time(epoch + 1)
     );

@@ -116,6 +116,12 @@ fn plain_toml(text: &str) -> PyResult<String> {
         .map_err(|error| StudyError::new_err(error.to_string()))
 }
 
+/// Returns the spelling of a time zone that pandas knows, if there is such a zone.
+#[pyfunction]
+fn standard_zone(name: &str) -> Option<String> {
+    formatting::zone::standard_name(name)
+}
+
 /// Reads meter files.
 #[pyfunction]
 fn read_meters(
@@ -123,9 +129,10 @@ fn read_meters(
     paths: Vec<PathBuf>,
     layout: String,
     time_zone: Option<String>,
+    guess: bool,
 ) -> PyResult<Noted<Vec<Column<'_>>>> {
     let reading = worker::run(py, move |_| {
-        MeterTable::read(&paths, &layout, time_zone.as_deref())
+        MeterTable::read(&paths, &layout, time_zone.as_deref(), guess)
     })?;
     let table = reading.table;
     let table = vec![
@@ -201,6 +208,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add("VERSION", env!("CARGO_PKG_VERSION"))?;
     module.add_function(wrap_pyfunction!(read_community, module)?)?;
     module.add_function(wrap_pyfunction!(plain_toml, module)?)?;
+    module.add_function(wrap_pyfunction!(standard_zone, module)?)?;
     module.add_function(wrap_pyfunction!(read_meters, module)?)?;
     module.add_function(wrap_pyfunction!(run, module)?)?;
     module.add_class::<backtest::FinishedStudy>()?;

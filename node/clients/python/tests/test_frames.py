@@ -69,9 +69,10 @@ def test_naive_times_and_longer_intervals_keep_the_running_total(day, step, unit
 @pytest.mark.parametrize(
     ("meters", "words"),
     [
-        (NET, "needs a unit"),
+        ({"net": NET}, "needs a unit"),
+        (Frame(NET, unit="kW"), "use, production, or use less production"),
         ({"load": NET}, "expected `used`"),
-        (Frame(NET.add_suffix("_kwh"), unit="kW"), "contradicts"),
+        (Frame(NET.add_suffix("_net_kwh"), unit="kW"), "contradicts"),
         (Frame(NET.rename_axis("start"), unit="kW", stamp="end"), "contradicts stamp"),
         (Frame(NET, unit="kW", step=60), "`step` is 60"),
         (Frame(NET.resample("5min").ffill(), unit="kW"), "the mean of power"),
@@ -140,8 +141,19 @@ def test_a_changed_step_is_not_taken_as_gaps():
     with pytest.raises(gridseal.StudyError, match="from row 0, rows are 60 minutes apart and not 15"):
         gridseal.study(PAIR, frame)
     assert gridseal.study(PAIR, [Frame(frame[:3], step="1h"), frame[3:]]).quarters["used_wh"].sum() == 5000
+    with pytest.raises(gridseal.StudyError, match="missing-values"):
+        gridseal.study(PAIR, Frame(frame, step="15min"))
+    accepting = PAIR | {"accept": ["missing-values"]}
     with pytest.warns(gridseal.StudyWarning, match="counted as 0"):
-        assert gridseal.study(PAIR, Frame(frame, step="15min")).quarters["used_wh"].sum() == 2750
+        assert gridseal.study(accepting, Frame(frame, step="15min")).quarters["used_wh"].sum() == 2750
+
+
+@pytest.mark.parametrize(("zone", "hour"), [("europe/berlin", 14), ("UTC+1", 13), ("+05:30", 17)])
+def test_a_zone_is_spelled_as_on_the_command_line(zone, hour):
+    times = pd.date_range("2026-06-01 12:00", periods=4, freq="15min", tz="UTC")
+    config = PAIR | {"time_zone": zone}
+    results = gridseal.study(config, pd.DataFrame({"=A_used_wh": 100, "B_used_wh": 0}, times))
+    assert results.quarters["time"].iloc[0].hour == hour
 
 
 @pytest.mark.parametrize(("efficiency", "watts"), [(0.95, 4000), (0.8, 3333), (1, 3333)])
@@ -176,7 +188,7 @@ def test_series_and_trades_may_have_arrow_types():
     results = gridseal.study(config, METERS)
     assert results.variants["bill"].tolist() == [1.2, 0.6]
     assert "the table `trades`: ignored `km`" in results.notes
-    with pytest.warns(gridseal.StudyWarning, match="`epoch` contradicts the times"):
+    with pytest.raises(gridseal.StudyError, match="`epoch` contradicts the times"):
         gridseal.study(PAIR | {"trades": results.used_trades.assign(epoch=7)}, METERS)
 
 

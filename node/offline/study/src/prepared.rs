@@ -29,10 +29,12 @@ pub struct Supplied {
     pub mechanisms: Vec<String>,
     /// Whether meter files need a saved or known layout, or a standard format.
     pub strict: bool,
-    /// Whether every guess about a meter file is refused, whatever the community says.
-    pub no_guess: bool,
+    /// Whether the study goes on where the reader has to guess, whatever the community says.
+    pub guess: Option<bool>,
     /// Replaces the seed of every market with random bids.
     pub bid_seed: Option<u64>,
+    /// The names of the causes that are accepted besides those in the community's `accept`.
+    pub accept: Vec<String>,
 }
 
 impl Supplied {
@@ -52,7 +54,7 @@ impl Supplied {
             market.bids = Bids::Random(seed);
         }
         community.strict = self.strict;
-        community.no_guess |= self.no_guess;
+        community.allows_guesses = self.guess.unwrap_or(community.allows_guesses);
         let mut others = Vec::new();
         for (kind, path) in community.files_mut() {
             match self
@@ -64,6 +66,12 @@ impl Supplied {
                 None => others.push((kind, path.clone())),
             }
         }
+
+        let accepted = community
+            .accepted
+            .names()
+            .chain(self.accept.iter().map(String::as_str));
+        community.accepted = accepted.collect();
         others
     }
 }
@@ -164,6 +172,10 @@ impl PreparedStudy {
             variant.community.add_random_agreements(&sellers)?;
         }
         let count = trade_files::read_all(&mut variants, &values.market_files.folder, &timeline)?;
+
+        let communities = Vec::from_iter(variants.iter().map(|variant| &variant.community));
+        values.accepted = values.gaps.check(&communities)?;
+
         values.sources.add_terms(text, &values.market_files.folder, files);
         values.sources.attached.clone_from(&supplied.files);
         Ok(Self {

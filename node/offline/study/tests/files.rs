@@ -82,7 +82,8 @@ fn hours_without_values_are_named() {
         "571313174000000002",
         &[(9, "0,4"), (10, "0,4"), (11, "0,4"), (12, "0,4"), (13, "0,4")],
     );
-    let (study, folder) = study(COMMUNITY, &[("anna.csv", &anna), ("ben.csv", &ben)]).expect("it runs");
+    let accepting = format!("accept = ['missing-values']{COMMUNITY}");
+    let (study, folder) = study(&accepting, &[("anna.csv", &anna), ("ben.csv", &ben)]).expect("it runs");
     assert_eq!(
         study.values.missing,
         ["Anna: 12 quarter-hours missing, 11 June 10:00–13:00, counted as 0"]
@@ -108,6 +109,7 @@ fn a_month_without_sun_is_no_gap() {
         "*.csv\" }",
         "*.csv\", layout = { meter = \"571313174000000001\", stamp = \"start\" } }",
     );
+    let community = format!("accept = ['missing-values']{community}");
     let (study, _) = study(&community, &[("12.csv", &winter), ("1.csv", &spring)]).expect("it runs");
     assert_eq!(
         study.values.missing,
@@ -177,14 +179,14 @@ fn a_file_whose_clock_is_known_keeps_it() {
 }
 
 #[test]
-fn no_guess_needs_a_layout_that_settles_every_point() {
+fn a_study_needs_a_layout_that_settles_every_point() {
     let file = [(
         "m.csv",
         "Zeit;Verbrauch (W)\n0h00 2026-152;400\n0h30 2026-152;800\n0h45 2026-152;0\n",
     )];
     let terms = |layout: &str| {
         let entry = format!("'m.csv', layout = {{ time_format = '%Hh%M %Y-%j', {layout} }}");
-        "no_guess = true\n".to_owned() + &community(&["m"], "buy = '24 ct'").replace("'m.csv'", &entry)
+        community(&["m"], "buy = '24 ct'").replace("'m.csv'", &entry)
     };
     refused(
         &terms("hold = false"),
@@ -195,6 +197,41 @@ fn no_guess_needs_a_layout_that_settles_every_point() {
         used(&study(&terms("hold = true"), &file).expect("it runs").0),
         [400]
     );
+}
+
+#[test]
+fn a_study_that_allows_guesses_records_each_in_its_report_and_manifest() {
+    let files = [
+        (
+            "m.csv",
+            "start,Delivered (Wh)\n2026-06-01T10:00Z,90\n2026-06-01T10:15Z,50\n",
+        ),
+        ("p.csv", "start,price\n2026-06-01 10:00,80\n2026-06-01 11:00,70\n"),
+    ];
+    let terms = community(&["m"], "buy = { series = 'spot' }")
+        + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'price'\nunit = 'EUR/MWh'\n";
+    refused(&terms, &files, &["flow = \"?\""]);
+    refused(
+        &format!("guess = true\nno_guess = true\n{terms}"),
+        &files,
+        &["flow = \"?\""],
+    );
+
+    let (study, folder) = study(&format!("guess = true\n{terms}"), &files).expect("it runs");
+    let out = folder.path().join("out");
+    study.write(&out).expect("written");
+
+    for name in ["report.html", "manifest.json"] {
+        let text = std::fs::read_to_string(out.join(name)).expect(name);
+        assert!(
+            text.contains("m.csv: assumed that Delivered (Wh) is drawn"),
+            "{name}"
+        );
+        assert!(
+            text.contains("p.csv: assumed that times are those of UTC"),
+            "{name}"
+        );
+    }
 }
 
 #[test]

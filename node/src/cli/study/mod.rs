@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::printed_commands::{as_called, quoted};
 use super::progress::Progress;
-use super::{Failure, table, text};
+use super::{Failure, causes, table, text};
 use server::outln;
 
 /// Compare ways of trading in an energy community over the time that its meter files cover.
@@ -40,11 +40,19 @@ pub(super) struct Command {
     /// Read meter files only by a saved or known layout, or as a standard format.
     #[arg(long, conflicts_with = "example")]
     strict: bool,
-    /// Refuse every guess about a meter file, as `no_guess = true` in the community's file does.
+    /// Go on where a meter file or a series needs a guess, as `guess = true` in the community's file does. The
+    /// report and the manifest record each guess.
+    #[arg(long, conflicts_with = "example", overrides_with = "no_guess")]
+    guess: bool,
+    /// Stop at a guess, and print a draft layout with the open points. This is the default.
     #[arg(long, conflicts_with = "example")]
     no_guess: bool,
     #[command(flatten)]
     certify: certify::Certify,
+    /// Go on in spite of this cause, as `accept = ["NAME"]` in the community's file does. The report and the
+    /// manifest record it.
+    #[arg(long, value_name = "NAME", conflicts_with = "example", value_parser = causes::names(&[study::CAUSES]))]
+    accept: Vec<String>,
 }
 
 impl From<study::Error> for Failure {
@@ -69,7 +77,8 @@ impl Command {
         let out = self.out.unwrap_or_else(|| file.with_file_name("results"));
         let supplied = study::Supplied {
             strict: self.strict,
-            no_guess: self.no_guess,
+            guess: (self.guess || self.no_guess).then_some(self.guess),
+            accept: self.accept,
             ..study::Supplied::default()
         };
         let study = compare(&file, &out, &supplied)?;
@@ -100,7 +109,10 @@ fn simulate(file: &Path, supplied: &study::Supplied) -> Result<Study, study::Err
 }
 
 fn compare(file: &Path, out: &Path, supplied: &study::Supplied) -> Result<Study, Failure> {
-    let study = simulate(file, supplied)?;
+    let study = simulate(file, supplied).map_err(|error| match error {
+        study::Error::Causes(open) => causes::stop("nothing was written", &open),
+        error => error.into(),
+    })?;
     let assessment = study.assess()?;
     for line in study
         .values

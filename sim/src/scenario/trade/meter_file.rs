@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use formatting::name::is_same;
 use meters::{Draft, Layout, Report};
 use toml::Value;
 
@@ -87,7 +88,7 @@ impl MeterFile<'_> {
 
         let meter = selection.only_meter(self.series, &report)?;
         let gaps = match self.series {
-            Some(label) if label != meter => vec![selection.gaps(day)],
+            Some(label) if !is_same(label, meter) => vec![selection.gaps(day)],
             _ => report.covered.gaps(meter, &day.quarters),
         };
 
@@ -181,18 +182,9 @@ fn describe(report: &Report) -> Vec<String> {
     notes
 }
 
-/// What was guessed or is missing. The advice names a layout's keys, and no flags.
+/// What is missing.
 fn warnings(report: &Report) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for guess in report.guesses() {
-        warnings.push(format!(
-            "assumed that {} (otherwise use {})",
-            guess.with_stake(),
-            guess.option_in_layout()
-        ));
-    }
-
-    warnings.extend(report.incomplete());
+    let mut warnings = Vec::from_iter(report.incomplete());
     if report.began_anew > 0 {
         warnings.push(format!(
             "a counter restarted or jumped {} times; the energy of those intervals is unknown",
@@ -204,7 +196,7 @@ fn warnings(report: &Report) -> Vec<String> {
 
 impl Selection {
     fn add(&mut self, value: &meters::Value, series: Option<&str>, day: &Day) {
-        if series.is_some_and(|series| series != &*value.meter && series != &*value.label) {
+        if series.is_some_and(|series| !is_same(series, &value.meter) && !is_same(series, &value.label)) {
             if self.other_labels.len() < MAX_LISTED && !self.other_labels.contains(&value.label) {
                 self.other_labels.push(Arc::clone(&value.label));
             }

@@ -6,11 +6,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use formatting::abridged_list;
-use meters::{Clock, Coverage};
+use formatting::name::Spellings;
+use meters::{Clock, Coverage, Gaps};
+use nights::FeedIns;
 
 use crate::input::community::Community;
+use crate::input::community::assignment::meters_of;
 use crate::input::community::terms::Member;
 use crate::input::deduplication::Deduplicator;
+use crate::input::gaps::MissingValues;
 use crate::input::meter_values::{self, MeterValues};
 use crate::input::served_meters::{self, Demand};
 use crate::input::timeline::Timeline;
@@ -54,13 +58,22 @@ pub struct MeterReading {
 
 impl MeterTable {
     /// Reads all meters of some files, as a study reads its members' meters. Paths may have wildcards,
-    /// `layout` is TOML, and `time_zone` is for files that specify none.
-    pub fn read(patterns: &[PathBuf], layout: &str, time_zone: Option<&str>) -> Result<MeterReading, Error> {
+    /// `layout` is TOML, and `time_zone` is for files that specify none. With `guess`, a guess is a warning.
+    pub fn read(
+        patterns: &[PathBuf],
+        layout: &str,
+        time_zone: Option<&str>,
+        guess: bool,
+    ) -> Result<MeterReading, Error> {
         // Refuses an unknown zone.
         Timeline::new(time_zone, 0..0)?;
         let mut layout = meters::Layout::from_toml(layout)
             .map_err(|error| CommunityError::new(format!("layout: {}", error.message())))?;
         layout.options.usual_zone = time_zone.map(str::to_owned);
+        if guess {
+            layout.allow_guesses();
+        }
+
         let here = Path::new("");
         let clock = Clock::of(time_zone);
         let mut paths = Vec::new();
@@ -87,7 +100,7 @@ impl MeterTable {
         let period = covered.time();
         limits::check_span(&period, covered.meters().count(), &clock)?;
         let mut table = Self::default();
-        let mut missing = std::mem::take(&mut files.missing);
+        let mut missing = std::mem::take(&mut files.gaps.partial);
         for id in covered.meters() {
             let step = |epoch: u64| (epoch - period.start) as usize;
             let mut rows = vec![Some([0, 0]); step(period.end)];
@@ -131,7 +144,10 @@ impl MeterTable {
     /// Returns the members' values, and reads the community's series from `folder`.
     pub(crate) fn values(&self, community: &Community, folder: &Path) -> Result<MeterValues, Error> {
         let clock = Clock::of(community.time_zone.as_deref());
-        let by_meter = self.rows_by_meter(&clock)?;
+        let served = community.served_meters();
+        let wanted = community.member.iter().flat_map(meters_of);
+        let spellings = wanted.chain(served.keys().map(String::as_str)).collect();
+        let by_meter = self.rows_by_meter(&spellings, &clock)?;
         let epoch = |row: &usize| self.epoch[*row].unsigned_abs();
         let extent = |id: &str| {
             let rows = by_meter.get(id)?;
@@ -142,8 +158,9 @@ impl MeterTable {
         let period = &assignment.epochs;
         let mut unassigned: BTreeSet<&str> = by_meter.keys().copied().collect();
         let mut columns = Vec::new();
-        let mut missing = Vec::new();
-        for (Member { name, .. }, meters) in community.member.iter().zip(&assignment.meters) {
+        let mut missing = MissingValues::default();
+        for (member, meters) in assignment.meters.iter().enumerate() {
+            let Member { name, .. } = &community.member[member];
             let mut flows = vec![(0_u32, 0_u32); (period.end - period.start) as usize];
             for (id, epochs) in meters {
                 unassigned.remove(id.as_str());
@@ -151,14 +168,10 @@ impl MeterTable {
                     .iter()
                     .filter(|row| epochs.contains(&epoch(row)));
                 let gaps = gaps(id, rows.clone().map(epoch), epochs, &clock)?;
-                if !gaps.is_empty() {
-                    let whose = if meters.len() > 1 {
-                        &format!("{name} ({id})")
-                    } else {
-                        name
-                    };
-                    missing.push(clock.missing(whose, &gaps) + ", counted as 0");
-                }
+                let all_rows = &by_meter[id.as_str()];
+                let gaps = self.by_direction(gaps, all_rows);
+                missing.add(community, member, id, gaps, || self.feed_ins(all_rows, period));
+
                 for row in rows {
                     let (used, made) = &mut flows[(epoch(row) - period.start) as usize];
                     for (sum, amount) in [(used, self.used[*row]), (made, self.made[*row])] {
@@ -180,10 +193,8 @@ impl MeterTable {
 
             let within = rows.iter().map(epoch).filter(|epoch| period.contains(epoch));
             let gaps = gaps(id, within, period, &clock)?;
-            if !gaps.is_empty() {
-                let whose = format!("{} ({id})", community.member[load.member].name);
-                missing.push(clock.missing(&whose, &gaps) + ", counted as 0");
-            }
+            let gaps = self.by_direction(gaps, rows);
+            missing.add(community, load.member, id, gaps, || self.feed_ins(rows, period));
 
             let mut demand = Demand::new(period.clone());
             for row in rows {
@@ -194,7 +205,8 @@ impl MeterTable {
             values.served.insert(id.to_owned(), demand.finish(&load, &clock)?);
         }
 
-        values.missing = abbreviated(missing);
+        values.missing = missing.lines(&clock);
+        values.gaps = missing;
         values.add_warnings(&assignment.warnings);
         if !unassigned.is_empty() {
             let ids: Vec<&str> = unassigned.into_iter().collect();
@@ -205,8 +217,37 @@ impl MeterTable {
         Ok(values)
     }
 
+    /// A row has both directions, so the gaps are those of a plant only if the meter never draws.
+    fn by_direction(&self, gaps: Vec<Range<u64>>, rows: &[usize]) -> Gaps {
+        let mut by_direction = Gaps::default();
+        if rows.iter().all(|row| self.used[*row] == 0) {
+            by_direction.fed_in = gaps;
+        } else {
+            by_direction.drawn = gaps;
+        }
+        by_direction
+    }
+
+    fn feed_ins(&self, rows: &[usize], period: &Range<u64>) -> FeedIns {
+        let mut energy_wh = vec![0; period.clone().count()];
+        for row in rows {
+            let epoch = self.epoch[*row].unsigned_abs();
+            if period.contains(&epoch) {
+                energy_wh[(epoch - period.start) as usize] = self.made[*row].unsigned_abs();
+            }
+        }
+        FeedIns {
+            first: period.start,
+            energy_wh,
+        }
+    }
+
     /// Checks each row, and returns the rows of each meter that has any, in the order of time.
-    fn rows_by_meter(&self, clock: &Clock) -> Result<BTreeMap<&str, Vec<usize>>, CommunityError> {
+    fn rows_by_meter<'a>(
+        &'a self,
+        spellings: &Spellings<'a>,
+        clock: &Clock,
+    ) -> Result<BTreeMap<&'a str, Vec<usize>>, CommunityError> {
         let count = self.meter.len();
         if [&self.epoch, &self.used, &self.made]
             .iter()
@@ -236,7 +277,7 @@ impl MeterTable {
         let mut by_id = BTreeMap::new();
         for (id, mut rows) in self.ids.iter().zip(rows).filter(|(_, rows)| !rows.is_empty()) {
             rows.sort_by_key(|row| self.epoch[*row]);
-            if by_id.insert(id.as_str(), rows).is_some() {
+            if by_id.insert(spellings.get(id).unwrap_or(id), rows).is_some() {
                 return Err(invalid(format!("two meters have the id {id}")));
             }
         }

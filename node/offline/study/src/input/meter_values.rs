@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use formatting::abridged_list;
+use formatting::name::Spellings;
 use meters::{Clock, CounterEnds, Coverage, Seams};
 
 use crate::input::community::Community;
 use crate::input::community::assignment::{Assignment, meters_of};
 use crate::input::community::terms::Member;
 use crate::input::deduplication::{Conflict, Deduplicator, FileValues, Origin};
+use crate::input::gaps::MissingValues;
 use crate::input::market_files::MarketFiles;
 use crate::input::schedule::Schedules;
 use crate::input::series::Series;
@@ -20,7 +22,7 @@ use crate::input::sources::expand_glob;
 use crate::input::{layout_syntax, parallel};
 use crate::{CommunityError, Error};
 
-/// The most meter ids, or members with gaps, that a message lists.
+/// The most meter ids that a message lists.
 const NAMED: usize = 20;
 /// Files that are read at once. A workbook takes much memory meanwhile.
 const MAX_OPEN_FILES: usize = 4;
@@ -48,6 +50,8 @@ pub struct MeterValues {
     pub(crate) sources: super::sources::Sources,
     /// The part of the notes that the files did not state.
     pub(crate) assumed: Vec<String>,
+    /// The part of that which the reader has guessed, for the report and the manifest.
+    pub(crate) guesses: Vec<String>,
     /// The first epoch.
     pub first: u64,
     /// The epoch after the last.
@@ -56,6 +60,10 @@ pub struct MeterValues {
     pub notes: Vec<String>,
     /// Descriptions of the gaps in the members' values.
     pub missing: Vec<String>,
+    /// The same gaps as values.
+    pub(crate) gaps: MissingValues,
+    /// The causes in spite of which the study was made.
+    pub accepted: Vec<causes::Report>,
 }
 
 impl Column {
@@ -99,7 +107,11 @@ impl MeterValues {
         let mut paths = Vec::new();
         let mut entries = Vec::new();
         for (entry, files) in community.files.iter().enumerate() {
-            let layout = Arc::new(community.layout_of(files, folder)?);
+            let mut layout = community.layout_of(files, folder)?;
+            if community.allows_guesses {
+                layout.allow_guesses();
+            }
+            let layout = Arc::new(layout);
             paths.extend(
                 expand_glob(folder, &files.path)?
                     .into_iter()
@@ -110,11 +122,18 @@ impl MeterValues {
         (values.sources).add_meter_files(folder, paths.iter().map(|(path, _)| path));
         let names = names(paths.iter().map(|(path, _)| path.as_path()), folder);
         let mut readings = Deduplicator::default();
-        let mut covered = Coverage::default();
-        let files = values.read_files((&paths, &names), Some(&wanted), &mut covered)?;
+        let mut as_in_files = Coverage::default();
+        let spellings = Spellings::from_iter(wanted.iter().copied());
+        let files = values.read_files((&paths, &names), Some(&spellings), &mut as_in_files)?;
         for (index, file) in files.into_iter().enumerate() {
             readings.add_file(file, index, entries[index]);
         }
+
+        let as_declared = |id: &Arc<str>| spellings.get(id).map_or_else(|| Arc::clone(id), Arc::from);
+        let mut covered = Coverage::default();
+        covered.join_as(&as_in_files, as_declared);
+        readings.respell(as_declared);
+
         let ids: BTreeSet<Arc<str>> = covered.meters().cloned().collect();
         let assignment = community.assign_meters(
             |meter| readings.epochs(meter),
@@ -129,21 +148,25 @@ impl MeterValues {
                 );
             }
 
+            let owned = (load.meter.clone(), values.epochs());
+            values.find_gaps(community, load.member, &owned, &covered, &readings);
+
             let mut demand = Demand::new(values.epochs());
             readings
                 .drain(&load.meter, |epoch, drawn| demand.add(epoch, drawn))
                 .map_err(|found| conflict_error(&found, &names, &clock))?;
-            let whose = format!("{} ({})", community.member[load.member].name, load.meter);
-            for gaps in covered.gaps(&load.meter, &values.epochs()) {
-                values
-                    .missing
-                    .push(clock.missing(&whose, &gaps) + ", counted as 0");
-            }
             values.add_warnings(demand.warning(&load.meter).as_slice());
             values
                 .served
                 .insert(load.meter.clone(), demand.finish(&load, &clock)?);
         }
+
+        for (member, meters) in assignment.meters.iter().enumerate() {
+            for owned in meters {
+                values.find_gaps(community, member, owned, &covered, &readings);
+            }
+        }
+        values.missing = values.gaps.lines(&clock);
 
         let overruled = readings.overruled.clone();
         values.columns =
@@ -165,7 +188,6 @@ impl MeterValues {
             let note = format!("{} {belong} to no member: {ids}", unassigned.len());
             values.notes.push(note);
         }
-        values.find_gaps(&community.member, &assignment, &covered, &clock);
         values.load_series(community, folder)?;
 
         let mut spread = Vec::new();
@@ -216,10 +238,11 @@ impl MeterValues {
         folder.clone_into(&mut self.schedules.folder);
         folder.clone_into(&mut self.market_files.folder);
         for block in &community.series {
-            let (series, note, assumed) = Series::read(block, community, folder, &self.epochs())?;
+            let (series, notes) = Series::read(block, community, folder, &self.epochs())?;
             self.series.insert(block.name.clone(), series);
-            self.notes.push(note);
-            self.assumed.extend(assumed);
+            self.notes.push(notes.files.join("; "));
+            self.assumed.extend(notes.assumed);
+            self.guesses.extend(notes.guesses);
         }
         Ok(())
     }
@@ -267,33 +290,27 @@ impl MeterValues {
         self.assumed.extend_from_slice(warnings);
     }
 
-    fn find_gaps(&mut self, members: &[Member], assignment: &Assignment, covered: &Coverage, clock: &Clock) {
-        for (member, meters) in members.iter().zip(&assignment.meters) {
-            for (meter, epochs) in meters {
-                let whose = match member.meters.len() {
-                    0 | 1 => member.name.clone(),
-                    _ => format!("{} ({meter})", member.name),
-                };
-                let gaps = covered.gaps(meter, epochs);
-                let words = gaps
-                    .iter()
-                    .map(|gaps| clock.missing(&whose, gaps) + ", counted as 0");
-                self.missing.extend(words);
-            }
-        }
-        if self.missing.len() > NAMED {
-            let others = self.missing.len() - NAMED;
-            self.missing.truncate(NAMED);
-            self.missing
-                .push(format!("{others} more meters have gaps, counted as 0"));
-        }
+    /// Notes the gaps of a meter in the epochs in which it is a member's.
+    fn find_gaps(
+        &mut self,
+        community: &Community,
+        member: usize,
+        (meter, epochs): &(String, Range<u64>),
+        covered: &Coverage,
+        readings: &Deduplicator,
+    ) {
+        let period = self.epochs();
+        let gaps = covered.gaps_by_direction(meter, epochs);
+        self.gaps.add(community, member, meter, gaps, || {
+            readings.feed_ins(meter, &period)
+        });
     }
 
     /// Keeps the values of the `wanted` meters, or of all.
     pub(super) fn read_files(
         &mut self,
         (paths, names): (&[(PathBuf, Arc<meters::Layout>)], &[String]),
-        wanted: Option<&BTreeSet<&str>>,
+        wanted: Option<&Spellings>,
         covered: &mut Coverage,
     ) -> Result<Vec<FileValues>, Error> {
         let forecast = Seams::forecast(&Vec::from_iter(
@@ -329,8 +346,9 @@ impl MeterValues {
             files.push(file);
             covered.join(&own);
             self.notes.extend(part.notes);
-            self.missing.extend(part.missing);
+            self.gaps.partial.extend(part.gaps.partial);
             self.assumed.extend(part.assumed);
+            self.guesses.extend(part.guesses);
         }
         Ok(files)
     }
@@ -339,13 +357,14 @@ impl MeterValues {
         &mut self,
         (path, name): (&Path, &str),
         layout: &meters::Layout,
-        wanted: Option<&BTreeSet<&str>>,
+        wanted: Option<&Spellings>,
         covered: &mut Coverage,
     ) -> Result<(FileValues, CounterEnds), Error> {
         let input = std::fs::File::open(path).map_err(|error| Error::File(path.to_owned(), error.into()))?;
         let mut file = FileValues::default();
-        let mut take =
-            |value: &meters::Value| file.add(value, |meter| wanted.is_none_or(|ids| ids.contains(meter)));
+        let mut take = |value: &meters::Value| {
+            file.add(value, |meter| wanted.is_none_or(|ids| ids.get(meter).is_some()))
+        };
         let mut summary = layout
             .read_or_draft(&name_of(path), input, || meters::Draft::reopen(path), &mut take)
 .map_err(|error| match error {
@@ -380,9 +399,11 @@ impl MeterValues {
         let mut lines = vec![format!("{name}: {summary}")];
         lines.extend(layout_syntax::notes(&summary));
 
-        self.assumed
-            .extend(layout_syntax::assumptions(name, summary.guesses()));
-        self.missing
+        let guesses = layout_syntax::assumptions(name, summary.guesses());
+        self.assumed.extend_from_slice(&guesses);
+        self.guesses.extend(guesses);
+        self.gaps
+            .partial
             .extend(summary.incomplete().map(|gaps| format!("{name}: {gaps}")));
         if summary.began_anew > 0 {
             lines.push(format!(

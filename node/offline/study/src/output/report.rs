@@ -61,7 +61,7 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
     let zone = community
         .time_zone
         .as_deref()
-        .and_then(|zone| TimeZone::get(zone).ok())
+        .and_then(formatting::zone::named)
         .unwrap_or(TimeZone::UTC);
     let day = |epoch: u64| {
         let at = Timestamp::from_second(epoch.cast_signed() * meters::EPOCH_SECONDS)
@@ -148,11 +148,13 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
         .map(chart);
     let charts = charts.collect::<Result<Vec<Value>, Error>>()?;
     let mut warnings = Vec::from_iter(study.values.spread_warning.clone());
+    warnings.extend_from_slice(&study.values.guesses);
     warnings.extend(assessment.warnings());
     Ok(json!({
         "name": community.name, "currency": community.currency, "period": period, "agreed": agreed, "notes": study.values.notes,
         "decimals": billing::currency::decimals(&community.currency),
         "missing": study.values.missing, "explanations": assessment.notes(), "tariffs_differ": assessment.tariffs_differ(),
+        "accepted": Vec::from_iter(study.values.accepted.iter().map(|report| &report.name)),
         "variants": variants, "charts": charts, "periods": periods.into_json(), "headline": headline, "warnings": warnings,
     }))
 }

@@ -31,9 +31,13 @@ pub(super) struct CommunityFile {
     #[serde(default)]
     files: Vec<FilesBlock>,
     #[serde(default)]
+    guess: bool,
+    #[serde(default)]
     no_guess: bool,
     #[serde(default)]
     series: Vec<SeriesBlock>,
+    #[serde(default)]
+    accept: causes::Accepted,
     tariff: Vec<TariffBlock>,
     member: Vec<MemberBlock>,
     #[serde(default)]
@@ -131,9 +135,10 @@ impl From<CommunityFile> for Community {
             grid_co2: file.grid_co2,
             files: file.files,
             strict: false,
-            no_guess: file.no_guess,
+            allows_guesses: file.guess && !file.no_guess,
             series: file.series,
             tariffs: file.tariff,
+            accepted: file.accept,
             member: file.member.into_iter().map(member).collect(),
             batteries: file.battery,
             lines: file.line,
