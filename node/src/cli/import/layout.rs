@@ -39,9 +39,9 @@ pub(super) struct Layout {
     /// The length of an interval.
     #[arg(long, value_name = "MINUTES", value_parser = clap::value_parser!(u16).range(1..=1440))]
     step_minutes: Option<u16>,
-    /// The numbers are a counter's readings.
-    #[arg(long)]
-    counter: bool,
+    /// The numbers are a counter's readings. With --counter=false, each is the amount of one interval.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    counter: Option<bool>,
     /// A counter's highest plausible power; a steeper rise is not counted. By default it is derived from the
     /// readings.
     #[arg(long, value_name = "KW", allow_negative_numbers = true)]
@@ -130,8 +130,8 @@ impl Layout {
         if let Some(minutes) = self.step_minutes {
             said.insert("step_minutes".to_owned(), i64::from(minutes).into());
         }
-        if self.counter {
-            said.insert("counter".to_owned(), true.into());
+        if let Some(is_counter) = self.counter {
+            said.insert("counter".to_owned(), is_counter.into());
         }
         let said: Options = Value::Table(said)
             .try_into()

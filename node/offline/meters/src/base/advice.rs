@@ -106,6 +106,8 @@ impl Part {
         match self {
             Self::Words(text) | Self::Value(_, text) => (*text).to_owned(),
             Self::Key(key) => flag(key),
+            Self::Setting(Key::Counter, value) if value == "false" => "--counter=false".to_owned(),
+            Self::Setting(Key::Counter, _) => "--counter".to_owned(),
             Self::Setting(key, value) if key.has_flag_with_value() => format!("{} {value}", flag(key)),
             // A switch can only be turned on.
             Self::Setting(key, value) if value == "true" => flag(key),
@@ -155,7 +157,7 @@ mod tests {
             ),
             (
                 Advice::choices(Key::Counter),
-                "--counter, or --layout FILE with counter = false",
+                "--counter, or --counter=false",
                 "counter = true, or counter = false",
             ),
             (

@@ -64,7 +64,7 @@ impl Key {
 
     /// Whether a flag can express all its values.
     pub(crate) fn has_flag_with_value(self) -> bool {
-        !matches!(self, Self::Counter | Self::Hold | Self::HeadingOffset)
+        !matches!(self, Self::Hold | Self::HeadingOffset)
     }
 
     /// Whether TOML needs quotes around its values.
