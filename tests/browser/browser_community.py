@@ -36,11 +36,15 @@ def run(*arguments, key="treasurer.key", code=0):
     return (done.stderr if done.returncode else done.stdout).strip()
 
 
+def meters(name, direction="drawn"):
+    return f'meters = [{{ id = "{name}", direction = "{direction}" }}]'
+
+
 def write_community(moved=None):
-    tenants = '{ name = "Ann", meters = ["flat"] }'
+    tenants = f'{{ name = "Ann", {meters("flat")} }}'
     if moved:
-        tenants = f"""{{ name = "Ann", meters = ["flat"], until = "{moved - DAY:%F}" }},
-            {{ name = "Ben", meters = ["flat"], from = "{moved:%F}" }}"""
+        tenants = f"""{{ name = "Ann", {meters("flat")}, until = "{moved - DAY:%F}" }},
+            {{ name = "Ben", {meters("flat")}, from = "{moved:%F}" }}"""
     Path(FOLDER, "community.toml").write_text(f"""
         name = "lane"
         time_zone = "UTC"
@@ -49,7 +53,7 @@ def write_community(moved=None):
         operation = {{ from = "{DAYS[0]:%F}", until = "{LAST:%F}" }}
         tariff = [{{ name = "all", buy = "30 ct", sell = "5 ct" }}]
         sharing = {{ key = "dynamic", price = "10 ct" }}
-        member = [{{ name = "Sun", meters = ["roof"] }}, {{ name = "{SHOP}", meters = ["shop"] }}, {tenants}]
+        member = [{{ name = "Sun", {meters("roof", "fed-in")} }}, {{ name = "{SHOP}", {meters("shop")} }}, {tenants}]
     """)
 
 
@@ -128,7 +132,8 @@ def treasurer(page: Page):
 
     # The view follows the ledger without a reload.
     page.goto(f"{page.url}/{MONTH}")
-    run("community", "bill", "--month", MONTH, "--final", "--allow-missing")
+    # The flat's estimate is the same in every quarter-hour of its day.
+    run("community", "bill", "--month", MONTH, "--final", "--allow-missing", "--accept", "spread-values")
     expect(runs.get_by_role("cell")).to_have_text(["1", f"{DAYS[0]:%B %Y}", re.compile("."), "some were missing"])
     picture(page, "treasurer")
     assert import_values(write_day("shop", DAYS[0], 0), write_day("flat", DAYS[2], 0.333)) == [96, 96, 0]

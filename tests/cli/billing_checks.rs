@@ -2,6 +2,9 @@
 //! the books.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+
+use serde_json::{Value, json};
 
 use super::bill::assert_says;
 use super::invoices::{bill, edit, read, run, verify};
@@ -12,6 +15,13 @@ const FILE: &str = "name = 'elm'\ntime_zone = 'UTC'\nfiles = [{ path = 'm-*.csv'
     [operation]\nfrom = '2024-09-30'\nuntil = '2024-10-01'\n\
     [[tariff]]\nname = 't'\nbuy = '30 ct'\n[sharing]\nkey = 'dynamic'\nprice = '20 ct'\n\
     [[member]]\nid = 'm1'\nname = 'Rita'\nmeters = ['R']\n[[member]]\nid = 'm2'\nname = 'Finn'\nmeters = ['F']\n";
+const FLAT: &str = "[{ id = 'F', direction = 'drawn' }]";
+/// The edits that state what a final run needs.
+const STATED: [(&str, &str); 3] = [
+    ("['R']", "[{ id = 'R', direction = 'both' }]"),
+    ("['F']", FLAT),
+    ("time_zone", "currency = 'EUR'\ntime_zone"),
+];
 
 /// Writes a meter file with a value for each quarter-hour of these days.
 fn write(cluster: &Cluster, [name, meter, heading]: [&str; 3], days: &[&str], value: impl Fn(i32) -> String) {
@@ -85,24 +95,146 @@ fn elm(edits: &[(&str, &str)]) -> Cluster {
     cluster
 }
 
+/// Checks that a month's final run stops at exactly these causes, and returns them.
+#[track_caller]
+fn stops(cluster: &Cluster, month: &str, names: &[&str]) -> Value {
+    let Output { code, stdout, stderr } = bill(cluster, &format!("{month} --final --json"));
+    assert_eq!(code, 1, "{stderr}");
+    let causes = serde_json::from_str::<Value>(&stdout).expect(&stderr)["causes"].take();
+    let found = causes.as_array().expect("a list").iter().map(|cause| &cause["name"]);
+    assert_eq!(json!(Vec::from_iter(found)), json!(names), "{stderr}");
+    assert!(!cluster.path(&format!("invoices/{month}")).exists());
+    causes
+}
+
+#[test]
+fn a_roof_whose_feed_in_was_never_imported_stops_the_run() {
+    let cluster = elm(&[]);
+    assert_says(run(&cluster, "community plan"), 0, &[r#"# Rita meters = [{ id = "R", direction = "?" }]"#]);
+    import(&cluster, "m-flat.csv m-load.csv");
+    let unstated = stops(&cluster, "2024-09", &["unstated-direction", "unstated-direction", "unstated-currency"]);
+    assert_eq!(unstated[0]["remedies"][0]["commands"], json!([["community", "plan"]]));
+    assert_says(bill(&cluster, "2024-09"), 0, &["This is a draft"]);
+
+    apply(&cluster, &STATED);
+    apply(&cluster, &[("'both'", "'drawn'")]);
+    stops(&cluster, "2024-09", &["no-feed-in"]);
+    apply(&cluster, &[("'R', direction = 'drawn'", "'R', direction = 'both'")]);
+    assert_eq!(stops(&cluster, "2024-09", &["missing-values"])[0]["direction"], "fed-in");
+
+    import(&cluster, "m-roof.csv");
+    assert_says(bill(&cluster, "2024-09 --final"), 0, &["m2 10.000 0.000 0.00 2.00"]);
+    let mode = |name: &str| fs::metadata(cluster.path(name)).expect(name).permissions().mode() & 0o777;
+    assert_eq!(mode("invoices/2024-09"), 0o700);
+    for name in ["amounts.csv", "2024-09-0001-m1.html", "2024-09-0001-m1.proof.json"] {
+        assert_eq!(mode(&format!("invoices/2024-09/{name}")), 0o600);
+    }
+}
+
+#[test]
+fn the_lines_that_plan_prints_change_no_billed_month() {
+    let cluster = elm(&[STATED[2], ("['F']", "[{ id = 'F', from = '2024-09-01 06:15', until = '2024-10-05' }]")]);
+    import(&cluster, "");
+    assert_says(bill(&cluster, "2024-09 --final --accept unstated-direction"), 0, &[]);
+
+    let plan = run(&cluster, "community plan").stdout;
+    let mut lines = plan.lines().filter(|line| line.starts_with("  meters = "));
+    let file = read(&cluster, "community.toml");
+    for old in file.lines().filter(|line| line.starts_with("meters = ")) {
+        edit(&cluster, "community.toml", old, lines.next().expect(&plan));
+    }
+    let flat = r#"{ id = "F", direction = "drawn", from = "2024-09-01 06:15", until = "2024-10-05" }"#;
+    assert!(plan.contains(r#"{ id = "R", direction = "both" }"#) && plan.contains(flat), "{plan}");
+
+    let plan = run(&cluster, "community plan").stdout;
+    assert!(!plan.contains("what was billed") && !plan.contains("meters = "), "{plan}");
+    apply(&cluster, &[]);
+    assert_says(bill(&cluster, "2024-09"), 0, &["was billed earlier"]);
+    assert_says(bill(&cluster, "2024-10 --final"), 0, &["m2 10.000 0.000 0.00 2.00"]);
+}
+
+#[test]
+fn a_forgotten_new_meter_stops_the_run() {
+    let old = "{ id = 'F', direction = 'drawn', until = '2024-09-30 12:00' }";
+    let cluster = elm(&STATED);
+    write(&cluster, ["m-new.csv", "N", "Consumption"], &DAYS[1..], noon("1000", "100"));
+    write(&cluster, ["m-flat.csv", "F", "Consumption"], &DAYS[..1], noon("1000", "100"));
+    apply(&cluster, &[(FLAT, &format!("[{old}]"))]);
+    import(&cluster, "");
+    stops(&cluster, "2024-09", &["missing-meter", "unassigned-values"]);
+    apply(&cluster, &[(" 12:00", "")]);
+    assert_says(bill(&cluster, "2024-09 --final"), 0, &[]);
+
+    let causes = stops(&cluster, "2024-10", &["missing-meter", "unlisted-meter"]);
+    assert_eq!(json!([causes[0]["day"], causes[1]["meter"]]), json!(["2024-10-01", "N"]));
+    let new = "until = '2024-09-30' }, { id = 'N', direction = 'drawn', from = '2024-10-01' }";
+    apply(&cluster, &[("until = '2024-09-30' }", new)]);
+    import(&cluster, "");
+    assert_says(bill(&cluster, "2024-10 --final"), 0, &["m2 10.000 0.000 0.00 2.00"]);
+    stops(&cluster, "2024-11", &["no-members"]);
+}
+
+#[test]
+fn another_allocation_stops_the_run_and_is_recorded_if_accepted() {
+    let cluster = elm(&STATED);
+    let flat = ["m-flat.csv", "F", "Verbrauch (Wh),Eigendeckung"];
+    write(&cluster, flat, &DAYS, noon("1000,500", "100,0"));
+    import(&cluster, "");
+    let cause = &stops(&cluster, "2024-09", &["allocation-differs"])[0];
+    assert_eq!(json!([cause["member"], cause["stated_wh"], cause["billed_wh"]]), json!(["m2", 5000, 10_000]));
+
+    assert_says(bill(&cluster, "2024-09 --final --accept allocation-differs --accept doubtful-vat"), 0, &[]);
+    assert_says(verify(&cluster, "invoices/2024-09"), 0, &["the amounts: allocation-differs."]);
+    assert_says(bill(&cluster, "2024-09"), 0, &["was billed earlier"]);
+
+    write(&cluster, flat, &DAYS, noon("1000,1000", "100,0"));
+    assert_says(bill(&cluster, "2024-10 --final"), 0, &[]);
+    let runs = &cluster.ok(1, "community.runs", &json!({"community": "elm/community"}))["runs"];
+    assert_eq!(json!([runs[0]["accepted"], runs[1]["accepted"]]), json!([["allocation-differs"], []]));
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_doubtful_terms_and_files_stop_the_run() {
+    let cluster = elm(&STATED);
+    import(&cluster, "");
+    for (right, wrong, cause) in [
+        ("20 ct", "20 EUR", "suspect-price"),
+        ("[sharing]", "monthly_community = '1.000 EUR'\n[sharing]", "ambiguous-number"),
+        ("[sharing]", "monthly_community = '3 EUR'\nvat = '20 %'\n[sharing]", "doubtful-vat"),
+        ("[sharing]", "vat_seller = '13 %'\n[sharing]", "doubtful-vat"),
+        ("'Rita'", "'Rita'\ntax_id = 'X1'", "doubtful-vat"),
+        ("'layout.toml' }", "'layout.toml' }, { path = 'absent.csv' }, { path = 'other.csv' }", "unread-file"),
+    ] {
+        apply(&cluster, &[(right, wrong)]);
+        stops(&cluster, "2024-09", &[cause]);
+        edit(&cluster, "community.toml", wrong, right);
+    }
+
+    apply(&cluster, &[]);
+    assert_says(run(&cluster, "import --clear elm/meter/F --day 2024-09-30 --zone UTC --yes"), 0, &[]);
+    stops(&cluster, "2024-09", &["cleared-values"]);
+    import(&cluster, "m-flat.csv");
+    assert_says(bill(&cluster, "2024-09 --final"), 0, &["m2 10.000 0.000 0.00 2.00"]);
+}
+
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
-    let cluster = elm(&[]);
+    let cluster = elm(&STATED[1..]);
     import(&cluster, "m-flat.csv m-load.csv");
-    assert_says(bill(&cluster, "2024-09"), 0, &["warning: nobody fed in"]);
     // The same energy under a second label is no second direction.
     import(&cluster, "other.csv --layout layout.toml");
     for (from, to, words) in [
         (
             "'R'",
             "{ id = 'R', registers = 2 }",
-            "missing: meter R of m1: 2024-09-30 (96",
+            "meter R of m1 lacks values on 2024-09-30 (96",
         ),
         (
             "registers = 2",
             "direction = 'both'",
-            "(96 quarter-hours), fed-in energy",
+            "lacks fed-in values on 2024-09-30 (96",
         ),
         ("both", "fed-in", "contrary to their meter's `direction`: meter R"),
     ] {
@@ -125,14 +257,14 @@ fn gate_a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
     );
     import(&cluster, "m-roof.csv");
     assert_says(
-        bill(&cluster, "2024-09 --final"),
+        bill(&cluster, "2024-09 --final --accept unstated-direction"),
         0,
         &["m2 10.000 0.000 0.00 2.00"],
     );
     assert_says(
         bill(&cluster, "2024-10 --final"),
         1,
-        &["2024-10-01 (96 quarter-hours), fed-in"],
+        &["lacks fed-in values on 2024-10-01 (96 quarter-hours)"],
     );
     let compared = [
         "m2 0.000 0.000 0.00 0.00 10.000 0.000 2.00",
@@ -147,6 +279,7 @@ fn gate_a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
         noon("0", "0"),
     );
     import(&cluster, "m-roof.csv");
+    apply(&cluster, &[("'R' }", "'R', direction = 'both' }")]);
     assert_says(bill(&cluster, "2024-10 --final"), 0, &["fed in nothing: R."]);
 }
 
@@ -189,14 +322,14 @@ fn gate_doubtful_files_stop_an_import_or_give_a_warning() {
             noon(values, "100,0"),
         );
         let Output { code, stderr, .. } = bill(&cluster, "2024-09");
-        let says = ["warning", "m2 has 5.000 kWh there and 30.000 here"].map(|words| stderr.contains(words));
+        let says = ["allocation-differs", "m2 5.000 kWh from the community, and this run 30.000"].map(|words| stderr.contains(words));
         assert_eq!((code, says), (0, [differs; 2]), "{stderr}");
     }
     apply(&cluster, &[("['F']", "['F']\nfrom = '2024-10-01'")]);
     assert_says(
         bill(&cluster, "2024-09"),
         0,
-        &["billed to nobody: meter F on 2024-09-30"],
+        &["unassigned-values: meter F has energy on 2024-09-30"],
     );
 }
 
@@ -210,7 +343,7 @@ fn gate_a_declared_direction_does_not_hide_doubtful_values() {
     write(&cluster, ["m-flat.csv", "F", "Feed-in"], &DAYS, noon("0", "0"));
     let notes = import(&cluster, "m-flat.csv m-load.csv");
     assert!(!notes.contains("solar"), "{notes}");
-    assert_says(bill(&cluster, "2024-09"), 0, &["drew nothing: m2."]);
+    assert_says(bill(&cluster, "2024-09"), 0, &["no-consumption: meter F of m2"]);
 
     write(&cluster, ["m-sun.csv", "R", "Consumption"], &DAYS, |quarter| {
         (2000 - (quarter - 48).abs() * 90).max(0).to_string()
@@ -221,6 +354,10 @@ fn gate_a_declared_direction_does_not_hide_doubtful_values() {
         notes.contains("warning: energy of meter R is read as drawn"),
         "{notes}"
     );
+
+    fs::rename(cluster.path("m-load.csv"), cluster.path("load.csv")).expect("renamed");
+    assert_says(bill(&cluster, "2024-09"), 0, &["solar-consumption"]);
+    fs::rename(cluster.path("load.csv"), cluster.path("m-load.csv")).expect("renamed");
 
     let notes = import(&cluster, "m-load.csv m-sun.csv");
     assert!(
@@ -255,6 +392,8 @@ fn gate_documents_state_each_vat_rate_and_what_they_amend() {
     let cluster = elm(&[
         ("[sharing]", rates),
         ("['R']", "['R']\ntax_id = 'X1'"),
+        STATED[0],
+        STATED[1],
         (
             "[operation]",
             "[operation]\nissuer = { iban = 'GB82WEST12345698765432', vat_note = 'Reduced rate.' }",
@@ -296,8 +435,8 @@ fn gate_documents_state_each_vat_rate_and_what_they_amend() {
     edit(
         &cluster,
         "community.toml",
-        "['F']",
-        "['F']\nuntil = '2024-09-29'\n[[member]]\nname = 'Nora'\nmeters = ['F']\nfrom = '2024-09-30'",
+        FLAT,
+        &format!("{FLAT}\nuntil = '2024-09-29'\n[[member]]\nname = 'Nora'\nmeters = {FLAT}\nfrom = '2024-09-30'"),
     );
     assert_says(run(&cluster, "community apply"), 2, &["can't erase them: Nora."]);
     apply(&cluster, &[("'Nora'", "'Nora'\nid = 'm3'")]);
@@ -345,7 +484,8 @@ fn a_run_that_a_recovery_has_lost_is_explained() {
 fn a_partner_that_occurs_only_in_a_correction_has_its_name() {
     let agreement =
         "[[ppa]]\nseller = 'Rita'\nbuyer = 'Finn'\nprice = '10 ct'\nvalid_until = '2024-09-30'\n[sharing]";
-    let cluster = elm(&[("[sharing]", agreement)]);
+    let cluster = elm(&STATED);
+    apply(&cluster, &[("[sharing]", agreement)]);
     import(&cluster, "");
     assert_says(bill(&cluster, "2024-09 --final"), 0, &[]);
     apply(&cluster, &[("10 ct", "12 ct")]);
@@ -360,10 +500,13 @@ fn a_partner_that_occurs_only_in_a_correction_has_its_name() {
 fn gate_further_communities_have_their_own_numbers_and_decimals() {
     let cluster = elm(&[
         ("20 ct", "2513.17 ct"),
+        ("30 ct", "3000 ct"),
         (
             "['F']",
             "['F']\n[[member]]\nid = 'm3'\nname = 'Supporter'\nmeters = []",
         ),
+        STATED[0],
+        STATED[1],
     ]);
     for (from, to, id, total) in [
         ("'elm'", "'oak'\ncurrency = 'JPY'", "oak", "251 JPY"),

@@ -19,7 +19,7 @@ const MOVE: &str = "until = '2024-03-30'\n[[member]]\nname = 'New tenant'\nid = 
 
 /// Writes a community file that ends with `rest`, and returns its path.
 fn write(file: &Path, rest: &[&str]) -> String {
-    let head = "name = 'street'\ntime_zone = 'UTC'\nfiles = [{ path = 'm.csv' }]\n[operation]\nfrom = '2024-03-30'\n\
+    let head = "name = 'street'\ncurrency = 'EUR'\ntime_zone = 'UTC'\nfiles = [{ path = 'm.csv' }]\n[operation]\nfrom = '2024-03-30'\n\
                 [[tariff]]\nname = 't'\nbuy = '30 ct'\nsell = '5 ct'\n[sharing]\nkey = 'dynamic'\nprice = '10 ct'\n";
     std::fs::write(file, head.to_owned() + &rest.concat()).expect("written");
     file.display().to_string()
@@ -114,7 +114,10 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
     };
     // The old tenant sells, so its meter isn't directly below it.
     let sale = "[[ppa]]\nseller = 'Old tenant'\nbuyer = 'Roof'\nprice = '9 ct'\n";
-    write(&file, &[sale, STREET]);
+    let street = &STREET
+        .replace("id = 'Roof'", "id = 'Roof'\nmeters = [{ id = 'Roof', direction = 'fed-in' }]")
+        .replace("['flat']", "[{ id = 'flat', direction = 'net' }]");
+    write(&file, &[sale, street]);
     assert_says(
         run("community apply"),
         1,
@@ -148,11 +151,11 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
     );
     write(
         &file,
-        &["at = [{ from = '2024-04-01', price = '9 ct' }]\n", sale, STREET],
+        &["at = [{ from = '2024-04-01', price = '9 ct' }]\n", sale, street],
     );
     assert_says(run("community apply"), 0, &["Applied"]);
 
-    write(&file, &[sale, STREET, MOVE]);
+    write(&file, &[sale, street, MOVE]);
     let plan = run("community plan");
     let digest = plan
         .stdout

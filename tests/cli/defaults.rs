@@ -212,13 +212,14 @@ fn a_community_is_warned_of_its_default_currency_before_it_is_fixed() {
     let cluster = Plan::nodes(1).start();
     let file = "name = 'street'\ntime_zone = 'UTC'\n[operation]\nfrom = '2024-03-31'\nuntil = '2024-04-01'\n\
                 [[tariff]]\nname = 't'\nbuy = '30 ct'\nsell = '5 ct'\n[sharing]\nkey = 'dynamic'\nprice = '10 ct'\n\
-                [[member]]\nname = 'Ann'\nid = '1'\nmeters = ['m']\n[[member]]\nname = 'Ben'\nid = '2'\nmeters = ['n']\n";
+                [[member]]\nname = 'Ann'\nid = '1'\nmeters = [{ id = 'm', direction = 'fed-in' }]\n\
+                [[member]]\nname = 'Ben'\nid = '2'\nmeters = [{ id = 'n', direction = 'drawn' }]\n";
     for (top, line, warns) in [
         ("currency = 'EUR'\n", "plan", false),
         ("", "plan", true),
         ("", "apply", true),
         ("", "bill --month 2024-03", true),
-        ("", "bill --month 2024-03 --final --allow-missing", true),
+        ("currency = 'EUR'\n", "bill --month 2024-03 --final --allow-missing", false),
         ("", "bill --month 2024-04", false),
     ] {
         fs::write(cluster.path("community.toml"), format!("{top}{file}")).expect("written");

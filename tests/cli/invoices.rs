@@ -20,13 +20,13 @@ const ANN: &str = "invoices/2016-01/2016-01-0001-ann";
 /// Applies a community that shares at 1.00 per kWh. Its meters have values from each [`NOON`] until this
 /// time.
 fn street(nodes: u64, until: &str) -> Cluster {
-    let meter = |id: &str| {
+    let meter = |(id, direction): (&str, &str)| {
         let span = |month| {
-            format!("{{ id = '{id}', from = '2016-0{month}-10 12:00', until = '2016-0{month}-10 {until}' }}")
+            format!("{{ id = '{id}', direction = '{direction}', from = '2016-0{month}-10 12:00', until = '2016-0{month}-10 {until}' }}")
         };
         [1, 2, 3].map(span).join(", ")
     };
-    let [flat, pump, ben, roof] = ["flat", "pump", "ben", "roof"].map(meter);
+    let [flat, pump, ben, roof] = [("flat", "drawn"), ("pump", "drawn"), ("ben", "net"), ("roof", "fed-in")].map(meter);
     let file = format!(
         "name = 'street'\ntime_zone = 'UTC'\ncurrency = 'EUR'\nfiles = [{{ path = '*.csv' }}]\n\
          [operation]\nfrom = '2016-01-10'\n\
@@ -180,7 +180,7 @@ fn missing_values_stop_a_final_run_or_are_named_and_billed_later() {
         book(&cluster, epoch, values);
     }
     let gaps = [
-        "meter pump of ann: 2016-01-10 (1 quarter-hour)",
+        "meter pump of ann lacks values on 2016-01-10 (1 quarter-hour)",
         "meter roof of roof",
     ];
     assert_says(bill(&cluster, "2016-01 --final"), 1, &gaps);
@@ -240,26 +240,25 @@ fn registers_that_are_declared_late_reveal_gaps_and_leave_old_invoices_alone() {
     assert_says(apply(), 2, &["ben can't have 0 registers"]);
     edit(&cluster, "community.toml", "registers = 0", "registers = 2");
     assert_says(apply(), 0, &["ben with 2 registers"]);
-    let gaps = ["meter ben of ben: 2016-01-10", "meter ben of ben: 2016-02-10"];
+    let gaps = ["meter ben of ben lacks values on 2016-01-10", "meter ben of ben lacks values on 2016-02-10"];
     assert_says(bill(&cluster, "2016-02 --final"), 1, &gaps);
     assert_says(bill(&cluster, "2016-01"), 0, &["was billed earlier"]);
 }
 
 #[test]
-fn a_seller_without_feed_in_gets_a_warning() {
+fn a_seller_without_feed_in_stops_a_final_run() {
     let cluster = street(1, "12:15");
     let ppa = "[[ppa]]\nseller = 'ben'\nbuyer = '=Ann <b>'\nprice = '9 ct'\n[sharing]";
     edit(&cluster, "community.toml", "[sharing]", ppa);
     assert_says(run(&cluster, "community apply"), 0, &[]);
     book(&cluster, NOON[0], &SUNNY);
     assert_says(
-        bill(&cluster, "2016-01"),
-        0,
-        &["ben sells under an agreement, but has no surplus"],
+        bill(&cluster, "2016-01 --final"),
+        1,
+        &["no-feed-in: member ben sells under a PPA"],
     );
     book(&cluster, NOON[0], &[("ben", -500)]);
-    let Output { code, stderr, .. } = bill(&cluster, "2016-01");
-    assert!(code == 0 && !stderr.contains("no surplus"), "{stderr}");
+    assert_says(bill(&cluster, "2016-01 --final"), 0, &[]);
 }
 
 #[test]

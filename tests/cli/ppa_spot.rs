@@ -16,7 +16,10 @@ time_zone = "UTC"
 files = [{ path = "meters.csv", layout = "layout.toml" }]
 operation = { from = "2025-02-01" }
 tariff = [{ name = "standard", buy = "30 ct", sell = "6 ct" }]
-member = [{ name = "wind" }, { name = "mill" }]
+member = [
+    { name = "wind", meters = [{ id = "wind", direction = "fed-in" }] },
+    { name = "mill", meters = [{ id = "mill", direction = "drawn" }] },
+]
 series = [{ name = "spot", path = "prices.csv", column = "price", unit = "EUR/MWh" }]
 ppa = [{ seller = "wind", buyer = "mill", at_most = "2.5 kWh", price = { series = "spot", times = "90 %", plus = "1 ct" } }]
 "#;

@@ -32,7 +32,8 @@ fn recorded_invoices_verify_and_are_computed_again_unchanged() {
             assert_eq!(stored, again, "{month}");
         }
 
-        // The first tenant was billed for May, and corrected in June. Its removal reverses both.
+        // The first tenant was billed for May, and corrected in June. Its removal reverses both, and leaves
+        // its values of May to nobody.
         let file = node.dir.join("community.toml");
         let text = fs::read_to_string(&file).expect("the community file");
         let prefix = if text.contains("invoice_prefix") { "Y-" } else { "" };
@@ -43,7 +44,7 @@ fn recorded_invoices_verify_and_are_computed_again_unchanged() {
         fs::write(file, kept.join("\n")).expect("written");
         run(node, "community apply");
         let mut sums = [0; 3];
-        for month in ["05", "06", "07 --final"] {
+        for month in ["05", "06", "07 --final --accept unassigned-values"] {
             let report = run_json(
                 node,
                 &format!("community bill --json --out later --month 2024-{month}"),

@@ -22,10 +22,10 @@ series = [{ name = "spot", path = "prices.csv", column = "price", unit = "EUR/MW
 operation = { id = "yard", from = "2024-05-31", until = "2024-06-01", invoice_prefix = "Y-", issuer = { name = "Three meters", vat_note = "Reduced rate" } }
 tariff = [{ name = "standard", buy = "22 ct", sell = "6 ct", grid = "9 ct", monthly_community = "3 EUR", vat = "20 %", vat_community = "10 %", vat_seller = "13 %" }]
 member = [
-    { name = "Roof", id = "1", meters = ["M_1"] },
+    { name = "Roof", id = "1", tax_id = "T-1", meters = [{ id = "M_1", direction = "both" }] },
     { name = "Shop", id = "2", meters = [{ id = "M_2", direction = "drawn" }] },
-    { name = "First tenant", id = "3", meters = ["M_3"], until = "2024-05-31" },
-    { name = "Second tenant", id = "4", meters = ["M_3"], from = "2024-06-01" },
+    { name = "First tenant", id = "3", meters = [{ id = "M_3", direction = "drawn" }], until = "2024-05-31" },
+    { name = "Second tenant", id = "4", meters = [{ id = "M_3", direction = "drawn" }], from = "2024-06-01" },
 ]
 ppa = [
     { seller = "Roof", buyer = "Shop", price = { series = "spot", plus = "2 ct" }, at_most = "0.1 kWh" },
@@ -49,7 +49,7 @@ until "$binary" status >/dev/null 2>&1; do kill -0 $! && sleep 0.3 || exit; done
 "$binary" community import
 "$binary" community bill --month 2024-05 --final
 "$binary" member snapshot --id 1
-sed -i 's/"M_1"/{ id = "M_1", registers = 2, direction = "both" }/' community.toml
+sed -i 's/id = "M_1"/&, registers = 2/' community.toml
 "$binary" community apply
 meters 711
 "$binary" community import meters.csv

@@ -171,7 +171,7 @@ pub struct Meter {
     pub id: String,
     /// When it is the member's.
     pub span: Span,
-    /// Without it, a run expects the directions that the meter has had.
+    /// A final run needs it. Without it, a run expects the directions that the meter has had.
     #[serde(skip)]
     pub direction: Option<Direction>,
 }
@@ -552,13 +552,26 @@ impl Terms {
         self.tariffs.len() - 1
     }
 
-    /// Returns the first month, up to and including `until`, in which these terms differ from `old`.
+    /// Returns the first month, up to and including `until`, in which these terms differ from `old`. A
+    /// direction that `old` leaves open is no difference: it changes no amount, and that month was checked
+    /// without it.
     pub fn first_difference(&self, old: &Self, until: Month) -> Option<Month> {
         let first = self.calendar.month(self.start).min(old.calendar.month(old.start));
         std::iter::successors(Some(first), |month| {
             Some(month.next()).filter(|next| next != month)
         })
         .take_while(|month| *month <= until)
-        .find(|month| self.in_month(*month) != old.in_month(*month))
+        .find(|month| self.in_month(*month).differs_from(&old.in_month(*month)))
+    }
+
+    fn differs_from(mut self, old: &Self) -> bool {
+        let meters = self.members.iter_mut().flat_map(|member| &mut member.meters);
+        let old_meters = old.members.iter().flat_map(|member| &member.meters);
+        for (meter, old_meter) in meters.zip(old_meters) {
+            if old_meter.direction.is_none() {
+                meter.direction = None;
+            }
+        }
+        self != *old
     }
 }

@@ -396,6 +396,21 @@ fn a_dated_edit_changes_no_earlier_month() {
 }
 
 #[test]
+fn stating_a_direction_changes_no_month_but_replacing_it_does() {
+    let with = |direction| {
+        let mut terms = street(2);
+        terms.members[0].meters[0].span.start = NOVEMBER;
+        terms.members[0].meters[0].direction = direction;
+        terms
+    };
+    let drawn = with(Some(billing::Direction::Drawn));
+    let both = with(Some(billing::Direction::Both));
+
+    assert_eq!(drawn.first_difference(&with(None), month(12)), None);
+    assert_eq!(both.first_difference(&drawn, month(12)), Some(month(11)));
+}
+
+#[test]
 fn only_terms_with_registers_need_version_2() {
     let mut old = street(2);
     old.members[0].meters[0].span.start = NOVEMBER;

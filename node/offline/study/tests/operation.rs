@@ -29,7 +29,7 @@ fn the_example_is_read_strictly_and_has_every_value_that_it_bills() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("example");
     let operation = Operation::read(&folder.join("community.toml"), None).expect("read");
     assert!(operation.warnings.is_empty(), "{:?}", operation.warnings);
-    let (path, listed) = operation.meter_files().expect("found").remove(0);
+    let (path, listed) = operation.meter_files_by_entry().expect("found").concat().remove(0);
     for layout in [
         listed,
         operation

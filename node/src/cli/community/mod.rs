@@ -3,6 +3,7 @@
 mod apply;
 mod bill;
 mod changes;
+mod directions;
 mod import;
 mod plan;
 mod shared;

@@ -10,7 +10,7 @@ use ledger::crypto::jws::base64url_decode;
 use protocol::request::community::Layout;
 use protocol::response::books::community::CommunityLayout;
 
-use super::changes;
+use super::{changes, directions};
 use super::shared::{FILE, Session, Target};
 use super::wording::some_of;
 use crate::cli::printed_commands::{command_line, shell_option};
@@ -18,7 +18,8 @@ pub(super) use crate::cli::text::say;
 use crate::cli::{Failure, refusals, text};
 use server::client::ApiRequest;
 
-/// Show what `apply` would change in the cluster, and who must sign. It changes nothing.
+/// Show what `apply` would change in the cluster, who must sign, and which directions a final run lacks. It
+/// changes nothing.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The community file.
@@ -40,6 +41,9 @@ impl Command {
             }
             comparison.print_signers(&session);
             say(&format!("To make these changes: {}", command(&session, "apply")));
+        }
+        for line in directions::lines_to_add(&session, comparison.observed.unbilled()).await {
+            say(&line);
         }
         Ok(())
     }

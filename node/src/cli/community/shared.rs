@@ -37,12 +37,32 @@ pub(super) struct Session {
 }
 
 impl Session {
+    /// Makes a `community` command use the same file and variant.
+    pub(super) fn for_file(&self, mut command: causes::Command) -> causes::Command {
+        if self.file != Path::new(FILE) {
+            command = command.operand(self.file.display());
+        }
+        match &self.operation.variant {
+            Some(variant) => command.option("variant", variant),
+            None => command,
+        }
+    }
+
+    /// Whether the file names its currency nowhere, not even in a price.
+    pub(super) fn has_default_currency(&self) -> bool {
+        // An `Operation` doesn't tell a stated value from the default.
+        let text = gridseal_table::toml_file::read(&self.file).unwrap_or_default();
+        let Ok(stated) = toml::from_str::<toml::Table>(&text) else {
+            return false;
+        };
+        let without_comments = stated.to_string().to_uppercase();
+        let mut words = without_comments.split(|c: char| !c.is_alphabetic() && c != '€');
+        !stated.contains_key("currency") && !words.any(|word| ["EUR", "EURO", "€"].contains(&word))
+    }
+
     /// Warns if the file leaves out the currency, which the first billed month fixes.
     pub(super) fn warn_of_default_currency(&self) {
-        // An `Operation` doesn't tell a stated value from the default.
-        let stated = gridseal_table::toml_file::read(&self.file).ok();
-        let stated = stated.and_then(|stated| toml::from_str::<toml::Table>(&stated).ok());
-        if stated.is_some_and(|stated| !stated.contains_key("currency")) {
+        if self.has_default_currency() {
             text::note(&format!(
                 "warning: {} doesn't state `currency`, so by default it is {}. That can't be changed once a month is billed.",
                 self.file.display(),

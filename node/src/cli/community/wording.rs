@@ -29,6 +29,11 @@ pub(super) fn some_of(names: &[impl AsRef<str>]) -> String {
     )
 }
 
+/// Whether the file leaves out a text, or gives only blanks.
+pub(super) fn is_blank(text: Option<&str>) -> bool {
+    text.is_none_or(|text| text.trim().is_empty())
+}
+
 pub(super) fn amount(value: i64, (size, name): Unit<'_>) -> String {
     format!("{} {name}", value as f64 / size)
 }

@@ -184,6 +184,10 @@ fn verdict(verified: &Verified, has_table: bool) -> String {
     if all.iter().any(|proved| proved.proof.invoice.is_incomplete) {
         words += "Warning: meter values were missing, and count as 0.\n";
     }
+    let letterheads = all.iter().filter_map(|proved| proved.letterhead.as_ref());
+    for sentence in BTreeSet::from_iter(letterheads.filter_map(Letterhead::acceptance)) {
+        words += &format!("{sentence}\n");
+    }
 
     for account in accounts(verified) {
         words += &format!(

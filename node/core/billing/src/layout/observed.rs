@@ -149,6 +149,11 @@ impl Observed {
         });
     }
 
+    /// The first epoch that no run has billed.
+    pub fn unbilled(&self) -> u64 {
+        self.billed_until.map_or(0, |last| last.get() + 1)
+    }
+
     /// The newest recorded terms.
     pub fn terms(&self) -> Option<&Terms> {
         self.terms.as_ref().map(|(_, terms)| terms)

@@ -78,6 +78,7 @@ request! {
     optional {
         is_final: bool = ("final", FLAG, "have a quorum compute and sign it, for `community.record`"),
         allow_missing: bool = ("allow_missing", FLAG, "with `final`: even if meter values are missing"),
+        accept: Vec<String> = ("accept", CAUSES, "with `final`: the names of the causes to accept"),
     }
 }
 

@@ -7,10 +7,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use billing::layout::{self, Reader};
 use billing::{Billed, Head, Month, MonthRun, Quantities, RunResult, Stored as _};
+use causes::{Accepted, Report};
 use ledger::model::record::Run;
 use ledger::{Digest, Epoch};
 use protocol::response::books::run::{Completeness, RunProgress};
 
+use super::checks::{self, Observations, Subject};
 use super::completeness::ranges;
 use super::directions::Directions;
 use super::history::{EpochRows, History};
@@ -48,9 +50,13 @@ pub(crate) struct Computed {
     pub(crate) number: u32,
     pub(crate) entry: u64,
     pub(crate) completeness: Completeness,
+    /// None for a recorded run.
+    pub(crate) causes: Vec<Report>,
+    /// The accepted causes that the run records.
+    pub(crate) accepted: Accepted,
     /// An error if the month is billed, a price is missing, or the seals don't fit the terms.
     pub(crate) invoices: Result<Invoices, RunError>,
-    /// The code and message of what keeps voters from signing it. Missing values don't: the invoices disclose
+    /// The code and message of what keeps voters from signing it. Causes don't: the caller decides about
     /// them.
     pub(crate) obstacle: Option<(&'static str, String)>,
 }
@@ -167,6 +173,7 @@ pub(crate) async fn compute(
         run,
         missing_price: None,
         months_with_gaps: BTreeSet::new(),
+        observed: Observations::default(),
     };
     let since = previous.map_or(0, |run| run.entry);
     let mut corrected = Vec::new();
@@ -208,7 +215,23 @@ pub(crate) async fn compute(
         );
         obstacle.get_or_insert(("wrong_direction", message));
     }
-    let invoices = pass.run.and_then(billing::Run::finish).map(|result| {
+
+    let result = pass.run.and_then(billing::Run::finish);
+    let mut causes = Vec::new();
+    let mut accepted = query.accepted.clone();
+    if is_new {
+        let subject = Subject {
+            community: &community,
+            terms: &terms,
+            month,
+            completeness: &completeness,
+            is_without_invoices: result.as_ref().is_ok_and(|result| result.invoices.is_empty()),
+        };
+        causes = subject.causes(pass.observed);
+        accepted = checks::to_record(&accepted, &causes);
+    }
+
+    let invoices = result.map(|result| {
         let summary = Summary {
             month,
             secret: query.secret,
@@ -225,6 +248,7 @@ pub(crate) async fn compute(
                     samples: directions.samples(),
                     ..extension
                 }),
+            accepted: accepted.clone(),
         };
         // A change of the time zone or the start moves a month's first epoch, but runs must stay contiguous.
         let first = epoch(previous.map_or(period.start, |run| run.last.get() + 1));
@@ -246,6 +270,8 @@ pub(crate) async fn compute(
         number,
         entry: query.entry,
         completeness,
+        causes,
+        accepted,
         invoices: invoices.map_err(RunError::from),
         obstacle,
     })
@@ -275,6 +301,7 @@ pub(super) struct Pass<'a, H> {
     missing_price: Option<String>,
     /// Accepted gaps count too.
     pub(super) months_with_gaps: BTreeSet<Month>,
+    observed: Observations,
 }
 
 impl<H: History> Pass<'_, H> {
@@ -349,7 +376,14 @@ impl<H: History> Pass<'_, H> {
             added,
             [&last, &original].map(|scan| scan.as_ref()?.amounts.as_ref()),
         );
-        Ok(findings.report(last.as_ref().map(|last| &last.findings), directions))
+
+        let last = last.as_ref().map(|last| &last.findings);
+        self.observed.causes.extend(findings.doubtful_estimates(last));
+        if month == self.query.month {
+            self.observed.causes.extend_from_slice(&findings.silent);
+            self.observed.producers.clone_from(&findings.producers);
+        }
+        Ok(findings.report(last, directions))
     }
 
     /// Computes a month as it was at an earlier run's entry; `None` if it had no terms then.

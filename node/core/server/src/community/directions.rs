@@ -29,12 +29,29 @@ pub(super) struct Value {
     pub(super) label: usize,
     /// With all corrections; negative if fed in.
     pub(super) drawn: i64,
+    pub(super) is_estimated: bool,
     /// As it was first booked, and the log index of that.
     first: i64,
     index: u64,
 }
 
 impl Value {
+    #[cfg(test)]
+    pub(super) fn estimate(drawn: i64) -> Value {
+        Value {
+            label: 0,
+            drawn,
+            is_estimated: true,
+            first: drawn,
+            index: 0,
+        }
+    }
+
+    /// Whether `import --clear` has replaced it by an estimate of 0.
+    pub(super) fn is_cleared(&self) -> bool {
+        self.is_estimated && self.drawn == 0 && self.first != 0
+    }
+
     /// Whether it was set to 0 in favour of the same energy under another label.
     pub(super) fn is_replaced_by(&self, other: &Value) -> bool {
         self.drawn == 0 && other.index > self.index && self.first.signum() * other.first.signum() == 1
@@ -114,6 +131,27 @@ impl Metered {
         }
     }
 
+    /// The direction that its values have shown; `None` if it has had no energy.
+    pub(super) fn seen(&self, listed: &Meter) -> Option<Direction> {
+        let mut all = 0;
+        let mut dedicated = 0;
+        for label in self.labels(listed) {
+            let own = ways(label.epochs.each_ref().map(|epochs| !epochs.is_empty()));
+            all |= own;
+            if own != 0 && label.ways() != DRAWN | FED_IN {
+                dedicated |= label.ways();
+            }
+        }
+
+        match all {
+            0 => None,
+            DRAWN => Some(Direction::Drawn),
+            FED_IN => Some(Direction::FedIn),
+            _ if dedicated == all => Some(Direction::Both),
+            _ => Some(Direction::Net),
+        }
+    }
+
     /// The `expected` directions that these labels lack. `usual` has each label's directions in the whole
     /// community.
     pub(super) fn lacking(&self, listed: &Meter, expected: Ways, labels: &[usize], usual: &[Ways]) -> Ways {
@@ -147,6 +185,8 @@ pub(super) struct Directions {
     pub(super) meters: Vec<Metered>,
     by_asset: Vec<Option<usize>>,
     labels: BTreeMap<String, usize>,
+    /// The keys of `labels`, by their numbers.
+    label_texts: Vec<String>,
 }
 
 impl Directions {
@@ -209,12 +249,17 @@ impl Directions {
                 continue;
             }
             let known = self.labels.get(text).copied();
-            let label = known.unwrap_or_else(|| *self.labels.entry(text.to_owned()).or_insert(next));
+            let label = known.unwrap_or(next);
+            if known.is_none() {
+                self.labels.insert(text.to_owned(), label);
+                self.label_texts.push(text.to_owned());
+            }
             match meter.values.iter_mut().find(|value| value.label == label) {
                 Some(value) => value.drawn = value.drawn.saturating_add(drawn),
                 None => meter.values.push(Value {
                     label,
                     drawn,
+                    is_estimated: false,
                     first: drawn,
                     index: row.index,
                 }),
@@ -222,7 +267,8 @@ impl Directions {
         }
         for meter in &mut self.meters {
             let phase = meter.phase(epoch);
-            for value in &meter.values {
+            for value in &mut meter.values {
+                value.is_estimated = meter.estimates.has(&self.label_texts[value.label]);
                 meter
                     .evidence
                     .entry((phase, value.label))

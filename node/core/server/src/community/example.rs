@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use billing::layout::{self, Ids};
-use billing::{Agreement, Calendar, Member, Meter, Schedule, SeriesSet, Tariff, Terms};
+use billing::{Agreement, Calendar, Direction, Member, Meter, Schedule, SeriesSet, Tariff, Terms};
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url_decode;
 use ledger::model::record::Record;
@@ -19,11 +19,18 @@ pub(crate) fn ids() -> Ids {
     Ids::new("coop").expect("a name")
 }
 
+pub(crate) fn meter(id: &str, span: Range<u64>, direction: Direction) -> Meter {
+    Meter {
+        direction: Some(direction),
+        ..Meter::new(id.to_owned(), span)
+    }
+}
+
 pub(crate) fn terms() -> Terms {
     let mut terms = Terms::new("EUR".to_owned(), Calendar::default(), START);
-    let member = |id: &str| Member::new(id.to_owned(), 0, EPOCHS, vec![Meter::new(id.to_owned(), EPOCHS)]);
+    let member = |id: &str, direction| Member::new(id.to_owned(), 0, EPOCHS, vec![meter(id, EPOCHS, direction)]);
     terms.tariffs = vec![Tariff::default()];
-    terms.members = vec![member("flat"), member("roof")];
+    terms.members = vec![member("flat", Direction::Drawn), member("roof", Direction::Net)];
     terms.agreements = vec![Agreement::new(
         "ppa".to_owned(),
         1,

@@ -119,7 +119,9 @@ impl Job {
         if (&self.query.community, self.query.month) != (&query.community, query.month) {
             return false;
         }
-        let is_same = self.query.recorded == query.recorded && self.is_final >= is_final;
+        // What is accepted changes only the record, which a draft doesn't have.
+        let serves_final = self.is_final && self.query.accepted == query.accepted;
+        let is_same = self.query.recorded == query.recorded && (serves_final || !is_final);
         let result = self.result();
         let is_unfetched = self
             .unfetched_since

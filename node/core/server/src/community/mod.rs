@@ -3,6 +3,7 @@
 //! Statements and records are only ever appended, so a run is a function of a log index. Every voter gets the
 //! same result for a [`Query`], and a recorded run's invoices are not stored but computed again.
 
+mod checks;
 mod completeness;
 mod compute;
 mod directions;

@@ -2,6 +2,7 @@
 
 use billing::layout::Ids;
 use billing::{Billed, Month, Series, SeriesSet, Stored as _, Terms};
+use causes::Accepted;
 use ledger::model::record::{Document, Run, Signatures};
 use ledger::state::records::{Recorded, Records};
 use ledger::{AssetId, Digest, Epoch, Ledger};
@@ -40,6 +41,10 @@ pub struct Query {
     pub(crate) secret: Digest,
     /// For a recorded run: the digest that the result must have.
     pub(crate) recorded: Option<Digest>,
+    /// The causes that the caller accepts, apart from missing values. They travel beside the query, so that
+    /// release 0.12.0 can sign a run without any.
+    #[serde(skip)]
+    pub(crate) accepted: Accepted,
 }
 
 /// What the record of a run of version 2 adds to its [`Summary`].
@@ -53,7 +58,8 @@ pub(super) struct Extension {
     pub(super) samples: Vec<u64>,
 }
 
-/// The content of a run's record: a version byte, and this and its extension in postcard.
+/// The content of a run's record: a version byte, and this and its extension in postcard. Version 3 is
+/// version 2 followed by the accepted causes, and is used only if there are any.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Summary {
     pub(crate) month: Month,
@@ -66,6 +72,8 @@ pub(crate) struct Summary {
     pub(super) changes: Vec<u8>,
     #[serde(skip)]
     pub(super) extension: Option<Extension>,
+    #[serde(skip)]
+    pub(crate) accepted: Accepted,
 }
 
 impl Summary {
@@ -76,7 +84,8 @@ impl Summary {
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         let bytes = match &self.extension {
             None => postcard::to_extend(self, vec![1]),
-            Some(extension) => postcard::to_extend(&(self, extension), vec![2]),
+            Some(extension) if self.accepted.is_empty() => postcard::to_extend(&(self, extension), vec![2]),
+            Some(extension) => postcard::to_extend(&(self, extension, &self.accepted), vec![3]),
         };
         // Writing to a vector can't fail.
         bytes.unwrap_or_default()
@@ -89,6 +98,13 @@ impl Summary {
                 .ok()
                 .map(|(summary, extension)| Summary {
                     extension: Some(extension),
+                    ..summary
+                }),
+            Some((3, body)) => postcard::from_bytes(body)
+                .ok()
+                .map(|(summary, extension, accepted)| Summary {
+                    extension: Some(extension),
+                    accepted,
                     ..summary
                 }),
             _ => None,
@@ -155,6 +171,7 @@ impl Community {
             entry: recorded.run.entry,
             secret: recorded.summary.secret,
             recorded: Some(recorded.run.digest()),
+            accepted: recorded.summary.accepted.clone(),
         }
     }
 

@@ -97,6 +97,7 @@ mod tests {
             totals: vec![("m1".to_owned(), 25_130)],
             changes: Vec::new(),
             extension: None,
+            accepted: causes::Accepted::default(),
         };
         assert_eq!(["JPY", "KWD"].map(|code| decimals(code, None)), [0, 3]);
         assert_eq!(["JPY", "KWD"].map(|code| decimals(code, Some(&old))), [2, 2]);

@@ -65,7 +65,11 @@ impl Gateway {
         let _turn = self.inner.peers.runs.for_clients.lock().await;
         let voters = self.inner.view.read().voters().clone();
         let (first, others) = self.split_voters(&voters);
-        let request = Request::ConfirmRun(job.query.clone());
+        let request = if job.query.accepted.is_empty() {
+            Request::ConfirmRun(job.query.clone())
+        } else {
+            Request::ConfirmRunWith(job.query.clone(), job.query.accepted.clone())
+        };
         let started = Instant::now();
 
         // The first voters are asked only once the run looks signable here, and are awaited only if it turns

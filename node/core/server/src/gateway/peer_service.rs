@@ -291,6 +291,10 @@ impl PeerService {
             Request::ConfirmBill(query) => self.confirm_bill(query, Caveats::default()).await,
             Request::ConfirmBillWith(query, caveats) => self.confirm_bill(query, caveats).await,
             Request::ConfirmRun(query) => self.confirm_run(query).await,
+            Request::ConfirmRunWith(mut query, accepted) => {
+                query.accepted = accepted;
+                self.confirm_run(query).await
+            }
 
             Request::Checkpoint(index) => {
                 if let Some(replica) = self.replica.get() {

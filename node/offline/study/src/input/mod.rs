@@ -21,7 +21,7 @@ pub(crate) mod served_meters;
 pub(crate) mod sources;
 mod sweep;
 pub(crate) mod tariff;
-mod thousands;
+pub(crate) mod thousands;
 pub(crate) mod timeline;
 pub(crate) mod trade_files;
 pub(crate) mod variant;

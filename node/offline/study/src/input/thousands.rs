@@ -14,7 +14,7 @@ const NAMES: [&str; 8] = [
 
 /// Checks a community file with its variants and sweeps, and returns the warnings. Invalid TOML is left to
 /// the caller.
-pub(super) fn check(text: &str) -> Result<BTreeSet<String>, CommunityError> {
+pub(crate) fn check(text: &str) -> Result<BTreeSet<String>, CommunityError> {
     let mut warnings = BTreeSet::new();
     check_value(
         "",

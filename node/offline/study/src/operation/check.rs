@@ -240,7 +240,7 @@ pub(super) fn warnings(community: &Community, terms: &billing::Terms) -> Vec<Str
 
 /// Names the agreements and the sharing whose fixed price is far above all of the supplier's, if those are
 /// fixed too.
-fn suspect_prices(terms: &billing::Terms) -> Vec<&str> {
+pub(super) fn suspect_prices(terms: &billing::Terms) -> Vec<&str> {
     let mut highest = 0_i64;
     for (_, rate) in terms.tariffs.iter().flat_map(|tariff| &tariff.buy.entries) {
         let billing::Rate::Fixed(price) = rate else {

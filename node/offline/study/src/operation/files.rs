@@ -40,12 +40,19 @@ impl Operation {
         Ok(all)
     }
 
-    /// Returns the files that `files` matches, each with its layout for strict reading.
-    pub fn meter_files(&self) -> Result<Vec<(PathBuf, Layout)>, Error> {
-        Ok(self.meter_files_by_entry()?.concat())
+    /// Returns the files that `files` matches, each with its layout or the reason why that can't be read.
+    /// Entries that match nothing are left out.
+    pub fn present_meter_files(&self) -> Vec<(PathBuf, Result<Layout, String>)> {
+        let mut all = Vec::new();
+        for files in &self.community.files {
+            let paths = expand_glob(&self.source.folder, &files.path).unwrap_or_default();
+            let layout = self.layout(Some(files)).map_err(|error| error.to_string());
+            all.extend(paths.into_iter().map(|path| (path, layout.clone())));
+        }
+        all
     }
 
-    /// Like [`Self::meter_files`], with a list for each entry of `files`.
+    /// Returns the files that each entry of `files` matches, with their layout for strict reading.
     pub fn meter_files_by_entry(&self) -> Result<Vec<Vec<(PathBuf, Layout)>>, Error> {
         let mut all = Vec::new();
         for files in &self.community.files {

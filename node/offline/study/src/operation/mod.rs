@@ -1,17 +1,19 @@
 //! A community file as a cluster operates it: one variant, with stable ids and with dates resolved to epochs.
 //!
 //! `check` refuses what only a study can have, `ids` and `terms` translate the rest, and `files` finds the
-//! meter files and reads the price series.
+//! meter files and reads the price series. `lines` writes lines for the file.
 
 mod check;
 mod files;
 mod ids;
+mod lines;
 mod terms;
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::input::community::Community;
+use crate::input::thousands;
 use crate::input::variant::{self, AS_AGREED};
 use crate::{CommunityError, Error, Source};
 
@@ -110,6 +112,18 @@ impl Operation {
                 && meters.any(|meter| !meter.span.is_empty() && meter.id == ids::normalized(&written.name))
         });
         dropped.map(|(_, written)| written.name.as_str()).collect()
+    }
+
+    /// Returns the names of the agreements and the sharing whose price in this month is far above the
+    /// supplier's.
+    pub fn suspect_prices(&self, month: billing::Month) -> Vec<String> {
+        let terms = self.terms.in_month(month);
+        check::suspect_prices(&terms).into_iter().map(str::to_owned).collect()
+    }
+
+    /// Returns how each number is read whose point could separate thousands.
+    pub fn ambiguous_numbers(&self) -> BTreeSet<String> {
+        thousands::check(&self.source.text).unwrap_or_default()
     }
 
     fn located(&self, error: Error) -> Error {

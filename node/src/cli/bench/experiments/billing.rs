@@ -125,13 +125,14 @@ fn write(dir: &Path, members: u64, days: u64) -> io::Result<u64> {
         "name = 'bench'\ntime_zone = 'UTC'\ncurrency = 'EUR'\n\
          files = [{{ path = 'meters.csv', layout = {{ counter = false, columns = {{ start = 'start', '*_load_Wh' = {{}}, '*_pv_Wh' = {{}} }} }} }}]\n\
          [operation]\nfrom = '{MONTH}-01'\nuntil = '{MONTH}-{days:02}'\n\
-         [[tariff]]\nname = 'standard'\nbuy = '30 ct'\nsell = '7 ct'\nmonthly_community = '2 EUR'\nvat = '19 %'\n\
+         [[tariff]]\nname = 'standard'\nbuy = '30 ct'\nsell = '7 ct'\nmonthly_community = '2 EUR'\nvat = '19 %'\nvat_community = '19 %'\n\
          [sharing]\nkey = 'dynamic'\nprice = 'supply-demand'\nvat = true\n"
     );
     let mut out = BufWriter::new(File::create(dir.join("meters.csv"))?);
     write!(out, "start")?;
     for member in 0..members {
-        community += &format!("[[member]]\nname = 'H{member}'\n");
+        let direction = if member.is_multiple_of(4) { "both" } else { "drawn" };
+        community += &format!("[[member]]\nname = 'H{member}'\nmeters = [{{ id = 'H{member}', direction = '{direction}' }}]\n");
         write!(out, ",H{member}_load_Wh")?;
         if member.is_multiple_of(4) {
             write!(out, ",H{member}_pv_Wh")?;

@@ -1,6 +1,8 @@
 //! The folder of a run's files. They are written beside it, and appear only when all are complete.
 
-use std::fs;
+use std::fs::{self, OpenOptions};
+use std::io::Write as _;
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use billing::Invoice;
@@ -8,6 +10,7 @@ use billing::Invoice;
 use crate::cli::Failure;
 use crate::cli::support::client::random_key;
 use crate::cli::support::local_nodes::at;
+use server::keys::identity::create_private_dir;
 
 /// The prefix of a draft invoice's file name.
 pub(super) const DRAFT: &str = "draft-";
@@ -25,19 +28,21 @@ pub(super) fn stem(invoice: &Invoice) -> String {
         .collect()
 }
 
-/// A hidden folder, which is removed unless it is published.
+/// A hidden folder, which is removed unless it is published. Only their owner can read it and its files, because
+/// they have names, bank accounts and quarter-hours.
 pub(super) struct Staging(PathBuf);
 
 impl Staging {
     pub(super) fn within(parent: &Path) -> Result<Staging, Failure> {
         let path = parent.join(format!(".partial-{}", random_key()?));
-        fs::create_dir_all(&path).map_err(at(parent))?;
+        create_private_dir(&path).map_err(at(parent))?;
         Ok(Staging(path))
     }
 
     pub(super) fn write(&self, name: &str, content: &str) -> Result<(), Failure> {
         let path = self.0.join(name);
-        fs::write(&path, content).map_err(at(&path))
+        let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path);
+        file.and_then(|mut file| file.write_all(content.as_bytes())).map_err(at(&path))
     }
 
     /// Moves the files to `target`. Other files there stay, except the pages of an earlier draft.

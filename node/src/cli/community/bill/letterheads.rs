@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use billing::Invoice;
+use protocol::response::books::community::ListedRun;
 use study::{Operation, Party};
 
 use server::bill::invoice::Letterhead;
@@ -24,8 +25,8 @@ fn lines(party: &Party) -> Vec<String> {
 }
 
 impl<'a> Letterheads<'a> {
-    /// `issued_ms` is the Unix time at which the run was recorded.
-    pub(super) fn new(operation: &'a Operation, issued_ms: Option<u64>) -> Self {
+    /// `recorded` is `None` for a draft.
+    pub(super) fn new(operation: &'a Operation, recorded: Option<&ListedRun>) -> Self {
         let mut common = Letterhead::default();
         common.issuer = lines(&operation.issuer);
         common
@@ -38,8 +39,9 @@ impl<'a> Letterheads<'a> {
                 .flat_map(|text| text.lines())
                 .map(str::to_owned),
         );
-        if let Some(ms) = issued_ms {
-            let epoch = ms / 1000 / meters::EPOCH_SECONDS.unsigned_abs();
+        if let Some(run) = recorded {
+            common.accepted = run.accepted.clone();
+            let epoch = run.recorded_at / 1000 / meters::EPOCH_SECONDS.unsigned_abs();
             common.date = operation
                 .terms
                 .calendar

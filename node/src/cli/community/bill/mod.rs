@@ -1,6 +1,6 @@
 //! `gridseal community bill`: bills all members for a month, and writes their invoices.
 
-mod allocation;
+mod checks;
 mod folder;
 mod letterheads;
 mod run;
@@ -10,21 +10,22 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ::causes::{Accepted, Report};
 use billing::{Invoice, Month};
 use clap::Args;
 use ledger::Role;
 use protocol::request::cluster;
-use protocol::response::books::run::{BillingRun, MeterDays};
+use protocol::response::books::run::{BillingRun, FILE_CAUSES, MISSING_VALUES, MeterDays, NODE_CAUSES};
 use serde_json::json;
 
 use super::apply;
 use super::shared::{self, Session, Target};
 use crate::cli::progress::Progress;
 use crate::cli::support::client;
-use crate::cli::{Failure, table, text};
+use crate::cli::{Failure, causes, table, text};
 use folder::Staging;
 use letterheads::Letterheads;
-use run::{Requests, describe_days};
+use run::Requests;
 use server::bill::invoice::{self, Letterhead, kwh};
 use server::keys::identity;
 use server::outln;
@@ -37,7 +38,7 @@ const CONTRARY: &str = "contrary to their meter's `direction`";
 ///
 /// It writes a printable invoice for each member, amounts.csv and lines.csv, and for a final run each
 /// invoice's proof. Changes in months that are already billed appear as corrections. For a billed month, it
-/// writes the recorded invoices again.
+/// writes the recorded invoices again. A final run stops, and names the causes, if an amount may be wrong.
 #[derive(Debug, Args)]
 pub(super) struct Command {
     /// The community file.
@@ -49,8 +50,11 @@ pub(super) struct Command {
     /// Have a quorum of nodes compute and sign the run, and record it in the ledger. This can't be undone.
     #[arg(long = "final")]
     is_final: bool,
-    /// Go on although meter values are missing. They count as 0, the invoices say so, and a later run
-    /// corrects them.
+    /// Bill despite this cause. The run's record and the invoices name it. Can be repeated.
+    #[arg(long, value_name = "NAME", requires = "is_final", value_parser = causes::names(&[NODE_CAUSES, FILE_CAUSES]))]
+    accept: Vec<String>,
+    /// The same as --accept missing-values. They count as 0, the invoices say so, and a later run corrects
+    /// them.
     #[arg(long, requires = "is_final")]
     allow_missing: bool,
     /// Where to create the month's folder, such as 2026-11 or 2026-11-draft.
@@ -63,12 +67,21 @@ pub(super) struct Command {
     /// How long to wait for seals, certificates and a quorum.
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u32,
-    /// Print JSON: {month, final, run, folder, invoices, account, missing, estimated, warnings}. Amounts are
-    /// in minor units, such as cents.
+    /// Print JSON: {month, final, run, folder, invoices, account, missing, estimated, causes, accepted,
+    /// warnings}, or only {causes} if they stop a final run. Amounts are in minor units, such as cents.
     #[arg(long)]
     json: bool,
     #[command(flatten)]
     target: Target,
+}
+
+/// What the command says about a new run.
+#[derive(Default)]
+struct Remarks {
+    causes: Vec<Report>,
+    warnings: Vec<String>,
+    /// By member: the invoices of the month before, with which a draft is compared.
+    previous: BTreeMap<String, Invoice>,
 }
 
 impl Command {
@@ -99,39 +112,25 @@ impl Command {
         }
         // A folder that can't be written must fail before anything is recorded.
         let staging = Staging::within(&self.out)?;
-        let request = requests
-            .run_request()
-            .is_final(self.is_final)
-            .allow_missing(self.allow_missing);
-        let mut run = requests
-            .run(&request, Duration::from_secs(self.timeout.into()))
-            .await?;
-        let mut previous = BTreeMap::new();
-        let mut warnings = Vec::new();
-        let operation = &session.operation;
-        let before = self.month.previous();
-        if !run.recorded && !self.is_final && !operation.terms.epochs(before).is_empty() {
-            match Requests::new(&session, before).invoices().await {
-                Ok(invoices) => previous.extend(invoices.into_iter().map(|one| (one.member.clone(), one))),
-                Err(Failure::Refused(why)) => warnings.push(format!("not compared with {before}: {why}")),
-                Err(failure) => return Err(failure),
-            }
+        let request = if self.is_final {
+            // The node records the files' causes as it is told, so it gets none before they are found.
+            let accepted = self.accepted();
+            requests.final_request(&accepted.names().filter(|name| !FILE_CAUSES.contains(name)).collect())
+        } else {
+            requests.run_request()
+        };
+        let mut run = requests.run(&request, self.timeout()).await?;
+        let remarks = self.review(&session, &requests, &run).await?;
+        for warning in &remarks.warnings {
+            text::note(&format!("warning: {warning}"));
         }
-        if !run.recorded && run.number == 1 {
-            session.warn_of_default_currency();
-        }
-        if !run.recorded && run.obstacle.is_none() {
-            warnings.extend(warnings::of_values(operation, self.month, &run));
-            warnings.extend(warnings::of_changes(&run.invoices, &previous));
-            warnings.extend(allocation::compare(operation, self.month, &run.invoices));
-            warnings.extend(warnings::of_documents(operation, &run.invoices));
-        }
-        warnings
-            .iter()
-            .for_each(|warning| text::note(&format!("warning: {warning}")));
+
         if self.is_final {
+            run = self.decide(&mut requests, run, &remarks.causes).await?;
             self.record(&requests, &run).await?;
             run.recorded = true;
+        } else {
+            causes::print(&remarks.causes);
         }
         if run.recorded {
             let written = write_recorded(&session, &mut requests, &run, &staging).await;
@@ -145,7 +144,67 @@ impl Command {
             write_draft(&session, &run, &staging)?;
             staging.publish(&folder, true)?;
         }
-        self.report(&session, &run, &folder, &previous, &warnings)
+        self.report(&session, &run, &folder, &remarks)
+    }
+
+    fn timeout(&self) -> Duration {
+        Duration::from_secs(self.timeout.into())
+    }
+
+    fn accepted(&self) -> Accepted {
+        Accepted::from_iter(&self.accept).with(MISSING_VALUES, self.allow_missing)
+    }
+
+    /// Checks a run, unless it is recorded or can't be final anyway.
+    async fn review(&self, session: &Session, requests: &Requests<'_>, run: &BillingRun) -> Result<Remarks, Failure> {
+        let mut remarks = Remarks::default();
+        let obstacle = run.obstacle.as_ref().map(|obstacle| obstacle.code.as_str());
+        if run.recorded || !matches!(obstacle, None | Some("missing_values" | "has_causes")) {
+            return Ok(remarks);
+        }
+
+        let operation = &session.operation;
+        let before = self.month.previous();
+        if !self.is_final && !operation.terms.epochs(before).is_empty() {
+            match Requests::new(session, before).invoices().await {
+                Ok(invoices) => remarks.previous.extend(invoices.into_iter().map(|one| (one.member.clone(), one))),
+                Err(Failure::Refused(why)) => remarks.warnings.push(format!("not compared with {before}: {why}")),
+                Err(failure) => return Err(failure),
+            }
+        }
+
+        remarks.causes = checks::all(session, self.month, run, &requests.all_recorded().await?);
+        remarks.warnings.extend(warnings::of_idle_plants(run));
+        remarks.warnings.extend(warnings::of_changes(&run.invoices, &remarks.previous));
+        remarks.warnings.extend(warnings::of_documents(operation, &run.invoices));
+        Ok(remarks)
+    }
+
+    /// Stops at causes that aren't accepted. Otherwise returns the run whose record names the accepted ones.
+    async fn decide(&self, requests: &mut Requests<'_>, run: BillingRun, found: &[Report]) -> Result<BillingRun, Failure> {
+        let not_billed = format!("{}: {} was not billed", self.file.display(), self.month);
+        if run.causes.is_none() {
+            return Err(Failure::Refused(format!(
+                "{not_billed}: the node runs an earlier release, which doesn't check a run. Name an upgraded one with --node"
+            )));
+        }
+
+        let accepted = self.accepted();
+        let open = accepted.open(found);
+        if !open.is_empty() {
+            if self.json {
+                causes::print_json(&open);
+            }
+            return Err(causes::stop(&not_billed, &open));
+        }
+        causes::note_accepted(found);
+
+        let used = accepted.used(found);
+        if !FILE_CAUSES.iter().any(|name| used.contains(name)) {
+            return Ok(run);
+        }
+        let request = requests.final_request(&used);
+        requests.run(&request, self.timeout()).await
     }
 
     fn billed_twice(&self, number: u32) -> Failure {
@@ -167,11 +226,6 @@ impl Command {
         };
         let result = match (&run.record, &run.obstacle) {
             (Some(record), _) => requests.record(record).await,
-            (None, Some(obstacle)) if obstacle.code == "missing_values" => refuse(&format!(
-                "values are missing:\n{}\nBook them with `gridseal community import`, correct the meters' dates or `direction` in the file, or add \
-                 --allow-missing to bill now and correct later",
-                list(&run.completeness.missing).join("\n")
-            )),
             (None, Some(obstacle)) if obstacle.code == "wrong_direction" => refuse(&format!(
                 "values are {CONTRARY}:\n{}\nImport them again with the right `flow` in their layout, or correct `direction` in the file",
                 list(&run.completeness.wrong_direction).join("\n")
@@ -192,16 +246,16 @@ impl Command {
         session: &Session,
         run: &BillingRun,
         folder: &Path,
-        previous: &BTreeMap<String, Invoice>,
-        warnings: &[String],
+        remarks: &Remarks,
     ) -> Result<(), Failure> {
+        let previous = &remarks.previous;
         let missing = &run.completeness.missing;
         let estimated = &run.completeness.estimated;
-        for (meters, state) in [
-            (missing, "missing, and count as 0"),
-            (estimated, "estimated"),
-            (&run.completeness.wrong_direction, CONTRARY),
-        ] {
+        let mut lists = vec![(estimated, "estimated"), (&run.completeness.wrong_direction, CONTRARY)];
+        if remarks.causes.iter().all(|cause| cause.name != MISSING_VALUES) {
+            lists.insert(0, (missing, "missing, and count as 0"));
+        }
+        for (meters, state) in lists {
             if !meters.is_empty() {
                 text::note(&format!("warning: values are {state}:"));
                 list(meters).iter().for_each(|line| text::note(line));
@@ -215,16 +269,11 @@ impl Command {
         } = run;
         let month = self.month;
         let folder = folder.display().to_string();
-        if invoices.is_empty() {
-            text::note(&format!(
-                "warning: nobody is a member in {month}; see `until` in {}",
-                self.file.display()
-            ));
-        }
         if self.json {
             let report = json!({
                 "month": month, "final": run.recorded, "run": run.recorded.then_some(number), "folder": folder,
-                "invoices": invoices, "account": account, "missing": missing, "estimated": estimated, "warnings": warnings,
+                "invoices": invoices, "account": account, "missing": missing, "estimated": estimated, 
+                "causes": remarks.causes, "accepted": run.accepted, "warnings": remarks.warnings,
             });
             return client::print(&report, false);
         }
@@ -275,7 +324,8 @@ impl Command {
             (false, true) => {
                 outln!("{month} was billed earlier, in run {number}. These are the same invoices.")
             }
-            (false, false) => outln!("This is a draft. Add --final to bill {month}."),
+            (false, false) if remarks.causes.is_empty() => outln!("This is a draft. Add --final to bill {month}."),
+            (false, false) => outln!("This is a draft. Remedy the causes above, and add --final to bill {month}."),
         }
         outln!(
             "Wrote {} invoices, {} and {} to {folder}",
@@ -320,7 +370,7 @@ fn list(meters: &[MeterDays]) -> Vec<String> {
             "  meter {} of {}: {}{}",
             gap.meter,
             gap.member,
-            describe_days(gap),
+            gap.describe_days(),
             direction.unwrap_or_default()
         )
     };
@@ -364,8 +414,8 @@ async fn write_recorded(
     let genesis = session.client.fetch(0, &cluster::Genesis::new()).await?;
     let genesis = identity::parse_genesis(&json!(genesis).to_string())
         .map_err(|why| Failure::Broken(format!("the node's genesis: {why}")))?;
-    let issued = requests.recorded().await?.map(|run| run.recorded_at);
-    let letterheads = Letterheads::new(&session.operation, issued);
+    let recorded = requests.recorded().await?;
+    let letterheads = Letterheads::new(&session.operation, recorded.as_ref());
     let mut rows = Vec::new();
     let count = run.invoices.len() as u64;
     let progress = (run.invoices.len() > run::PAGE).then(|| Progress::new("invoices", count));

@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use billing::{Invoice, Month, Proof};
-use formatting::{counted, list};
-use jiff::civil::Date;
+use causes::Accepted;
 use protocol::Call;
 use protocol::request::community;
 use protocol::response::books::community::{ListedRun, RecordedRuns};
-use protocol::response::books::run::{BillingRun, Day, MeterDays, Polled};
+use protocol::response::books::run::{BillingRun, MISSING_VALUES, Polled};
 use serde::de::DeserializeOwned;
 
 use crate::cli::community::shared::Session;
@@ -25,20 +24,6 @@ const PAUSE: Duration = Duration::from_millis(500);
 const BATCH: usize = 64;
 /// The proofs in one response.
 pub(super) const PAGE: usize = 50;
-
-/// Describes a meter's affected days, with consecutive ones joined.
-pub(super) fn describe_days(meter: &MeterDays) -> String {
-    let date = |day: &Day| day.day.parse::<Date>().ok();
-    let spans = meter
-        .days
-        .chunk_by(|one, next| date(one).and_then(|day| day.tomorrow().ok()) == date(next));
-    let spans = spans.map(|span| match span {
-        [first, .., last] => format!("{} to {}", first.day, last.day),
-        _ => span[0].day.clone(),
-    });
-    let count: u32 = meter.days.iter().map(|day| day.epochs).sum();
-    format!("{} ({})", list(spans), counted(count, "quarter-hour"))
-}
 
 /// The requests about one month. They stay with the node that answered last, which has computed the run.
 pub(super) struct Requests<'a> {
@@ -58,14 +43,20 @@ impl<'a> Requests<'a> {
 
     /// The month's run, if one is recorded.
     pub(super) async fn recorded(&self) -> Result<Option<ListedRun>, Failure> {
+        let runs = self.all_recorded().await?;
+        Ok(runs.into_iter().find(|run| run.month == self.month.to_string()))
+    }
+
+    /// The recorded runs of all months.
+    pub(super) async fn all_recorded(&self) -> Result<Vec<ListedRun>, Failure> {
         let request = ApiRequest::of(&community::Runs::new(self.session.ids.community()));
         let response = self.session.client.call(self.node, &request).await?;
         // The community has no terms in the ledger yet.
         if response.code() == "cannot_bill" {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         let RecordedRuns { runs } = response.parse(&request.action)?;
-        Ok(runs.into_iter().find(|run| run.month == self.month.to_string()))
+        Ok(runs)
     }
 
     /// The month's invoices as they are, without sealing anything.
@@ -76,6 +67,17 @@ impl<'a> Requests<'a> {
     /// The request for a draft, or for the recorded run.
     pub(super) fn run_request(&self) -> community::Run {
         community::Run::new(self.session.ids.community(), self.month)
+    }
+
+    /// The request for a final run that accepts these causes.
+    pub(super) fn final_request(&self, accepted: &Accepted) -> community::Run {
+        let others = accepted.names().filter(|name| *name != MISSING_VALUES);
+        let others = Vec::from_iter(others.map(str::to_owned));
+        let request = self.run_request().is_final(true).allow_missing(accepted.contains(MISSING_VALUES));
+        if others.is_empty() {
+            return request;
+        }
+        request.accept(others)
     }
 
     /// Computes the run. Seals the epochs that need it, and waits up to `timeout` for certificates and

@@ -1,13 +1,12 @@
-//! What a treasurer should check before a run is final.
+//! Remarks on a run that can't make an amount wrong. What can is a cause.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use billing::{Direction, Entry, Invoice, Item, Meter, Month};
+use billing::{Entry, Invoice};
 use protocol::response::books::run::BillingRun;
 use study::{Operation, Party};
 
-use super::run::describe_days;
-use crate::cli::community::wording::some_of;
+use crate::cli::community::wording::{is_blank, some_of};
 use server::bill::invoice::kwh;
 
 /// A member's daily energy may change by this factor from one month to the next without a warning.
@@ -28,58 +27,13 @@ fn metered(Invoice { energy, details, .. }: &Invoice) -> [i64; 2] {
     ]
 }
 
-/// Warns of meter values that seem to be missing or assigned to the wrong member.
-pub(super) fn of_values(operation: &Operation, month: Month, run: &BillingRun) -> Vec<String> {
-    let terms = operation.terms.in_month(month);
-    let mut all = Vec::new();
-    if !terms.members.is_empty() && run.invoices.iter().all(|invoice| metered(invoice)[1] == 0) {
-        all.push(format!(
-            "nobody fed in any energy in {month}. Check that the feed-in is imported, and not as consumption"
-        ));
-    }
-    all.extend(warning(
-        "these meters fed in nothing",
-        &run.completeness.no_feed_in,
-        "Check their files, and their `direction`",
-    ));
-    // A zero has no direction, so zeros from a feed-in register can make a meter look complete although its
-    // consumption is missing.
-    let only_draws = |meter: &Meter| meter.direction == Some(Direction::Drawn);
-    let consumers: BTreeSet<_> = (terms.members.iter())
-        .filter(|member| member.meters.iter().any(only_draws))
-        .map(|member| &member.id)
-        .collect();
-    let idle: Vec<_> = (run.invoices.iter())
-        .filter(|invoice| consumers.contains(&invoice.member) && metered(invoice)[0] == 0)
-        .map(|invoice| &invoice.member)
-        .collect();
-    all.extend(warning(
-        "these consumers drew nothing",
-        &idle,
-        "Check that their consumption is imported",
-    ));
-    let sellers: BTreeSet<_> = (terms.agreements.iter())
-        .map(|agreement| &terms.members[agreement.seller].id)
-        .collect();
-    for Invoice { member, energy, .. } in &run.invoices {
-        if sellers.contains(member) && energy.to_community + energy.to_grid == 0 {
-            all.push(format!("{member} sells under an agreement, but has no surplus in {month}. Check that its feed-in is imported"));
-        }
-    }
-    let unassigned = run.completeness.unassigned.iter();
-    let unassigned: Vec<_> = unassigned
-        .map(|days| format!("meter {} on {}", days.meter, describe_days(days)))
-        .collect();
-    all.extend(warning(
-        "these values belong to no member, and are billed to nobody",
-        &unassigned,
-        "Check the dates of the members and meters",
-    ));
-    all
+/// Names the plants whose measured feed-in is 0, as in a dark month or after a breakdown.
+pub(super) fn of_idle_plants(run: &BillingRun) -> Option<String> {
+    warning("these meters fed in nothing", &run.completeness.no_feed_in, "Check their plants")
 }
 
-/// Warns of invoices that lack details required for VAT, or whose amounts reveal another tenant's
-/// consumption.
+/// Warns of invoices that lack details required for VAT, which can be added after the run, or whose amounts
+/// reveal another tenant's consumption.
 pub(super) fn of_documents(operation: &Operation, invoices: &[Invoice]) -> Vec<String> {
     let ids = operation.terms.members.iter().map(|member| &member.id);
     let parties: BTreeMap<_, _> = ids.zip(&operation.members).collect();
@@ -90,25 +44,29 @@ pub(super) fn of_documents(operation: &Operation, invoices: &[Invoice]) -> Vec<S
         });
         found.map(|invoice| &invoice.member).collect()
     };
-    let is_blank = |text: &Option<String>| text.as_ref().is_none_or(|text| text.trim().is_empty());
-    let is_unidentified = |party: &Party| is_blank(&party.tax_id) || is_blank(&party.address);
-    let is_unexplained = |party: &Party| !is_blank(&party.tax_id) && is_blank(&party.vat_note);
-    let sells = |entry: &Entry| {
-        matches!(entry.line.item, Item::SharedSold | Item::AgreementSold) && entry.line.energy > 0
-    };
-    [
-warning("the issuer has no `tax_id` or no `address`, but charges VAT to",
-&members(&|entry, _| entry.vat > 0 && !entry.line.item.is_sale() && is_unidentified(&operation.issuer)),
-"Add them to `issuer`; or, if only the supplier charges VAT, set vat_community = \"0 %\" in the tariff"),
-warning("these sellers have a `tax_id`, but are paid no VAT",
-&members(&|entry, party| sells(entry) && entry.line.vat_rate == 0 && party.is_some_and(is_unexplained)),
-"Set `vat_seller` in their tariff, or give the reason as the member's `vat_note`"),
-warning("these sellers are paid VAT, but have no `tax_id` or no `address`",
-&members(&|entry, party| sells(entry) && entry.line.vat_rate != 0 && party.is_some_and(is_unidentified)),
-"Add them, or give these members a tariff without `vat_seller`"),
-warning("these members were billed for another tenant's time", &members(&|entry, _| entry.is_withheld),
-"Their corrections state no energy, but it can be worked out from the amounts"),
-].into_iter().flatten().collect()
+    let is_unidentified = |party: &Party| is_blank(party.tax_id.as_deref()) || is_blank(party.address.as_deref());
+
+    let charged = members(&|entry, _| entry.vat > 0 && !entry.line.item.is_sale() && is_unidentified(&operation.issuer));
+    let paid = members(&|entry, party| entry.vat != 0 && entry.line.item.is_sale() && party.is_some_and(is_unidentified));
+    let withheld = members(&|entry, _| entry.is_withheld);
+    let warnings = [
+        warning(
+            "the issuer has no `tax_id` or no `address`, but charges VAT to",
+            &charged,
+            "Add them to `issuer`",
+        ),
+        warning(
+            "these sellers are paid VAT, but have no `tax_id` or no `address`",
+            &paid,
+            "Add them to these members",
+        ),
+        warning(
+            "these members were billed for another tenant's time",
+            &withheld,
+            "Their corrections state no energy, but it can be worked out from the amounts",
+        ),
+    ];
+    warnings.into_iter().flatten().collect()
 }
 
 /// Names the members whose daily energy is far from that of the month before.

@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use billing::layout::{Ids, Observed, Plan};
 use billing::{
-    Agreement, Calendar, Member, Meter, Schedule, SeriesSet, Share, Sharing, Stored as _, Tariff, Terms,
+    Agreement, Calendar, Direction, Member, Meter, Schedule, SeriesSet, Share, Sharing, Stored as _, Tariff, Terms,
 };
 use checkers::history::services::BillingRun;
 use ed25519_dalek::SigningKey;
@@ -74,7 +74,9 @@ fn terms() -> Terms {
     }];
 
     for id in MEMBERS {
-        let mut member = Member::new(id.to_owned(), 0, EPOCHS, vec![Meter::new(id.to_owned(), EPOCHS)]);
+        let mut meter = Meter::new(id.to_owned(), EPOCHS);
+        meter.direction = Some(if id == MEMBERS[0] { Direction::FedIn } else { Direction::Drawn });
+        let mut member = Member::new(id.to_owned(), 0, EPOCHS, vec![meter]);
         member.shares = vec![Share::new(EPOCHS, 0, None)];
         terms.members.push(member);
     }

@@ -13,6 +13,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use billing::Stored as _;
+use causes::Accepted;
 use formatting::decimal;
 use ledger::crypto::jws::{base64url, base64url_decode};
 use serde::{Deserialize, Serialize};
@@ -51,9 +52,23 @@ pub struct Letterhead {
     /// Remarks on VAT, such as the reason for an exemption. Invoices of version 1 have none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub vat_notes: Vec<String>,
+    /// The causes that the run's record accepts. A proof has only the digest of that record.
+    #[serde(default, skip_serializing_if = "Accepted::is_empty")]
+    pub accepted: Accepted,
 }
 
 impl Letterhead {
+    /// The sentence that names the accepted causes, if there are any.
+    pub fn acceptance(&self) -> Option<String> {
+        if self.accepted.is_empty() {
+            return None;
+        }
+        let names = Vec::from_iter(self.accepted.names()).join(", ");
+        Some(format!(
+            "The issuer has billed this month despite these findings, which can affect the amounts: {names}."
+        ))
+    }
+
     /// The letterhead of a page, if the page is exactly this proof's invoice, apart from line endings.
     pub fn of_page(page: &str, proof: &Proof) -> Option<Letterhead> {
         let (_, rest) = page.split_once(LETTERHEAD)?;

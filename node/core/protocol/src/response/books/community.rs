@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use causes::Accepted;
 use ledger::PublicKey;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -93,6 +94,10 @@ pub struct ListedRun {
     pub root: Hex,
     /// Whether meter values were missing.
     pub incomplete: bool,
+    /// The names of the other causes that were accepted.
+    #[serde(default)]
+    #[schemars(with = "Vec<String>")]
+    pub accepted: Accepted,
     /// The decimals of the run's amounts.
     pub decimals: u32,
     /// The amount that the member has to pay, in the currency's minor unit. Present if the request names a

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use billing::{Account, Invoice, Proof};
+use causes::{Accepted, Report};
+use formatting::{counted, list};
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
@@ -10,6 +12,34 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::fields::Fields;
 use crate::response::{Hex, Object};
+
+/// The name of the cause that `allow_missing` accepts. The invoices disclose it, so a run's `accepted` lacks it.
+pub const MISSING_VALUES: &str = "missing-values";
+
+/// The names of the causes against a final run that a node finds.
+pub const NODE_CAUSES: &[&str] = &[
+    MISSING_VALUES,
+    "cleared-values",
+    "spread-values",
+    "unassigned-values",
+    "unstated-direction",
+    "missing-meter",
+    "no-consumption",
+    "no-feed-in",
+    "no-members",
+];
+
+/// The names of those that `gridseal community bill` finds in the files. A node records them as it is told.
+pub const FILE_CAUSES: &[&str] = &[
+    "allocation-differs",
+    "unread-file",
+    "unlisted-meter",
+    "solar-consumption",
+    "doubtful-vat",
+    "suspect-price",
+    "ambiguous-number",
+    "unstated-currency",
+];
 
 /// The result of a long computation, or its progress.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -72,6 +102,15 @@ pub struct BillingRun {
     /// The community's VAT, fees and rounding. With the invoices' totals it adds up to zero.
     #[schemars(with = "Object")]
     pub account: Account,
+    /// What stops a final run unless it is accepted, each with its `name`, facts, `message` and `remedies`. A
+    /// recorded run has none.
+    #[serde(default)]
+    #[schemars(with = "Vec<Object>")]
+    pub causes: Option<Vec<Report>>,
+    /// The names of the accepted causes that the run records.
+    #[serde(default)]
+    #[schemars(with = "Vec<String>")]
+    pub accepted: Accepted,
     /// With `final`: the signed run, for `community.record`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub record: Option<String>,
@@ -84,7 +123,8 @@ pub struct BillingRun {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]
 pub struct Obstacle {
-    /// `month_not_ended`, `earlier_month`, `unsealed`, `wrong_direction`, `missing_values` or `no_quorum`.
+    /// `month_not_ended`, `earlier_month`, `unsealed`, `wrong_direction`, `missing_values`, `has_causes` or
+    /// `no_quorum`.
     pub code: String,
     pub message: String,
 }
@@ -126,10 +166,24 @@ pub struct Completeness {
     pub unassigned: Vec<MeterDays>,
     /// The meters that are expected to feed in, and fed in nothing in the month.
     pub no_feed_in: Vec<String>,
+    /// The meters whose direction the terms don't state.
+    #[serde(default)]
+    pub unstated_direction: Vec<UnstatedDirection>,
     /// The epochs of this month and of billed ones that await a seal, a reseal or a certificate.
     pub unsealed: Vec<Epochs>,
     /// The first missing price, in words.
     pub prices: Vec<String>,
+}
+
+/// A meter without a stated direction.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct UnstatedDirection {
+    pub meter: String,
+    pub member: String,
+    /// The direction that its values have shown, if it has had any energy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seen: Option<String>,
 }
 
 /// The days on which a meter is affected.
@@ -157,6 +211,20 @@ impl MeterDays {
             direction: None,
             days: days.collect(),
         }
+    }
+
+    /// Describes the days, with consecutive ones joined.
+    pub fn describe_days(&self) -> String {
+        let date = |day: &Day| day.day.parse::<Date>().ok();
+        let spans = self
+            .days
+            .chunk_by(|one, next| date(one).and_then(|day| day.tomorrow().ok()) == date(next));
+        let spans = spans.map(|span| match span {
+            [first, .., last] => format!("{} to {}", first.day, last.day),
+            _ => span[0].day.clone(),
+        });
+        let count: u32 = self.days.iter().map(|day| day.epochs).sum();
+        format!("{} ({})", list(spans), counted(count, "quarter-hour"))
     }
 }
 

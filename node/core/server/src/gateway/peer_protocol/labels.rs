@@ -45,7 +45,7 @@ fn request(request: Request) -> Label {
         Request::Propose { .. } => "probe",
         Request::ReadPoint => "read point",
         Request::ConfirmBill(_) | Request::ConfirmBillWith(..) => "confirmation of a bill",
-        Request::ConfirmRun(_) => "confirmation of a billing run",
+        Request::ConfirmRun(_) | Request::ConfirmRunWith(..) => "confirmation of a billing run",
         Request::Progress => "progress",
         Request::Shortage(_) => "shortage",
         Request::Checkpoint(_) => "checkpoint",

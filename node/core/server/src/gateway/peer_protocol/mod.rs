@@ -48,6 +48,8 @@ pub(crate) enum Request {
     SeenVersion,
     /// Asks a member that only dials out for its `cluster.status`.
     Status,
+    /// [`Request::ConfirmRun`] for a run that records these accepted causes.
+    ConfirmRunWith(crate::community::Query, causes::Accepted),
 }
 
 impl Request {

@@ -94,7 +94,9 @@ async fn recorded_invoices_outlast_corrections_and_restarts() {
         let nodes = [three.start(1, None).await, three.start(3, None).await];
         act(&nodes[0], upsert("other", None, None)).await;
         assert_eq!(poll(&nodes[1], "invoice?month=2023-08&member=flat").await, august);
-        let september = poll(&nodes[0], "run?month=2023-09&final=true").await;
+        // The other voter signs what is accepted too.
+        let september = poll(&nodes[0], "run?month=2023-09&final=true&accept%5B0%5D=doubtful-vat").await;
+        assert_eq!(september["accepted"], serde_json::json!(["doubtful-vat"]));
         assert_eq!(september["invoices"][0]["total"], 80 - 30);
         act(&nodes[0], record(&september)).await;
         assert_eq!(

@@ -56,6 +56,7 @@ pub(super) fn charges(invoice: &Invoice, letterhead: &Letterhead, stage: Stage) 
         ));
     }
     blocks.extend(letterhead.vat_notes.iter().cloned().map(Block::Paragraph));
+    blocks.extend(letterhead.acceptance().map(Block::Paragraph));
 
     if stage == Stage::Final {
         if invoice.total > 0 {

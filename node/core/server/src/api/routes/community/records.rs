@@ -158,6 +158,7 @@ async fn runs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             recorded_at: recorded.when.at.get(),
             root: Hex(run.root),
             incomplete: recorded.summary.is_incomplete,
+            accepted: recorded.summary.accepted.clone(),
             decimals: recorded.summary.decimals(),
             total,
         })

@@ -1,16 +1,18 @@
 //! The routes that compute a month: its completeness, its run, and the invoices with their proofs.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use billing::{Account, Certificate, Month};
-use formatting::counted;
+use causes::Accepted;
+use formatting::{counted, list};
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
 use ledger::model::record::Record;
 use protocol::request;
 use protocol::request::common::MONTH;
-use protocol::response::books::run::{BillingRun, Checked, MemberInvoice, Obstacle, Polled, Proofs};
+use protocol::response::books::run::{BillingRun, Checked, FILE_CAUSES, MISSING_VALUES, MemberInvoice, NODE_CAUSES, Obstacle, Polled, Proofs};
 use serde::Serialize;
 
 use super::scope::{Viewer, still_has_its_meters};
@@ -18,6 +20,7 @@ use crate::api::http::parse::{self, ParseError};
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Json, Page, Route};
 use crate::api::wire::Hex;
+use crate::bill::invoice::{self as pages, Letterhead};
 use crate::community::{Community, Finished, Invoices, Query, RunError, RunStatus};
 
 const JSON: &str = "application/json";
@@ -119,6 +122,7 @@ async fn new_query(request: &ApiRequest, viewer: &Viewer, month: Month) -> Query
         entry: request.ledger().applied().unwrap_or(0),
         secret: digest("run-secret", &request.backend.nonce()),
         recorded: None,
+        accepted: Accepted::default(),
     }
 }
 
@@ -189,6 +193,7 @@ async fn completeness(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             }
             completeness.unassigned.clear();
             completeness.no_feed_in.clear();
+            completeness.unstated_direction.retain(|meter| viewer.reads(&ledger, &meter.member));
             completeness.prices.fill("a price is missing".to_owned());
         }
         Ok(done(Checked { completeness }))
@@ -203,16 +208,16 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let viewer = Viewer::of(&request)?;
     let month = request.params.required("month", month)?;
     let wants_final = request.params.optional("final", parse::flag)?.unwrap_or(false);
-    let allow_missing = request
-        .params
-        .optional("allow_missing", parse::flag)?
-        .unwrap_or(false);
+    let accepted = accepted(&request)?;
     viewer.require_all()?;
 
-    let (query, _) = month_query(&request, &viewer, month).await?;
+    let (mut query, _) = month_query(&request, &viewer, month).await?;
     let recorded = query.recorded.is_some();
     // The voters have already signed a recorded run.
     let is_final = wants_final && !recorded;
+    if is_final {
+        query.accepted = accepted.names().filter(|name| *name != MISSING_VALUES).collect();
+    }
 
     let write = move |finished: &Finished| {
         let mut record = None;
@@ -226,7 +231,7 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             Err(error) => return Err(error.into()),
         };
         if is_final && let Some(invoices) = invoices {
-            match signed_record(finished, invoices, allow_missing) {
+            match signed_record(finished, invoices, &accepted) {
                 Ok(signed) => record = Some(signed),
                 Err(found) => obstacle = Some(found),
             }
@@ -241,6 +246,13 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             completeness: computed.completeness.clone(),
             invoices: invoices.map_or_else(Vec::new, |invoices| invoices.result.invoices.clone()),
             account: invoices.map_or(Account::default(), |invoices| invoices.result.account),
+            causes: Some(computed.causes.clone()),
+            // A draft may be answered by somebody else's final run.
+            accepted: if is_final || recorded {
+                computed.accepted.clone()
+            } else {
+                Accepted::default()
+            },
             record,
             obstacle,
         }))
@@ -250,19 +262,39 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     Ok(respond(status, JSON, |count| count * INVOICE_BYTES, write))
 }
 
+/// The causes that a request for a run accepts.
+fn accepted(request: &ApiRequest) -> Result<Accepted, ApiError> {
+    let params = &request.params;
+    let names = params.optional("accept", parse::list("a list of names of causes", parse::text))?;
+    let allow_missing = params.optional("allow_missing", parse::flag)?.unwrap_or(false);
+
+    let accepted = Accepted::from_iter(names.unwrap_or_default()).with(MISSING_VALUES, allow_missing);
+    match accepted.check(&[NODE_CAUSES, FILE_CAUSES]) {
+        Ok(()) => Ok(accepted),
+        Err(unknown) => Err(params.invalid("accept", format!("some of {}", unknown.known.join(", "))).into()),
+    }
+}
+
 /// A final run's record in base64url, for `community.record` (docs/internals/rules.md, "Records").
-fn signed_record(finished: &Finished, invoices: &Invoices, allow_missing: bool) -> Result<String, Obstacle> {
+fn signed_record(finished: &Finished, invoices: &Invoices, accepted: &Accepted) -> Result<String, Obstacle> {
     if let Some((code, message)) = &finished.computed.obstacle {
         return Err(new_obstacle(code, message.clone()));
     }
 
     // Voters sign a run with missing values, because its invoices disclose them. So the caller decides.
     let missing = finished.computed.completeness.missing.len();
-    if missing > 0 && !allow_missing {
+    if missing > 0 && !accepted.contains(MISSING_VALUES) {
         return Err(new_obstacle(
             "missing_values",
             format!("values are missing for {}", counted(missing, "meter")),
         ));
+    }
+
+    let open = accepted.open(&finished.computed.causes);
+    if !open.is_empty() {
+        let names = BTreeSet::from_iter(open.iter().map(|cause| cause.name.as_str()));
+        let message = format!("the run has causes that aren't accepted: {}", list(names));
+        return Err(new_obstacle("has_causes", message));
     }
 
     let Some(signatures) = finished.signatures.clone() else {
@@ -290,6 +322,8 @@ async fn invoice(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
     let (query, certificate) = month_query(&request, &viewer, month).await?;
     let recorded = query.recorded.is_some();
+    let mut letterhead = Letterhead::default();
+    letterhead.accepted = query.accepted.clone();
     let reads_all = viewer.reads_all;
     if recorded && !reads_all {
         let terms_as_of = |entry| Community::as_of(&request.ledger(), &query.community, entry)?.terms(month);
@@ -311,7 +345,7 @@ async fn invoice(request: ApiRequest) -> Result<ApiResponse, ApiError> {
                 field: "member",
             })?;
         Ok(match format {
-            Some("html") => crate::bill::invoice::html(&proof, &Default::default()),
+            Some("html") => pages::html(&proof, &letterhead),
             Some("proof") => serde_json::to_string(&proof).unwrap_or_default(),
             _ => done(MemberInvoice {
                 recorded,

@@ -1,6 +1,6 @@
 //! Billing runs in a jointly founded cluster: what keeps a month from being billed, and who reads the result.
 
-use billing::{Meter, Rate, Schedule, When};
+use billing::{Direction, Rate, Schedule, When};
 use serde_json::json;
 
 use super::*;
@@ -62,6 +62,24 @@ impl Client {
         let run = self.final_run(month);
         self.must(&Operator.key(), record(&run));
         run["invoices"][0]["total"].clone()
+    }
+
+    /// The names of the causes that stop a month's final run.
+    #[track_caller]
+    fn open_causes(&self, month: &str) -> Value {
+        let run = self.final_run(month);
+        assert_eq!(run["obstacle"]["code"], "has_causes");
+        assert!(run["record"].is_null());
+        let causes = run["causes"].as_array().expect("a list");
+        causes.iter().map(|cause| cause["name"].clone()).collect()
+    }
+
+    /// Bills a month despite these causes, and returns the run.
+    fn bill_despite(&self, month: &str, accept: &[&str]) -> Value {
+        let params = json!({ "month": month, "final": true, "accept": accept });
+        let run = self.ask(Operator, "run", params).body;
+        self.must(&Operator.key(), record(&run));
+        run
     }
 
     /// Checks that exactly this gap stops a month's run, and then bills it anyway.
@@ -157,6 +175,9 @@ fn a_start_that_is_postponed_after_a_run_skips_the_months_between() {
 #[test]
 fn a_meter_that_reports_only_one_of_its_directions_lacks_values() {
     let client = Client::community(START..START + 4);
+    let mut terms = example::terms();
+    terms.members[1].meters[0].direction = Some(Direction::Both);
+    client.apply_terms(&terms);
     client.all(EPOCHS.flat_map(|at| {
         [
             value("roof", at, 10, "load"),
@@ -209,7 +230,7 @@ fn each_gap_in_a_billed_month_stops_exactly_one_run() {
             let mut terms = example::terms();
             terms.members[1]
                 .meters
-                .push(Meter::new("shed".to_owned(), from..START + 4));
+                .push(example::meter("shed", from..START + 4, Direction::Net));
             client.apply_terms(&terms);
             client.all(EPOCHS.map(seal));
         };
@@ -226,6 +247,43 @@ fn each_gap_in_a_billed_month_stops_exactly_one_run() {
         client.all([value("flat", START, 2000, "l"), seal(START)]);
         assert_eq!(client.bill("2023-10"), 20);
     }
+}
+
+#[test]
+fn a_run_records_what_it_accepts_and_directions_need_no_admin() {
+    let client = Client::community(EPOCHS);
+    let mut unstated = example::terms();
+    unstated.members[1].meters[0].direction = None;
+    client.apply_terms(&unstated);
+    assert_eq!(client.open_causes("2023-08"), json!(["unstated-direction"]));
+    let unknown = client.ask(Operator, "run", json!({ "month": "2023-08", "final": true, "accept": ["all"] }));
+    assert_eq!(unknown.body["error"]["field"], "accept");
+
+    let run = client.bill_despite("2023-08", &["unstated-direction", "no-members"]);
+    assert_eq!(run["accepted"], json!(["unstated-direction"]));
+    let changes = example::apply(&client.solo.ledger.read(), &example::terms());
+    for change in changes {
+        assert!(!matches!(client.must(&Operator.key(), change), Outcome::Pending { .. }));
+    }
+
+    let again = client.final_run("2023-08");
+    assert_eq!((&again["root"], &again["accepted"]), (&run["root"], &run["accepted"]));
+    assert_eq!(client.bill("2023-09"), 80);
+}
+
+#[test]
+fn a_former_members_values_stop_only_one_run() {
+    let client = Client::community(EPOCHS);
+    let mut terms = example::terms();
+    terms.members[0].span.end = START + 2;
+    terms.members[0].meters[0].span.end = START + 2;
+    terms.agreements[0].span.end = START + 2;
+    client.apply_terms(&terms);
+    client.all(EPOCHS.map(seal));
+
+    assert_eq!(client.open_causes("2023-08"), json!(["unassigned-values"]));
+    client.bill_despite("2023-08", &["unassigned-values"]);
+    assert!(client.final_run("2023-09")["record"].is_string());
 }
 
 #[test]
@@ -333,5 +391,6 @@ fn gate_a_member_reads_only_its_own_invoices() {
     );
     assert_eq!(client.final_run("2023-09")["obstacle"]["code"], "unsealed");
     client.all(EPOCHS.map(seal));
-    assert_eq!(client.bill("2023-09"), -40);
+    let run = client.bill_despite("2023-09", &["missing-meter", "unassigned-values"]);
+    assert_eq!(run["invoices"][0]["total"], -40);
 }
