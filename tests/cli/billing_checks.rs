@@ -101,7 +101,11 @@ fn stops(cluster: &Cluster, month: &str, names: &[&str]) -> Value {
     let Output { code, stdout, stderr } = bill(cluster, &format!("{month} --final --json"));
     assert_eq!(code, 1, "{stderr}");
     let causes = serde_json::from_str::<Value>(&stdout).expect(&stderr)["causes"].take();
-    let found = causes.as_array().expect("a list").iter().map(|cause| &cause["name"]);
+    let found = causes
+        .as_array()
+        .expect("a list")
+        .iter()
+        .map(|cause| &cause["name"]);
     assert_eq!(json!(Vec::from_iter(found)), json!(names), "{stderr}");
     assert!(!cluster.path(&format!("invoices/{month}")).exists());
     causes
@@ -110,32 +114,67 @@ fn stops(cluster: &Cluster, month: &str, names: &[&str]) -> Value {
 #[test]
 fn a_roof_whose_feed_in_was_never_imported_stops_the_run() {
     let cluster = elm(&[]);
-    assert_says(run(&cluster, "community plan"), 0, &[r#"# Rita meters = [{ id = "R", direction = "?" }]"#]);
+    assert_says(
+        run(&cluster, "community plan"),
+        0,
+        &[r#"# Rita meters = [{ id = "R", direction = "?" }]"#],
+    );
     import(&cluster, "m-flat.csv m-load.csv");
-    let unstated = stops(&cluster, "2024-09", &["unstated-direction", "unstated-direction", "unstated-currency"]);
-    assert_eq!(unstated[0]["remedies"][0]["commands"], json!([["community", "plan"]]));
+    let unstated = stops(
+        &cluster,
+        "2024-09",
+        &["unstated-direction", "unstated-direction", "unstated-currency"],
+    );
+    assert_eq!(
+        unstated[0]["remedies"][0]["commands"],
+        json!([["community", "plan"]])
+    );
     assert_says(bill(&cluster, "2024-09"), 0, &["This is a draft"]);
 
     apply(&cluster, &STATED);
     apply(&cluster, &[("'both'", "'drawn'")]);
     stops(&cluster, "2024-09", &["no-feed-in"]);
-    apply(&cluster, &[("'R', direction = 'drawn'", "'R', direction = 'both'")]);
-    assert_eq!(stops(&cluster, "2024-09", &["missing-values"])[0]["direction"], "fed-in");
+    apply(
+        &cluster,
+        &[("'R', direction = 'drawn'", "'R', direction = 'both'")],
+    );
+    assert_eq!(
+        stops(&cluster, "2024-09", &["missing-values"])[0]["direction"],
+        "fed-in"
+    );
 
     import(&cluster, "m-roof.csv");
-    assert_says(bill(&cluster, "2024-09 --final"), 0, &["m2 10.000 0.000 0.00 2.00"]);
+    assert_says(
+        bill(&cluster, "2024-09 --final"),
+        0,
+        &["m2 10.000 0.000 0.00 2.00"],
+    );
     let mode = |name: &str| fs::metadata(cluster.path(name)).expect(name).permissions().mode() & 0o777;
     assert_eq!(mode("invoices/2024-09"), 0o700);
-    for name in ["amounts.csv", "2024-09-0001-m1.html", "2024-09-0001-m1.proof.json"] {
+    for name in [
+        "amounts.csv",
+        "2024-09-0001-m1.html",
+        "2024-09-0001-m1.proof.json",
+    ] {
         assert_eq!(mode(&format!("invoices/2024-09/{name}")), 0o600);
     }
 }
 
 #[test]
 fn the_lines_that_plan_prints_change_no_billed_month() {
-    let cluster = elm(&[STATED[2], ("['F']", "[{ id = 'F', from = '2024-09-01 06:15', until = '2024-10-05' }]")]);
+    let cluster = elm(&[
+        STATED[2],
+        (
+            "['F']",
+            "[{ id = 'F', from = '2024-09-01 06:15', until = '2024-10-05' }]",
+        ),
+    ]);
     import(&cluster, "");
-    assert_says(bill(&cluster, "2024-09 --final --accept unstated-direction"), 0, &[]);
+    assert_says(
+        bill(&cluster, "2024-09 --final --accept unstated-direction"),
+        0,
+        &[],
+    );
 
     let plan = run(&cluster, "community plan").stdout;
     let mut lines = plan.lines().filter(|line| line.starts_with("  meters = "));
@@ -144,21 +183,41 @@ fn the_lines_that_plan_prints_change_no_billed_month() {
         edit(&cluster, "community.toml", old, lines.next().expect(&plan));
     }
     let flat = r#"{ id = "F", direction = "drawn", from = "2024-09-01 06:15", until = "2024-10-05" }"#;
-    assert!(plan.contains(r#"{ id = "R", direction = "both" }"#) && plan.contains(flat), "{plan}");
+    assert!(
+        plan.contains(r#"{ id = "R", direction = "both" }"#) && plan.contains(flat),
+        "{plan}"
+    );
 
     let plan = run(&cluster, "community plan").stdout;
-    assert!(!plan.contains("what was billed") && !plan.contains("meters = "), "{plan}");
+    assert!(
+        !plan.contains("what was billed") && !plan.contains("meters = "),
+        "{plan}"
+    );
     apply(&cluster, &[]);
     assert_says(bill(&cluster, "2024-09"), 0, &["was billed earlier"]);
-    assert_says(bill(&cluster, "2024-10 --final"), 0, &["m2 10.000 0.000 0.00 2.00"]);
+    assert_says(
+        bill(&cluster, "2024-10 --final"),
+        0,
+        &["m2 10.000 0.000 0.00 2.00"],
+    );
 }
 
 #[test]
 fn a_forgotten_new_meter_stops_the_run() {
     let old = "{ id = 'F', direction = 'drawn', until = '2024-09-30 12:00' }";
     let cluster = elm(&STATED);
-    write(&cluster, ["m-new.csv", "N", "Consumption"], &DAYS[1..], noon("1000", "100"));
-    write(&cluster, ["m-flat.csv", "F", "Consumption"], &DAYS[..1], noon("1000", "100"));
+    write(
+        &cluster,
+        ["m-new.csv", "N", "Consumption"],
+        &DAYS[1..],
+        noon("1000", "100"),
+    );
+    write(
+        &cluster,
+        ["m-flat.csv", "F", "Consumption"],
+        &DAYS[..1],
+        noon("1000", "100"),
+    );
     apply(&cluster, &[(FLAT, &format!("[{old}]"))]);
     import(&cluster, "");
     stops(&cluster, "2024-09", &["missing-meter", "unassigned-values"]);
@@ -166,11 +225,18 @@ fn a_forgotten_new_meter_stops_the_run() {
     assert_says(bill(&cluster, "2024-09 --final"), 0, &[]);
 
     let causes = stops(&cluster, "2024-10", &["missing-meter", "unlisted-meter"]);
-    assert_eq!(json!([causes[0]["day"], causes[1]["meter"]]), json!(["2024-10-01", "N"]));
+    assert_eq!(
+        json!([causes[0]["day"], causes[1]["meter"]]),
+        json!(["2024-10-01", "N"])
+    );
     let new = "until = '2024-09-30' }, { id = 'N', direction = 'drawn', from = '2024-10-01' }";
     apply(&cluster, &[("until = '2024-09-30' }", new)]);
     import(&cluster, "");
-    assert_says(bill(&cluster, "2024-10 --final"), 0, &["m2 10.000 0.000 0.00 2.00"]);
+    assert_says(
+        bill(&cluster, "2024-10 --final"),
+        0,
+        &["m2 10.000 0.000 0.00 2.00"],
+    );
     stops(&cluster, "2024-11", &["no-members"]);
 }
 
@@ -181,16 +247,33 @@ fn another_allocation_stops_the_run_and_is_recorded_if_accepted() {
     write(&cluster, flat, &DAYS, noon("1000,500", "100,0"));
     import(&cluster, "");
     let cause = &stops(&cluster, "2024-09", &["allocation-differs"])[0];
-    assert_eq!(json!([cause["member"], cause["stated_wh"], cause["billed_wh"]]), json!(["m2", 5000, 10_000]));
+    assert_eq!(
+        json!([cause["member"], cause["stated_wh"], cause["billed_wh"]]),
+        json!(["m2", 5000, 10_000])
+    );
 
-    assert_says(bill(&cluster, "2024-09 --final --accept allocation-differs --accept doubtful-vat"), 0, &[]);
-    assert_says(verify(&cluster, "invoices/2024-09"), 0, &["the amounts: allocation-differs."]);
+    assert_says(
+        bill(
+            &cluster,
+            "2024-09 --final --accept allocation-differs --accept doubtful-vat",
+        ),
+        0,
+        &[],
+    );
+    assert_says(
+        verify(&cluster, "invoices/2024-09"),
+        0,
+        &["the amounts: allocation-differs."],
+    );
     assert_says(bill(&cluster, "2024-09"), 0, &["was billed earlier"]);
 
     write(&cluster, flat, &DAYS, noon("1000,1000", "100,0"));
     assert_says(bill(&cluster, "2024-10 --final"), 0, &[]);
     let runs = &cluster.ok(1, "community.runs", &json!({"community": "elm/community"}))["runs"];
-    assert_eq!(json!([runs[0]["accepted"], runs[1]["accepted"]]), json!([["allocation-differs"], []]));
+    assert_eq!(
+        json!([runs[0]["accepted"], runs[1]["accepted"]]),
+        json!([["allocation-differs"], []])
+    );
 }
 
 #[test]
@@ -200,11 +283,23 @@ fn gate_doubtful_terms_and_files_stop_the_run() {
     import(&cluster, "");
     for (right, wrong, cause) in [
         ("20 ct", "20 EUR", "suspect-price"),
-        ("[sharing]", "monthly_community = '1.000 EUR'\n[sharing]", "ambiguous-number"),
-        ("[sharing]", "monthly_community = '3 EUR'\nvat = '20 %'\n[sharing]", "doubtful-vat"),
+        (
+            "[sharing]",
+            "monthly_community = '1.000 EUR'\n[sharing]",
+            "ambiguous-number",
+        ),
+        (
+            "[sharing]",
+            "monthly_community = '3 EUR'\nvat = '20 %'\n[sharing]",
+            "doubtful-vat",
+        ),
         ("[sharing]", "vat_seller = '13 %'\n[sharing]", "doubtful-vat"),
         ("'Rita'", "'Rita'\ntax_id = 'X1'", "doubtful-vat"),
-        ("'layout.toml' }", "'layout.toml' }, { path = 'absent.csv' }, { path = 'other.csv' }", "unread-file"),
+        (
+            "'layout.toml' }",
+            "'layout.toml' }, { path = 'absent.csv' }, { path = 'other.csv' }",
+            "unread-file",
+        ),
     ] {
         apply(&cluster, &[(right, wrong)]);
         stops(&cluster, "2024-09", &[cause]);
@@ -212,10 +307,18 @@ fn gate_doubtful_terms_and_files_stop_the_run() {
     }
 
     apply(&cluster, &[]);
-    assert_says(run(&cluster, "import --clear elm/meter/F --day 2024-09-30 --zone UTC --yes"), 0, &[]);
+    assert_says(
+        run(&cluster, "import --clear elm/meter/F --month 2024-09"),
+        0,
+        &[],
+    );
     stops(&cluster, "2024-09", &["cleared-values"]);
     import(&cluster, "m-flat.csv");
-    assert_says(bill(&cluster, "2024-09 --final"), 0, &["m2 10.000 0.000 0.00 2.00"]);
+    assert_says(
+        bill(&cluster, "2024-09 --final"),
+        0,
+        &["m2 10.000 0.000 0.00 2.00"],
+    );
 }
 
 #[test]
@@ -322,7 +425,11 @@ fn gate_doubtful_files_stop_an_import_or_give_a_warning() {
             noon(values, "100,0"),
         );
         let Output { code, stderr, .. } = bill(&cluster, "2024-09");
-        let says = ["allocation-differs", "m2 5.000 kWh from the community, and this run 30.000"].map(|words| stderr.contains(words));
+        let says = [
+            "allocation-differs",
+            "m2 5.000 kWh from the community, and this run 30.000",
+        ]
+        .map(|words| stderr.contains(words));
         assert_eq!((code, says), (0, [differs; 2]), "{stderr}");
     }
     apply(&cluster, &[("['F']", "['F']\nfrom = '2024-10-01'")]);
@@ -436,7 +543,9 @@ fn gate_documents_state_each_vat_rate_and_what_they_amend() {
         &cluster,
         "community.toml",
         FLAT,
-        &format!("{FLAT}\nuntil = '2024-09-29'\n[[member]]\nname = 'Nora'\nmeters = {FLAT}\nfrom = '2024-09-30'"),
+        &format!(
+            "{FLAT}\nuntil = '2024-09-29'\n[[member]]\nname = 'Nora'\nmeters = {FLAT}\nfrom = '2024-09-30'"
+        ),
     );
     assert_says(run(&cluster, "community apply"), 2, &["can't erase them: Nora."]);
     apply(&cluster, &[("'Nora'", "'Nora'\nid = 'm3'")]);

@@ -115,7 +115,10 @@ fn a_jointly_founded_cluster_needs_one_grant_and_one_approval_of_a_billed_month(
     // The old tenant sells, so its meter isn't directly below it.
     let sale = "[[ppa]]\nseller = 'Old tenant'\nbuyer = 'Roof'\nprice = '9 ct'\n";
     let street = &STREET
-        .replace("id = 'Roof'", "id = 'Roof'\nmeters = [{ id = 'Roof', direction = 'fed-in' }]")
+        .replace(
+            "id = 'Roof'",
+            "id = 'Roof'\nmeters = [{ id = 'Roof', direction = 'fed-in' }]",
+        )
         .replace("['flat']", "[{ id = 'flat', direction = 'net' }]");
     write(&file, &[sale, street]);
     assert_says(

@@ -219,7 +219,11 @@ fn a_community_is_warned_of_its_default_currency_before_it_is_fixed() {
         ("", "plan", true),
         ("", "apply", true),
         ("", "bill --month 2024-03", true),
-        ("currency = 'EUR'\n", "bill --month 2024-03 --final --allow-missing", false),
+        (
+            "currency = 'EUR'\n",
+            "bill --month 2024-03 --final --allow-missing",
+            false,
+        ),
         ("", "bill --month 2024-04", false),
     ] {
         fs::write(cluster.path("community.toml"), format!("{top}{file}")).expect("written");

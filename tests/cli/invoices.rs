@@ -22,11 +22,19 @@ const ANN: &str = "invoices/2016-01/2016-01-0001-ann";
 fn street(nodes: u64, until: &str) -> Cluster {
     let meter = |(id, direction): (&str, &str)| {
         let span = |month| {
-            format!("{{ id = '{id}', direction = '{direction}', from = '2016-0{month}-10 12:00', until = '2016-0{month}-10 {until}' }}")
+            format!(
+                "{{ id = '{id}', direction = '{direction}', from = '2016-0{month}-10 12:00', until = '2016-0{month}-10 {until}' }}"
+            )
         };
         [1, 2, 3].map(span).join(", ")
     };
-    let [flat, pump, ben, roof] = [("flat", "drawn"), ("pump", "drawn"), ("ben", "net"), ("roof", "fed-in")].map(meter);
+    let [flat, pump, ben, roof] = [
+        ("flat", "drawn"),
+        ("pump", "drawn"),
+        ("ben", "net"),
+        ("roof", "fed-in"),
+    ]
+    .map(meter);
     let file = format!(
         "name = 'street'\ntime_zone = 'UTC'\ncurrency = 'EUR'\nfiles = [{{ path = '*.csv' }}]\n\
          [operation]\nfrom = '2016-01-10'\n\
@@ -240,7 +248,10 @@ fn registers_that_are_declared_late_reveal_gaps_and_leave_old_invoices_alone() {
     assert_says(apply(), 2, &["ben can't have 0 registers"]);
     edit(&cluster, "community.toml", "registers = 0", "registers = 2");
     assert_says(apply(), 0, &["ben with 2 registers"]);
-    let gaps = ["meter ben of ben lacks values on 2016-01-10", "meter ben of ben lacks values on 2016-02-10"];
+    let gaps = [
+        "meter ben of ben lacks values on 2016-01-10",
+        "meter ben of ben lacks values on 2016-02-10",
+    ];
     assert_says(bill(&cluster, "2016-02 --final"), 1, &gaps);
     assert_says(bill(&cluster, "2016-01"), 0, &["was billed earlier"]);
 }

@@ -13,7 +13,8 @@ const UNKNOWN: &str = "?";
 /// if there are none.
 pub(super) async fn lines_to_add(session: &Session, unbilled: u64) -> Vec<String> {
     let operation = &session.operation;
-    let is_needed = |meter: &Meter| meter.direction.is_none() && meter.span.end > meter.span.start.max(unbilled);
+    let is_needed =
+        |meter: &Meter| meter.direction.is_none() && meter.span.end > meter.span.start.max(unbilled);
     let mut members = operation.terms.members.iter();
     if !members.any(|member| member.meters.iter().any(is_needed)) {
         return Vec::new();
@@ -62,7 +63,9 @@ pub(super) async fn lines_to_add(session: &Session, unbilled: u64) -> Vec<String
 
 /// The direction that a meter's values have shown. A meter that is listed twice may have had two.
 fn seen<'a>(unstated: &'a [UnstatedDirection], member: &Member, meter: &Meter) -> &'a str {
-    let own = unstated.iter().filter(|one| one.member == member.id && one.meter == meter.id);
+    let own = unstated
+        .iter()
+        .filter(|one| one.member == member.id && one.meter == meter.id);
     let mut all = Vec::from_iter(own.map(|one| one.seen.as_deref()));
     all.dedup();
     match all[..] {

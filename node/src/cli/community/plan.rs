@@ -10,9 +10,9 @@ use ledger::crypto::jws::base64url_decode;
 use protocol::request::community::Layout;
 use protocol::response::books::community::CommunityLayout;
 
-use super::{changes, directions};
 use super::shared::{FILE, Session, Target};
 use super::wording::some_of;
+use super::{changes, directions};
 use crate::cli::printed_commands::{command_line, shell_option};
 pub(super) use crate::cli::text::say;
 use crate::cli::{Failure, refusals, text};

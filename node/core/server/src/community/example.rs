@@ -28,7 +28,8 @@ pub(crate) fn meter(id: &str, span: Range<u64>, direction: Direction) -> Meter {
 
 pub(crate) fn terms() -> Terms {
     let mut terms = Terms::new("EUR".to_owned(), Calendar::default(), START);
-    let member = |id: &str, direction| Member::new(id.to_owned(), 0, EPOCHS, vec![meter(id, EPOCHS, direction)]);
+    let member =
+        |id: &str, direction| Member::new(id.to_owned(), 0, EPOCHS, vec![meter(id, EPOCHS, direction)]);
     terms.tariffs = vec![Tariff::default()];
     terms.members = vec![member("flat", Direction::Drawn), member("roof", Direction::Net)];
     terms.agreements = vec![Agreement::new(

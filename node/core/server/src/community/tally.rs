@@ -58,7 +58,9 @@ impl Plateau {
 impl Track {
     fn add_estimates(&mut self, epoch: u64, values: &[Value]) {
         let estimates = values.iter().filter(|value| value.is_estimated);
-        let energy_wh = estimates.fold(0, |sum: u64, value| sum.saturating_add(value.drawn.unsigned_abs()));
+        let energy_wh = estimates.fold(0, |sum: u64, value| {
+            sum.saturating_add(value.drawn.unsigned_abs())
+        });
         if energy_wh == 0 {
             return;
         }
@@ -249,7 +251,8 @@ impl Findings {
             }
         }
         let plateaus = track.plateaus.iter().filter(|plateau| plateau.lasts_a_day());
-        self.spread.extend(plateaus.map(|plateau| (listing, plateau.span.clone())));
+        self.spread
+            .extend(plateaus.map(|plateau| (listing, plateau.span.clone())));
 
         let seen = metered.seen(listed);
         if may_feed_in(listed, seen, gaps > 0) {
@@ -313,7 +316,9 @@ impl Findings {
     pub(super) fn doubtful_estimates(&self, last: Option<&Findings>) -> impl Iterator<Item = Cause> {
         let cleared = self.by_day(|found| &found.cleared, last).into_iter();
         let spread = self.by_day(|found| &found.spread, last).into_iter();
-        cleared.map(Cause::ClearedValues).chain(spread.map(Cause::SpreadValues))
+        cleared
+            .map(Cause::ClearedValues)
+            .chain(spread.map(Cause::SpreadValues))
     }
 
     /// Lists the findings by day, without the gaps and the unassigned values that the month had at the `last`

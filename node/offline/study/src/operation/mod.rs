@@ -118,7 +118,10 @@ impl Operation {
     /// supplier's.
     pub fn suspect_prices(&self, month: billing::Month) -> Vec<String> {
         let terms = self.terms.in_month(month);
-        check::suspect_prices(&terms).into_iter().map(str::to_owned).collect()
+        check::suspect_prices(&terms)
+            .into_iter()
+            .map(str::to_owned)
+            .collect()
     }
 
     /// Returns how each number is read whose point could separate thousands.

@@ -132,7 +132,9 @@ fn write(dir: &Path, members: u64, days: u64) -> io::Result<u64> {
     write!(out, "start")?;
     for member in 0..members {
         let direction = if member.is_multiple_of(4) { "both" } else { "drawn" };
-        community += &format!("[[member]]\nname = 'H{member}'\nmeters = [{{ id = 'H{member}', direction = '{direction}' }}]\n");
+        community += &format!(
+            "[[member]]\nname = 'H{member}'\nmeters = [{{ id = 'H{member}', direction = '{direction}' }}]\n"
+        );
         write!(out, ",H{member}_load_Wh")?;
         if member.is_multiple_of(4) {
             write!(out, ",H{member}_pv_Wh")?;

@@ -41,8 +41,14 @@ impl Staging {
 
     pub(super) fn write(&self, name: &str, content: &str) -> Result<(), Failure> {
         let path = self.0.join(name);
-        let file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&path);
-        file.and_then(|mut file| file.write_all(content.as_bytes())).map_err(at(&path))
+        let file = OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(&path);
+        file.and_then(|mut file| file.write_all(content.as_bytes()))
+            .map_err(at(&path))
     }
 
     /// Moves the files to `target`. Other files there stay, except the pages of an earlier draft.

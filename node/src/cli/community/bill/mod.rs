@@ -115,7 +115,12 @@ impl Command {
         let request = if self.is_final {
             // The node records the files' causes as it is told, so it gets none before they are found.
             let accepted = self.accepted();
-            requests.final_request(&accepted.names().filter(|name| !FILE_CAUSES.contains(name)).collect())
+            requests.final_request(
+                &accepted
+                    .names()
+                    .filter(|name| !FILE_CAUSES.contains(name))
+                    .collect(),
+            )
         } else {
             requests.run_request()
         };
@@ -156,7 +161,12 @@ impl Command {
     }
 
     /// Checks a run, unless it is recorded or can't be final anyway.
-    async fn review(&self, session: &Session, requests: &Requests<'_>, run: &BillingRun) -> Result<Remarks, Failure> {
+    async fn review(
+        &self,
+        session: &Session,
+        requests: &Requests<'_>,
+        run: &BillingRun,
+    ) -> Result<Remarks, Failure> {
         let mut remarks = Remarks::default();
         let obstacle = run.obstacle.as_ref().map(|obstacle| obstacle.code.as_str());
         if run.recorded || !matches!(obstacle, None | Some("missing_values" | "has_causes")) {
@@ -167,21 +177,34 @@ impl Command {
         let before = self.month.previous();
         if !self.is_final && !operation.terms.epochs(before).is_empty() {
             match Requests::new(session, before).invoices().await {
-                Ok(invoices) => remarks.previous.extend(invoices.into_iter().map(|one| (one.member.clone(), one))),
-                Err(Failure::Refused(why)) => remarks.warnings.push(format!("not compared with {before}: {why}")),
+                Ok(invoices) => remarks
+                    .previous
+                    .extend(invoices.into_iter().map(|one| (one.member.clone(), one))),
+                Err(Failure::Refused(why)) => remarks
+                    .warnings
+                    .push(format!("not compared with {before}: {why}")),
                 Err(failure) => return Err(failure),
             }
         }
 
         remarks.causes = checks::all(session, self.month, run, &requests.all_recorded().await?);
         remarks.warnings.extend(warnings::of_idle_plants(run));
-        remarks.warnings.extend(warnings::of_changes(&run.invoices, &remarks.previous));
-        remarks.warnings.extend(warnings::of_documents(operation, &run.invoices));
+        remarks
+            .warnings
+            .extend(warnings::of_changes(&run.invoices, &remarks.previous));
+        remarks
+            .warnings
+            .extend(warnings::of_documents(operation, &run.invoices));
         Ok(remarks)
     }
 
     /// Stops at causes that aren't accepted. Otherwise returns the run whose record names the accepted ones.
-    async fn decide(&self, requests: &mut Requests<'_>, run: BillingRun, found: &[Report]) -> Result<BillingRun, Failure> {
+    async fn decide(
+        &self,
+        requests: &mut Requests<'_>,
+        run: BillingRun,
+        found: &[Report],
+    ) -> Result<BillingRun, Failure> {
         let not_billed = format!("{}: {} was not billed", self.file.display(), self.month);
         if run.causes.is_none() {
             return Err(Failure::Refused(format!(
@@ -251,7 +274,10 @@ impl Command {
         let previous = &remarks.previous;
         let missing = &run.completeness.missing;
         let estimated = &run.completeness.estimated;
-        let mut lists = vec![(estimated, "estimated"), (&run.completeness.wrong_direction, CONTRARY)];
+        let mut lists = vec![
+            (estimated, "estimated"),
+            (&run.completeness.wrong_direction, CONTRARY),
+        ];
         if remarks.causes.iter().all(|cause| cause.name != MISSING_VALUES) {
             lists.insert(0, (missing, "missing, and count as 0"));
         }
@@ -272,7 +298,7 @@ impl Command {
         if self.json {
             let report = json!({
                 "month": month, "final": run.recorded, "run": run.recorded.then_some(number), "folder": folder,
-                "invoices": invoices, "account": account, "missing": missing, "estimated": estimated, 
+                "invoices": invoices, "account": account, "missing": missing, "estimated": estimated,
                 "causes": remarks.causes, "accepted": run.accepted, "warnings": remarks.warnings,
             });
             return client::print(&report, false);
@@ -324,8 +350,12 @@ impl Command {
             (false, true) => {
                 outln!("{month} was billed earlier, in run {number}. These are the same invoices.")
             }
-            (false, false) if remarks.causes.is_empty() => outln!("This is a draft. Add --final to bill {month}."),
-            (false, false) => outln!("This is a draft. Remedy the causes above, and add --final to bill {month}."),
+            (false, false) if remarks.causes.is_empty() => {
+                outln!("This is a draft. Add --final to bill {month}.")
+            }
+            (false, false) => {
+                outln!("This is a draft. Remedy the causes above, and add --final to bill {month}.")
+            }
         }
         outln!(
             "Wrote {} invoices, {} and {} to {folder}",

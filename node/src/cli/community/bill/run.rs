@@ -73,7 +73,10 @@ impl<'a> Requests<'a> {
     pub(super) fn final_request(&self, accepted: &Accepted) -> community::Run {
         let others = accepted.names().filter(|name| *name != MISSING_VALUES);
         let others = Vec::from_iter(others.map(str::to_owned));
-        let request = self.run_request().is_final(true).allow_missing(accepted.contains(MISSING_VALUES));
+        let request = self
+            .run_request()
+            .is_final(true)
+            .allow_missing(accepted.contains(MISSING_VALUES));
         if others.is_empty() {
             return request;
         }

@@ -29,7 +29,11 @@ fn metered(Invoice { energy, details, .. }: &Invoice) -> [i64; 2] {
 
 /// Names the plants whose measured feed-in is 0, as in a dark month or after a breakdown.
 pub(super) fn of_idle_plants(run: &BillingRun) -> Option<String> {
-    warning("these meters fed in nothing", &run.completeness.no_feed_in, "Check their plants")
+    warning(
+        "these meters fed in nothing",
+        &run.completeness.no_feed_in,
+        "Check their plants",
+    )
 }
 
 /// Warns of invoices that lack details required for VAT, which can be added after the run, or whose amounts
@@ -44,10 +48,15 @@ pub(super) fn of_documents(operation: &Operation, invoices: &[Invoice]) -> Vec<S
         });
         found.map(|invoice| &invoice.member).collect()
     };
-    let is_unidentified = |party: &Party| is_blank(party.tax_id.as_deref()) || is_blank(party.address.as_deref());
+    let is_unidentified =
+        |party: &Party| is_blank(party.tax_id.as_deref()) || is_blank(party.address.as_deref());
 
-    let charged = members(&|entry, _| entry.vat > 0 && !entry.line.item.is_sale() && is_unidentified(&operation.issuer));
-    let paid = members(&|entry, party| entry.vat != 0 && entry.line.item.is_sale() && party.is_some_and(is_unidentified));
+    let charged = members(&|entry, _| {
+        entry.vat > 0 && !entry.line.item.is_sale() && is_unidentified(&operation.issuer)
+    });
+    let paid = members(&|entry, party| {
+        entry.vat != 0 && entry.line.item.is_sale() && party.is_some_and(is_unidentified)
+    });
     let withheld = members(&|entry, _| entry.is_withheld);
     let warnings = [
         warning(

@@ -28,12 +28,23 @@ pub(super) enum Cause {
     UnassignedValues(MeterDays),
     UnstatedDirection(UnstatedDirection),
     /// A member has no meter, first on this day.
-    MissingMeter { member: String, day: String },
+    MissingMeter {
+        member: String,
+        day: String,
+    },
     /// A meter has only zeros, under labels that have never had drawn energy.
-    NoConsumption { meter: String, member: String },
+    NoConsumption {
+        meter: String,
+        member: String,
+    },
     /// The same for fed-in energy.
-    NoFeedIn { meter: String, member: String },
-    SellerWithoutFeedIn { member: String },
+    NoFeedIn {
+        meter: String,
+        member: String,
+    },
+    SellerWithoutFeedIn {
+        member: String,
+    },
     NobodyFeedsIn {},
     NoMembers {},
 }
@@ -98,7 +109,9 @@ impl Subject<'_> {
     /// listing a former member, which must not stop every later month.
     fn has_left_knowingly(&self, meter: &str) -> bool {
         let listings = self.terms.members.iter().flat_map(|member| &member.meters);
-        let ends = listings.filter(|listed| listed.id == meter).map(|listed| listed.span.end);
+        let ends = listings
+            .filter(|listed| listed.id == meter)
+            .map(|listed| listed.span.end);
         let Some(end) = ends.max() else {
             return false;
         };
@@ -132,7 +145,10 @@ impl Subject<'_> {
     /// The sellers that can't have delivered anything, and a community that can't have shared anything.
     fn missing_producers(&self, producers: &BTreeSet<String>) -> Vec<Cause> {
         let terms = self.terms.in_month(self.month);
-        let sellers = terms.agreements.iter().map(|agreement| &terms.members[agreement.seller]);
+        let sellers = terms
+            .agreements
+            .iter()
+            .map(|agreement| &terms.members[agreement.seller]);
         let metered_sellers = sellers.filter(|seller| !seller.meters.is_empty());
 
         let mut causes = Vec::new();
@@ -154,5 +170,7 @@ impl Subject<'_> {
 pub(super) fn to_record(accepted: &Accepted, causes: &[Report]) -> Accepted {
     let is_found = |name: &str| causes.iter().any(|cause| cause.name == name);
     let names = accepted.names();
-    names.filter(|name| is_found(name) || FILE_CAUSES.contains(name)).collect()
+    names
+        .filter(|name| is_found(name) || FILE_CAUSES.contains(name))
+        .collect()
 }

@@ -14,11 +14,22 @@ fn message(cause: &Cause) -> String {
     let meter_of = |days: &MeterDays| format!("meter {} of {}", days.meter, days.member);
     match cause {
         Cause::MissingValues(gap) => {
-            let values = gap.direction.as_ref().map_or("values".to_owned(), |way| format!("{way} values"));
-            format!("{} lacks {values} on {}, which count as 0", meter_of(gap), gap.describe_days())
+            let values = gap
+                .direction
+                .as_ref()
+                .map_or("values".to_owned(), |way| format!("{way} values"));
+            format!(
+                "{} lacks {values} on {}, which count as 0",
+                meter_of(gap),
+                gap.describe_days()
+            )
         }
         Cause::ClearedValues(days) => {
-            format!("values of {} were cleared on {}, and count as 0", meter_of(days), days.describe_days())
+            format!(
+                "values of {} were cleared on {}, and count as 0",
+                meter_of(days),
+                days.describe_days()
+            )
         }
         Cause::SpreadValues(days) => format!(
             "the energy of {} is spread evenly over day and night on {}",

@@ -30,7 +30,11 @@ impl Allocation {
         let terms = terms.in_month(month);
         let meters = terms.members.iter().flat_map(|member| &member.meters);
         let stated = meters.map(|meter| (meter.id.clone(), Vec::new())).collect();
-        Self { terms, epochs, stated }
+        Self {
+            terms,
+            epochs,
+            stated,
+        }
     }
 
     pub(super) fn add(&mut self, value: &Value) {
@@ -44,7 +48,10 @@ impl Allocation {
     }
 
     pub(super) fn differences(&self, invoices: &[Invoice]) -> Vec<Cause> {
-        invoices.iter().filter_map(|invoice| self.difference(invoice)).collect()
+        invoices
+            .iter()
+            .filter_map(|invoice| self.difference(invoice))
+            .collect()
     }
 
     /// Adds up the days on which the two allocations differ by more than rounding: a watt-hour for each value.

@@ -46,7 +46,12 @@ pub(super) fn check(
     causes
 }
 
-fn read(path: &Path, layout: &Layout, survey: &mut Survey<'_>, allocation: &mut Allocation) -> Result<(), String> {
+fn read(
+    path: &Path,
+    layout: &Layout,
+    survey: &mut Survey<'_>,
+    allocation: &mut Allocation,
+) -> Result<(), String> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let file = File::open(path).map_err(|error| error.to_string())?;
 
@@ -94,25 +99,31 @@ impl<'a> Survey<'a> {
 
     fn add(&mut self, value: &Value) {
         let terms = self.terms;
-        let seen = self.meters.entry(Arc::clone(&value.meter)).or_insert_with_key(|id| {
-            let id = normalized_id(id).unwrap_or_else(|| id.to_string());
-            let listed = terms.members.iter().flat_map(|member| &member.meters);
-            Seen {
-                listings: listed.filter(|meter| meter.id == id).collect(),
-                ..Seen::default()
-            }
-        });
+        let seen = self
+            .meters
+            .entry(Arc::clone(&value.meter))
+            .or_insert_with_key(|id| {
+                let id = normalized_id(id).unwrap_or_else(|| id.to_string());
+                let listed = terms.members.iter().flat_map(|member| &member.meters);
+                Seen {
+                    listings: listed.filter(|meter| meter.id == id).collect(),
+                    ..Seen::default()
+                }
+            });
         if !self.epochs.contains(&value.epoch) {
-            seen.has_earlier_energy |= value.drawn != 0 && (terms.start..self.epochs.start).contains(&value.epoch);
+            seen.has_earlier_energy |=
+                value.drawn != 0 && (terms.start..self.epochs.start).contains(&value.epoch);
             return;
         }
 
         seen.has_energy |= value.drawn != 0;
         let has_both_directions = seen.listings.iter().any(|meter| {
-            meter.span.contains(&value.epoch) && matches!(meter.direction, Some(Direction::Both | Direction::Net))
+            meter.span.contains(&value.epoch)
+                && matches!(meter.direction, Some(Direction::Both | Direction::Net))
         });
         if has_both_directions {
-            seen.profile.add(terms.calendar.time(value.epoch).hour(), value.drawn.max(0));
+            seen.profile
+                .add(terms.calendar.time(value.epoch).hour(), value.drawn.max(0));
         }
     }
 

@@ -27,16 +27,35 @@ enum Cause {
         billed_wh: i64,
         day: String,
     },
-    UnreadFile { file: String, error: String },
-    UnlistedMeter { meter: String },
-    SolarConsumption { meter: String },
+    UnreadFile {
+        file: String,
+        error: String,
+    },
+    UnlistedMeter {
+        meter: String,
+    },
+    SolarConsumption {
+        meter: String,
+    },
     /// The supplier's rate is charged by an issuer without a tax id.
-    ImpliedVat { members: Vec<String> },
-    SellersWithoutVat { members: Vec<String> },
-    SellersWithoutTaxId { members: Vec<String> },
-    SuspectPrice { terms: String },
-    AmbiguousNumber { reading: String },
-    UnstatedCurrency { currency: String },
+    ImpliedVat {
+        members: Vec<String>,
+    },
+    SellersWithoutVat {
+        members: Vec<String>,
+    },
+    SellersWithoutTaxId {
+        members: Vec<String>,
+    },
+    SuspectPrice {
+        terms: String,
+    },
+    AmbiguousNumber {
+        reading: String,
+    },
+    UnstatedCurrency {
+        currency: String,
+    },
 }
 
 impl causes::Cause for Cause {

@@ -12,7 +12,9 @@ pub(super) fn check(operation: &Operation, invoices: &[Invoice]) -> Vec<Cause> {
     let terms = &operation.terms;
     let members = terms.members.iter().zip(&operation.members);
     let members = BTreeMap::from_iter(members.map(|(member, party)| (&member.id, (member, party))));
-    let is_sale = |entry: &Entry| matches!(entry.line.item, Item::SharedSold | Item::AgreementSold) && entry.line.energy > 0;
+    let is_sale = |entry: &Entry| {
+        matches!(entry.line.item, Item::SharedSold | Item::AgreementSold) && entry.line.energy > 0
+    };
 
     let mut charged = Vec::new();
     let mut without_vat = Vec::new();
@@ -22,7 +24,12 @@ pub(super) fn check(operation: &Operation, invoices: &[Invoice]) -> Vec<Cause> {
             continue;
         };
         // A correction has the rates of a month that is already billed.
-        let entries = || invoice.entries().iter().filter(|entry| entry.month == invoice.month);
+        let entries = || {
+            invoice
+                .entries()
+                .iter()
+                .filter(|entry| entry.month == invoice.month)
+        };
 
         let is_rate_implied = terms.tariffs[member.tariff].vat_community.entries.is_empty();
         let pays_vat = entries().any(|entry| entry.vat > 0 && !entry.line.item.is_sale());
@@ -50,7 +57,9 @@ pub(super) fn check(operation: &Operation, invoices: &[Invoice]) -> Vec<Cause> {
         causes.push(Cause::SellersWithoutVat { members: without_vat });
     }
     if !without_tax_id.is_empty() {
-        causes.push(Cause::SellersWithoutTaxId { members: without_tax_id });
+        causes.push(Cause::SellersWithoutTaxId {
+            members: without_tax_id,
+        });
     }
     causes
 }

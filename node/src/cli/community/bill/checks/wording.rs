@@ -12,14 +12,21 @@ pub(super) fn report(cause: &Cause) -> Report {
 
 fn message(cause: &Cause) -> String {
     match cause {
-        Cause::AllocationDiffers { member, stated_wh, billed_wh, day } => format!(
+        Cause::AllocationDiffers {
+            member,
+            stated_wh,
+            billed_wh,
+            day,
+        } => format!(
             "the grid operator gives {member} {} kWh from the community, and this run {} (on the days that differ, from {day})",
             kwh(*stated_wh),
             kwh(*billed_wh)
         ),
         Cause::UnreadFile { file, error } => format!("{file} can't be compared with the run: {error}"),
         Cause::UnlistedMeter { meter } => {
-            format!("the meter files have energy of meter {meter} in this month, but no member has that meter")
+            format!(
+                "the meter files have energy of meter {meter} in this month, but no member has that meter"
+            )
         }
         Cause::SolarConsumption { meter } => format!(
             "what is read as the consumption of meter {meter} is zero at night and peaks at noon, like a solar roof"
@@ -29,10 +36,16 @@ fn message(cause: &Cause) -> String {
             some_of(members)
         ),
         Cause::SellersWithoutVat { members } => {
-            format!("these sellers have a `tax_id`, but are paid no VAT: {}", some_of(members))
+            format!(
+                "these sellers have a `tax_id`, but are paid no VAT: {}",
+                some_of(members)
+            )
         }
         Cause::SellersWithoutTaxId { members } => {
-            format!("these sellers are paid VAT, but have no `tax_id`: {}", some_of(members))
+            format!(
+                "these sellers are paid VAT, but have no `tax_id`: {}",
+                some_of(members)
+            )
         }
         Cause::SuspectPrice { terms } => format!("the price of {terms} is far above the supplier's"),
         Cause::AmbiguousNumber { reading } => reading.clone(),
@@ -50,20 +63,23 @@ fn remedy(cause: &Cause) -> Remedy {
             "Suppliers bill by the operator's allocation, so energy would be paid twice or not at all. Give the file the sharing \
              key and the members' dates that the operator has, and apply it",
         ),
-        Cause::UnreadFile { .. } => {
-            Remedy::new("Name its `layout` in `files`. If it is no meter file, make the `path` there leave it out")
+        Cause::UnreadFile { .. } => Remedy::new(
+            "Name its `layout` in `files`. If it is no meter file, make the `path` there leave it out",
+        ),
+        Cause::UnlistedMeter { .. } => {
+            apply("Add it to its member's `meters`, and apply the file").run(import)
         }
-        Cause::UnlistedMeter { .. } => apply("Add it to its member's `meters`, and apply the file").run(import),
         Cause::SolarConsumption { .. } => {
-            Remedy::new("If its columns or signs are swapped, correct the layout, and import again").run(import)
+            Remedy::new("If its columns or signs are swapped, correct the layout, and import again")
+                .run(import)
         }
         Cause::ImpliedVat { .. } => apply(
             "Add `tax_id` to `issuer`, or state `vat_community` in the tariff, which is \"0 %\" if only the supplier charges VAT. \
              Then apply the file",
         ),
-        Cause::SellersWithoutVat { .. } => {
-            apply("Set `vat_seller` in their tariff, or give the reason as the member's `vat_note`, and apply the file")
-        }
+        Cause::SellersWithoutVat { .. } => apply(
+            "Set `vat_seller` in their tariff, or give the reason as the member's `vat_note`, and apply the file",
+        ),
         Cause::SellersWithoutTaxId { .. } => apply(
             "Add their `tax_id`, or a `vat_note` with the reason, or give them a tariff without `vat_seller`, and apply the file",
         ),

@@ -1,7 +1,7 @@
 //! The routes that compute a month: its completeness, its run, and the invoices with their proofs.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use billing::{Account, Certificate, Month};
 use causes::Accepted;
@@ -12,7 +12,9 @@ use ledger::crypto::jws::base64url;
 use ledger::model::record::Record;
 use protocol::request;
 use protocol::request::common::MONTH;
-use protocol::response::books::run::{BillingRun, Checked, FILE_CAUSES, MISSING_VALUES, MemberInvoice, NODE_CAUSES, Obstacle, Polled, Proofs};
+use protocol::response::books::run::{
+    BillingRun, Checked, FILE_CAUSES, MISSING_VALUES, MemberInvoice, NODE_CAUSES, Obstacle, Polled, Proofs,
+};
 use serde::Serialize;
 
 use super::scope::{Viewer, still_has_its_meters};
@@ -193,7 +195,9 @@ async fn completeness(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             }
             completeness.unassigned.clear();
             completeness.no_feed_in.clear();
-            completeness.unstated_direction.retain(|meter| viewer.reads(&ledger, &meter.member));
+            completeness
+                .unstated_direction
+                .retain(|meter| viewer.reads(&ledger, &meter.member));
             completeness.prices.fill("a price is missing".to_owned());
         }
         Ok(done(Checked { completeness }))
@@ -264,15 +268,12 @@ async fn run(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
 /// The causes that a request for a run accepts.
 fn accepted(request: &ApiRequest) -> Result<Accepted, ApiError> {
-    let params = &request.params;
-    let names = params.optional("accept", parse::list("a list of names of causes", parse::text))?;
-    let allow_missing = params.optional("allow_missing", parse::flag)?.unwrap_or(false);
+    static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| [NODE_CAUSES, FILE_CAUSES].concat());
 
-    let accepted = Accepted::from_iter(names.unwrap_or_default()).with(MISSING_VALUES, allow_missing);
-    match accepted.check(&[NODE_CAUSES, FILE_CAUSES]) {
-        Ok(()) => Ok(accepted),
-        Err(unknown) => Err(params.invalid("accept", format!("some of {}", unknown.known.join(", "))).into()),
-    }
+    let params = &request.params;
+    let names = params.optional("accept", parse::causes(NAMES.as_slice()))?;
+    let allow_missing = params.optional("allow_missing", parse::flag)?.unwrap_or(false);
+    Ok(Accepted::from_iter(names.unwrap_or_default()).with(MISSING_VALUES, allow_missing))
 }
 
 /// A final run's record in base64url, for `community.record` (docs/internals/rules.md, "Records").

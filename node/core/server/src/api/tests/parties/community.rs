@@ -256,18 +256,28 @@ fn a_run_records_what_it_accepts_and_directions_need_no_admin() {
     unstated.members[1].meters[0].direction = None;
     client.apply_terms(&unstated);
     assert_eq!(client.open_causes("2023-08"), json!(["unstated-direction"]));
-    let unknown = client.ask(Operator, "run", json!({ "month": "2023-08", "final": true, "accept": ["all"] }));
+    let unknown = client.ask(
+        Operator,
+        "run",
+        json!({ "month": "2023-08", "final": true, "accept": "all" }),
+    );
     assert_eq!(unknown.body["error"]["field"], "accept");
 
     let run = client.bill_despite("2023-08", &["unstated-direction", "no-members"]);
     assert_eq!(run["accepted"], json!(["unstated-direction"]));
     let changes = example::apply(&client.solo.ledger.read(), &example::terms());
     for change in changes {
-        assert!(!matches!(client.must(&Operator.key(), change), Outcome::Pending { .. }));
+        assert!(!matches!(
+            client.must(&Operator.key(), change),
+            Outcome::Pending { .. }
+        ));
     }
 
     let again = client.final_run("2023-08");
-    assert_eq!((&again["root"], &again["accepted"]), (&run["root"], &run["accepted"]));
+    assert_eq!(
+        (&again["root"], &again["accepted"]),
+        (&run["root"], &run["accepted"])
+    );
     assert_eq!(client.bill("2023-09"), 80);
 }
 
