@@ -341,6 +341,7 @@ mod tests {
             entry: cluster.index,
             secret: Digest::ZERO,
             recorded: None,
+            accepted: causes::Accepted::default(),
         };
         let computed = compute(
             &Resident(cluster.ledger.read_copy()),
