@@ -302,6 +302,10 @@ impl PeerService {
                 }
             }
             Request::ConfirmRun(query) => self.confirm_run(query).await,
+            Request::ConfirmRunWith(mut query, accepted) => {
+                query.accepted = accepted;
+                self.confirm_run(query).await
+            }
 
             Request::Checkpoint(index) => {
                 if let Some(replica) = self.replica.get() {
