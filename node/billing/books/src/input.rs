@@ -4,38 +4,31 @@ use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, Read};
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use flate2::bufread::MultiGzDecoder;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use super::local_nodes::at;
-use crate::cli::Failure;
-
-const DEFAULT_MB: u64 = 256;
+use crate::files::{FileError, at};
 
 /// How a file begins that is packed with gzip.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
-// This struct has no doc comment, because clap would put it at the top of the command's help.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Args)]
-pub(in crate::cli) struct InputLimit {
-    /// Refuse input that is larger than this when unpacked. The limits on JSON values and on line lengths
-    /// grow with it, and so does memory use.
-    #[arg(long, value_name = "MB", default_value_t = DEFAULT_MB, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
-    max_input_mb: u64,
+/// How much input is read, when unpacked. The limits on JSON values and on line lengths grow with it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct InputLimit {
+    /// In millions of bytes.
+    pub max_input_mb: u64,
 }
 
 impl InputLimit {
-    pub(in crate::cli) const DEFAULT: InputLimit = InputLimit {
-        max_input_mb: DEFAULT_MB,
-    };
+    /// It fits a yearly bill with corrections of a seller with two buyers.
+    pub const DEFAULT: InputLimit = InputLimit { max_input_mb: 256 };
 
     fn bytes(self) -> u64 {
         self.max_input_mb * 1_000_000
     }
 
-    fn check_size(self, path: &Path, bytes: u64) -> Result<(), Failure> {
+    fn check_size(self, path: &Path, bytes: u64) -> Result<(), FileError> {
         if bytes > self.bytes() {
             Err(exceeded(path, &format!("{} MB", self.max_input_mb)))
         } else {
@@ -45,7 +38,7 @@ impl InputLimit {
 
     /// Reads a file, or standard input for `-`, and unpacks it if necessary. The bytes that are `held`
     /// already count towards the limit.
-    pub(in crate::cli) fn read(self, path: &Path, held: u64) -> Result<String, Failure> {
+    pub fn read(self, path: &Path, held: u64) -> Result<String, FileError> {
         let mut size = 0;
         if path != Path::new("-") {
             size = path.metadata().map_err(at(path))?.len();
@@ -68,18 +61,18 @@ impl InputLimit {
     }
 
     /// A proof of a bill has an object or array in every 150 bytes, so its size is what limits it.
-    fn check_typed(self, path: &Path, text: &str) -> Result<(), Failure> {
+    fn check_typed(self, path: &Path, text: &str) -> Result<(), FileError> {
         check_json(path, text, self.bytes() / 256, self.bytes() / 128)
     }
 
     /// For JSON that is parsed without a schema, which takes the most memory.
-    pub(in crate::cli) fn check_untyped(self, path: &Path, text: &str) -> Result<(), Failure> {
+    pub fn check_untyped(self, path: &Path, text: &str) -> Result<(), FileError> {
         check_json(path, text, self.bytes() / 1024, self.bytes() / 1024)
     }
 
     /// A value of `--max-input-mb` with which a proof can be read, unless both this limit and the default are
     /// enough.
-    pub(in crate::cli) fn needed_for(self, proof: &str) -> Option<u64> {
+    pub(crate) fn needed_for(self, proof: &str) -> Option<u64> {
         let fits = |limit: InputLimit| {
             proof.len() as u64 <= limit.bytes() && limit.check_typed(Path::new(""), proof).is_ok()
         };
@@ -92,17 +85,9 @@ impl InputLimit {
         (limit > lowest).then_some(limit.max_input_mb)
     }
 
-    /// The option that repeats this limit in a printed command, with a leading space.
-    pub(in crate::cli) fn as_option(self) -> String {
-        if self == InputLimit::DEFAULT {
-            return String::new();
-        }
-        format!(" --max-input-mb {}", self.max_input_mb)
-    }
-
     /// Checks a study's results. Tables and certificates are read as streams, so only their lines are
     /// limited.
-    pub(in crate::cli) fn check_results(self, folder: &Path) -> Result<(), Failure> {
+    pub fn check_results(self, folder: &Path) -> Result<(), FileError> {
         for path in entries(folder).filter(|path| path.is_file()) {
             match path.extension().and_then(|ending| ending.to_str()) {
                 Some("csv" | "ndjson") => self.check_lines(&path)?,
@@ -114,7 +99,7 @@ impl InputLimit {
         Ok(())
     }
 
-    fn check_lines(self, path: &Path) -> Result<(), Failure> {
+    fn check_lines(self, path: &Path) -> Result<(), FileError> {
         let mut file = BufReader::new(File::open(path).map_err(at(path))?);
         let max = self.bytes() / 16;
         loop {
@@ -126,9 +111,9 @@ impl InputLimit {
         }
     }
 
-    /// Checks the files of a backup or a node's disk, each of which is read whole.
-    pub(in crate::cli) fn check_disk(self, disk: &Path) -> Result<(), Failure> {
-        let manifest = Some(server::keys::identity::backup_manifest_path(disk)).filter(|path| path.exists());
+    /// Checks the files of a node's disk, and its manifest if it is a backup. Each is read whole.
+    pub fn check_disk(self, disk: &Path, manifest: PathBuf) -> Result<(), FileError> {
+        let manifest = Some(manifest).filter(|path| path.exists());
         let files = ["log", "snapshot", "archive"]
             .into_iter()
             .flat_map(|name| entries(&disk.join(name)));
@@ -145,7 +130,7 @@ impl InputLimit {
 }
 
 /// Appends up to `limit` bytes of a file's content. After an error, `bytes` has what came before it.
-pub(in crate::cli) fn read_unpacked(path: &Path, limit: u64, bytes: &mut Vec<u8>) -> io::Result<()> {
+pub(crate) fn read_unpacked(path: &Path, limit: u64, bytes: &mut Vec<u8>) -> io::Result<()> {
     let source: Box<dyn Read> = if path == Path::new("-") {
         Box::new(io::stdin())
     } else {
@@ -183,7 +168,7 @@ fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
         .map(|entry| entry.path())
 }
 
-fn exceeded(path: &Path, limit: &str) -> Failure {
+fn exceeded(path: &Path, limit: &str) -> FileError {
     at(path)(format!(
         "the input exceeds the limit of {limit}; if you trust its sender, `verify`, `audit`, `bill` and `invoice` take a higher --max-input-mb"
     ))
@@ -191,7 +176,7 @@ fn exceeded(path: &Path, limit: &str) -> Failure {
 
 /// Allows `max` JSON documents, each with eight times as many values, and `max_containers` objects and
 /// arrays. Other text passes.
-fn check_json(path: &Path, text: &str, max: u64, max_containers: u64) -> Result<(), Failure> {
+fn check_json(path: &Path, text: &str, max: u64, max_containers: u64) -> Result<(), FileError> {
     if !text.trim_start().starts_with(['{', '[']) {
         return Ok(());
     }

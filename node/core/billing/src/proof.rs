@@ -109,6 +109,14 @@ impl Certificate {
         self.header.is_none()
     }
 
+    /// The number of recoveries before the proof was fetched.
+    ///
+    /// # Errors
+    /// Its links are damaged.
+    pub fn generation(&self) -> Result<usize, Error> {
+        Ok(self.decode_links()?.recoveries.len())
+    }
+
     /// Checks that a quorum of voters that can be traced to the genesis signed this run, and returns them.
     fn verify(&self, head: &Head, genesis: &Genesis) -> Result<BTreeSet<NodeId>, Error> {
         let Some(header) = &self.header else {

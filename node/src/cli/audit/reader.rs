@@ -11,7 +11,7 @@ use protocol::request;
 use protocol::response::books::audit::{Block, LogChunk};
 
 use crate::cli::progress::Progress;
-use crate::cli::support::input_limit::InputLimit;
+use crate::cli::support::input_limit::LimitOption;
 use crate::cli::support::local_nodes::{at, readable};
 use crate::cli::support::{client, cluster_file, disk_source};
 use crate::cli::{ClusterPaths, Failure, refusals, text};
@@ -46,7 +46,7 @@ pub(in crate::cli) struct Source {
     #[command(flatten)]
     credentials: client::Credentials,
     #[command(flatten)]
-    limit: InputLimit,
+    limit: LimitOption,
 }
 
 impl Source {
@@ -66,7 +66,9 @@ impl Source {
         }
 
         for disk in self.from.iter().flat_map(|from| disk_source::candidates(from)) {
-            self.limit.check_disk(&disk).map_err(text::printable_failure)?;
+            let manifest = server::keys::identity::backup_manifest_path(&disk);
+            let checked = self.limit.get().check_disk(&disk, manifest);
+            checked.map_err(|error| text::printable_failure(error.into()))?;
         }
         Ok(Reader {
             replay: Replay::new(genesis.clone(), scratch_file()?, Archiving::default().policy()),

@@ -52,8 +52,8 @@ pub(super) async fn run(
     let file = data.join("proof.json");
     std::fs::write(&file, format!("{proof:#}\n"))
         .map_err(|error| Failure::Broken(format!("{}: {error}", file.display())))?;
-    let trusted = verify::TrustedKeys::by_genesis(&genesis_path(data))?;
-    let verdict = verify::check(&proof.to_string(), &trusted)?;
+    let trusted = verify::trust_genesis(&genesis_path(data))?;
+    let verdict = verify::check_seal(&proof.to_string(), &trusted)?;
     Ok(Proved {
         what: format!("{seller} in epoch {noon}"),
         verdict,

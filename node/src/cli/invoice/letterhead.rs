@@ -9,27 +9,23 @@ use serde::Deserialize;
 use study::Share;
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::vat;
 use crate::cli::Failure;
 use crate::cli::support::local_nodes::at;
 use server::bill::ppa_invoice::Letterhead;
 
 pub(super) const EXAMPLE: &str = include_str!("example.toml");
 
-/// In millionths. No country has a higher rate.
-const MAX_PLAUSIBLE_VAT: u32 = 300_000;
-
 #[derive(Debug)]
 pub(super) struct Letterheads {
     pub(super) by_asset: BTreeMap<String, Letterhead>,
-    /// What can't be right on any invoice.
+    /// What any invoice lacks. None of it changes an amount.
     common_doubts: Vec<String>,
     /// The customers who are charged VAT, but have no address.
     unaddressed: BTreeSet<String>,
 }
 
 impl Letterheads {
-    /// What can't be right on an invoice to this buyer.
+    /// What an invoice to this buyer lacks.
     pub(super) fn doubts(&self, buyer: &str) -> Vec<String> {
         let mut doubts = self.common_doubts.clone();
         if self.unaddressed.contains(buyer) {
@@ -99,7 +95,7 @@ fn parse(text: &str) -> Result<Letterheads, Failure> {
     let common = Letterhead {
         issuer,
         payment: lines(payment),
-        vat_notes: vat_note.unwrap_or_default().lines().map(vat::unmarked).collect(),
+        vat_notes: vat_note.unwrap_or_default().lines().map(books::invoices::unmarked).collect(),
         currency: currency.to_owned(),
         vat_rate: file.vat.0,
         ..Letterhead::default()
@@ -139,12 +135,6 @@ fn doubts(vat_rate: u32, issuer: &Issuer) -> Vec<String> {
         return doubts;
     }
 
-    if vat_rate > MAX_PLAUSIBLE_VAT {
-        doubts.push(format!(
-            "`vat` is {} %, which is more than any country charges; write it with its unit, such as \"19 %\"",
-            f64::from(vat_rate) / 10_000.0
-        ));
-    }
     for (key, value) in [("tax_id", &issuer.tax_id), ("address", &issuer.address)] {
         if is_blank(value.as_deref()) {
             doubts.push(format!("it charges VAT, but the issuer has no `{key}`; add it"));
@@ -262,9 +252,6 @@ mod tests {
         let exempt = EXAMPLE.replace("19 %", "0 %");
         for (text, expected) in [
             (EXAMPLE.to_owned(), None),
-            (EXAMPLE.replace("19 %", "30 %"), None),
-            (EXAMPLE.replace("19 %", "30.1 %"), Some("is 30.1 %")),
-            (EXAMPLE.replace("\"19 %\"", "1"), Some("is 100 %")),
             (
                 EXAMPLE.replace("DE123456789", " "),
                 Some("issuer has no `tax_id`"),

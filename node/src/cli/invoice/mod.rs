@@ -1,37 +1,24 @@
 //! `gridseal invoice`: writes a seller's invoice to one buyer, offline, from the proof of the seller's bill.
 
-mod customers;
-mod differences;
-mod draft;
-mod fitness;
-mod history;
 mod letterhead;
-mod omissions;
-mod pages;
 mod refusal;
-mod vat;
+mod wording;
 
-use std::collections::BTreeSet;
-use std::fmt::Display;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use ::causes::{Accepted, Cause as _, Report};
+use books::invoices::{self, Cause, Prepared, Request};
 use clap::Args;
 use jiff::civil::Date;
-use jiff::tz::TimeZone;
+use serde_json::json;
 
-use self::draft::{Draft, Order, VatSource};
-use self::fitness::invalid;
-use self::history::{Claim, Page};
-use self::letterhead::Letterheads;
-use self::omissions::NewInvoice;
+use super::support::bill_commands::BillCommands;
 use super::support::client;
-use super::support::input_limit::InputLimit;
+use super::support::input_limit::LimitOption;
 use super::support::local_nodes::at;
-use super::{Failure, bill, text, verify};
+use super::{Failure, causes, text};
 use server::base::output;
-use server::bill::Proof;
-use server::bill::ppa_invoice::{Invoice, Malformed, Supply};
 
 /// Write a seller's invoice to one buyer, with a number, addresses, VAT and a fee. No node is contacted.
 ///
@@ -40,8 +27,8 @@ use server::bill::ppa_invoice::{Invoice, Malformed, Supply};
 /// makes a credit note.
 ///
 /// It reads your invoices in the folders of the proof and of --out. It refuses to use a number or to charge a
-/// period twice, warns of a proof without an invoice, and gives a correction the VAT of the invoice that it
-/// amends.
+/// period twice, and gives a correction the VAT of the invoice that it amends. If anything else can make the
+/// amount wrong, it names that cause, and writes nothing.
 ///
 /// Send only the page, because the proof shows all your customers. The buyer checks the page against a bill
 /// of its own, with `gridseal verify ITS.proof.json PAGE --genesis genesis.json`.
@@ -75,15 +62,18 @@ pub(super) struct Command {
     /// Charge only the difference from an invoice of the same period that you have sent, without another fee.
     #[arg(long)]
     amend: bool,
-    /// Print the amounts for a bookkeeping program. Without --out this is a preview, for which other invoices
-    /// cause only warnings.
+    /// Write the invoice despite this cause, which its page then names. It can be repeated.
+    #[arg(long, value_name = "NAME", value_parser = causes::names(&[Cause::NAMES]))]
+    accept: Vec<String>,
+    /// Print the amounts for a bookkeeping program. Without --out this is a preview, which has "draft": true
+    /// if the invoice would be refused.
     #[arg(long)]
     json: bool,
     /// Write an example of a letterhead to a new file, or print it.
     #[arg(long, value_name = "FILE", num_args = 0..=1, default_missing_value = "-", exclusive = true)]
     example: Option<PathBuf>,
     #[command(flatten)]
-    limit: InputLimit,
+    limit: LimitOption,
 }
 
 impl Command {
@@ -102,217 +92,91 @@ impl Command {
             ));
         }
         let letterheads = letterhead::read(letterhead_file)?;
-        let proof = verify::bill::parse(&self.limit.read(proof_file, 0)?).map_err(at(proof_file))?;
-        if let Some(why) = fitness::why_unfit(&proof).map_err(|why| refused(proof_file, why))? {
-            return Err(refused(proof_file, why));
-        }
+        let limit = self.limit.get();
+        let proof = books::verify::bill::parse(&limit.read(proof_file, 0)?).map_err(at(proof_file))?;
 
-        let found = self.read_pages(proof_file, &proof, number);
-        let mut others = customers::all(&proof, &letterheads.by_asset, &found.others)?;
-        let chosen = customers::choose(self.to.as_deref(), &proof, &others);
-        // Otherwise the refusal would suggest that the buyer owes nothing.
-        if matches!(chosen, Err(Failure::Refused(_))) && fitness::continues_draft(&proof) {
-            warn(
-                "this proof continues a bill that wasn't final, and leaves out what that one charged. \
-                 Unless you sent an invoice for it, delete that draft, and make the later bills again with --force",
-            );
-        }
-        let buyer = chosen?;
-        others.remove(&buyer);
-        let Some(letterhead) = letterheads.by_asset.get(&buyer) else {
-            let why = format!("it lacks this buyer; add a table [customer.{buyer:?}] with a `name`");
-            return Err(at(letterhead_file)(why));
-        };
-
-        let claim = Claim::of(&proof, &buyer).map_err(invalid)?;
-        let order = Order {
-            plain: Invoice {
-                number: number.to_owned(),
-                date: self.date.unwrap_or_else(|| today(&proof)).to_string(),
-                letterhead: letterhead.clone(),
-                supply: Supply::sold(&proof, &buyer).map_err(invalid)?,
-                correction_vat_rate: None,
-            },
-            claim: &claim,
-            has_date: self.date.is_some(),
-            amend: self.amend,
-            force: self.force,
-        };
-        let mut draft = order
-            .draft(&found.others, &found.namesakes)
-            .map_err(|why| Failure::Refused(format!("--amend: {why}")))?;
-        self.issue(&order, &mut draft, &found)?;
-
-        for doubt in letterheads.doubts(&buyer) {
-            warn(&format!("{}: {doubt}", letterhead_file.display()));
-        }
-        report_invoice(&proof, &draft)?;
-        report_others(&proof, &others, &letterheads, &found.others)?;
-
-        let new = Page {
-            file: self.out.clone().unwrap_or_default(),
-            invoice: draft.invoice.clone(),
-        };
-        let changes = [
-            differences::other_recipient(&new.invoice, &found.others),
-            differences::other_vat_rate(&new, &found.others),
-        ];
-        for warning in changes.iter().flatten() {
-            warn(warning);
-        }
-
-        let mut pages = found.others.clone();
-        pages.push(new);
-        let new_invoice = NewInvoice {
+        let refused = |error| refusal::of_error(&error, proof_file, letterhead_file);
+        let to = self.to.as_deref().map(letterhead::normalized);
+        let accepted = Accepted::from_iter(&self.accept);
+        let request = Request {
             proof: &proof,
             proof_file,
-            claim: &claim,
             letterheads: &letterheads.by_asset,
-            pages: &pages,
-            limit: self.limit,
+            to: to.as_deref(),
+            number,
+            date: self.date,
+            out: self.out.as_deref(),
+            force: self.force,
+            amend: self.amend,
+            accepted: &accepted,
+            limit,
+            now: jiff::Timestamp::now(),
         };
-        for warning in new_invoice.warnings() {
-            warn(&warning);
+        let prepared = invoices::prepare(&request).map_err(refused)?;
+
+        let supply = &prepared.invoice.supply;
+        let bills = BillCommands {
+            asset: &supply.seller,
+            epoch_ms: supply.epoch_ms,
+            limit,
+        };
+        let found = prepared.causes.iter();
+        let reports = Vec::from_iter(found.map(|cause| wording::report(cause, supply, proof_file, &bills)));
+        // A page that exists keeps what it has accepted.
+        let open = Accepted::from_iter(&prepared.invoice.accepted).open(&reports);
+        self.issue(&prepared, &open, refused)?;
+
+        causes::note_accepted(&Vec::from_iter(reports.into_iter().filter(|report| !open.contains(report))));
+        for doubt in letterheads.doubts(&supply.buyer) {
+            text::note(&format!("warning: {}: {doubt}", letterhead_file.display()));
+        }
+        for note in &prepared.notes {
+            text::note(&wording::note(note, supply));
         }
 
         if self.json {
-            let mut json = draft.invoice.to_json().map_err(malformed)?;
-            json["otherBuyers"] = serde_json::json!(others);
+            let mut json = prepared.invoice.to_json().map_err(|why| refused(why.into()))?;
+            json["otherBuyers"] = json!(prepared.other_buyers);
+            if self.out.is_none() && !(open.is_empty() && prepared.conflicts.is_empty()) {
+                json["draft"] = json!(true);
+                json["causes"] = json!(open);
+            }
             client::print(&json, false)?;
         }
         Ok(())
     }
 
-    fn read_pages(&self, proof_file: &Path, proof: &Proof, number: &str) -> Found {
-        let out = self.out.as_deref();
-        let mut found = Found::default();
-        for page in pages::beside(std::iter::once(proof_file).chain(out), proof) {
-            if out.is_some_and(|out| bill::is_same_file(out, &page.file)) {
-                found.at_out = Some(page.invoice.clone());
-                if self.force {
-                    continue;
+    /// Writes the page, unless it exists or is refused.
+    fn issue(
+        &self,
+        prepared: &Prepared,
+        open: &[Report],
+        refused: impl Fn(invoices::Error) -> Failure,
+    ) -> Result<(), Failure> {
+        let summary = prepared.invoice.summary().map_err(|why| refused(why.into()))?;
+        match (&self.out, prepared.conflicts.first()) {
+            (None, _) => {}
+            (Some(out), _) if prepared.is_written => text::note(&format!("Kept {}: {summary}", out.display())),
+            (Some(out), Some(conflict)) => return Err(refusal::of_conflict(conflict, Some(out))),
+            (Some(_), None) if !open.is_empty() => {
+                if self.json {
+                    causes::print_json(open);
                 }
+                return Err(causes::stop("no invoice was written", open));
             }
-
-            if page.invoice.number == number {
-                found.namesakes.push(page);
-            } else {
-                found.others.push(page);
-            }
-        }
-        found
-    }
-
-    /// Writes the page, unless it exists or is refused. An invoice that is made again keeps its date.
-    fn issue(&self, order: &Order<'_>, draft: &mut Draft<'_>, found: &Found) -> Result<(), Failure> {
-        let namesakes = found.namesakes.iter().map(|page| &page.invoice);
-        let mut written = found.at_out.iter().chain(namesakes);
-        if let Some(old) = written.find(|old| order.repeats(&draft.invoice, old)) {
-            draft.invoice = old.clone();
-        }
-        let summary = draft.invoice.summary().map_err(malformed)?;
-
-        if let Some(out) = &self.out {
-            if found.at_out.as_ref() == Some(&draft.invoice) {
-                text::note(&format!("Kept {}: {summary}", out.display()));
-            } else if let Some(refusal) = draft.refusals.first() {
-                return Err(refusal.failure(Some(out)));
-            } else {
-                pages::save(out, &draft.invoice.page().map_err(malformed)?, self.force)?;
+            (Some(out), None) => {
+                invoices::save(out, &prepared.invoice, self.force).map_err(refused)?;
                 text::note(&format!("Wrote {}: {summary}", out.display()));
             }
         }
 
         // Neither a preview nor a page that already exists charges anything.
-        for refusal in &draft.refusals {
-            warn(&refusal.failure(None).to_string());
+        for conflict in &prepared.conflicts {
+            text::note(&format!("warning: {}", refusal::of_conflict(conflict, None)));
         }
+        causes::print(open);
         Ok(())
     }
-}
-
-/// The seller's pages, apart from one that `--force` replaces.
-#[derive(Default)]
-struct Found {
-    /// Those with the new invoice's number.
-    namesakes: Vec<Page>,
-    others: Vec<Page>,
-    /// The invoice that `--out` names, even with `--force`.
-    at_out: Option<Invoice>,
-}
-
-fn report_invoice(proof: &Proof, draft: &Draft<'_>) -> Result<(), Failure> {
-    let supply = &draft.invoice.supply;
-    if bill::has_future_epochs(proof) {
-        warn("the period hasn't ended, so the invoice covers only a part of it");
-    }
-    if let Some(warning) = customers::idle_warning(supply, &draft.invoice.letterhead) {
-        warn(&warning);
-    }
-    if let Some(part) = &draft.remaining {
-        warn(&format!(
-            "a page corrects only one period, and {} has changed too. Repeat this command with another --number and --out",
-            supply.when(part)
-        ));
-    }
-
-    let why_todays_rate = match draft.vat_source {
-        Some(VatSource::PageMissing) => {
-            Some("the invoice that first charged its period isn't beside the proof or --out")
-        }
-        Some(VatSource::NothingBefore) => Some("this buyer was charged nothing for its period before"),
-        Some(VatSource::FirstPage) | None => None,
-    };
-    if let Some(why) = why_todays_rate {
-        text::note(&format!(
-            "note: the correction has today's VAT rate, because {why}"
-        ));
-    }
-    if supply.omits_purchases(proof).map_err(invalid)? {
-        text::note(&format!(
-            "note: the energy that {} bought from {} is left out, and needs an invoice in the other direction",
-            supply.seller, supply.buyer
-        ));
-    }
-    Ok(())
-}
-
-fn report_others(
-    proof: &Proof,
-    others: &BTreeSet<String>,
-    letterheads: &Letterheads,
-    pages: &[Page],
-) -> Result<(), Failure> {
-    let mut waiting = BTreeSet::new();
-    for buyer in others {
-        let Some(supply) = customers::awaited(proof, buyer, pages)? else {
-            continue;
-        };
-        waiting.insert(buyer.clone());
-
-        let letterhead = letterheads.by_asset.get(buyer);
-        if let Some(warning) = letterhead.and_then(|letterhead| customers::idle_warning(&supply, letterhead))
-        {
-            warn(&warning);
-        }
-    }
-
-    if !waiting.is_empty() {
-        text::note(&format!(
-            "note: later bills count this one as sent to all buyers, so these need an invoice from it too: {}",
-            formatting::list(&waiting)
-        ));
-    }
-    Ok(())
-}
-
-fn warn(message: &str) {
-    text::note(&format!("warning: {message}"));
-}
-
-fn today(proof: &Proof) -> Date {
-    let zone = TimeZone::get(&proof.period.zone).unwrap_or(TimeZone::UTC);
-    jiff::Timestamp::now().to_zoned_datetime(zone).date()
 }
 
 fn write_example(path: &Path) -> Result<(), Failure> {
@@ -330,12 +194,4 @@ fn write_example(path: &Path) -> Result<(), Failure> {
         path.display()
     ));
     Ok(())
-}
-
-fn refused(file: &Path, why: impl Display) -> Failure {
-    Failure::Refused(format!("{}: {why}", file.display()))
-}
-
-fn malformed(why: Malformed) -> Failure {
-    Failure::Refused(format!("the invoice can't be written: {why}"))
 }

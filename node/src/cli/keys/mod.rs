@@ -205,7 +205,7 @@ impl Voters {
     async fn run(self) -> Result<(), Failure> {
         let mut request = request::cluster::Voters::new();
         if let Some(file) = &self.proof {
-            let proof: Proof = verify::read_proof(&verify::read(file)?)?;
+            let proof: Proof = verify::read_seal(file)?;
             let signed = proof.chain.last().unwrap_or(&proof.header);
             request.block = Some(signed.index);
         }

@@ -2,19 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use books::verify::seals::Source;
 use ledger::NodeId;
 use ledger::query::certificate::Proof;
 use ledger::query::consistency::{Conflict, Subject};
 
 /// The maximum number of conflicts that are described; the rest are counted.
 const MAX_DESCRIBED: usize = 10;
-
-/// A proof as the user gave it.
-pub(super) struct Source<'a> {
-    /// Where it is, such as "line 3".
-    pub(super) place: String,
-    pub(super) text: &'a str,
-}
 
 /// Describes the conflicts between these proofs.
 pub(super) fn describe(conflicts: &[Conflict], proofs: &[Source<'_>]) -> String {

@@ -1,39 +1,28 @@
 //! `gridseal verify`: checks proofs of seals, a bill, invoices, or the results of a study, offline, against
 //! trusted keys.
 //!
-//! This module finds out what kind of files it was given, applies the options, and prints the verdict.
-//!
-//! | files | checked by | what is proved |
-//! | --- | --- | --- |
-//! | a bill's proof and its documents | [`bill`] | the sealed energy, the terms and the amounts |
-//! | a seller's invoice with such a proof | [`ppa_invoice`] | that it charges the same PPAs as the proof |
-//! | a community's invoices | [`invoice`] | that a quorum signed them, and that they add up |
-//! | proofs of seals | [`seals`] | that a quorum signed them, and that they don't conflict |
-//! | a clearing | [`clearing`] | that a quorum signed its price, its volume and a member's fill |
-//! | a study's folder | [`results`] | that it matches its manifest and, if certified, its seals |
-//!
-//! None of this proves that the meters told the truth. For a bill, `node/core/proofs/src/bill/mod.rs` has the
-//! whole argument, and its limits.
+//! This module finds out what kind of files it was given, has [`books::verify`] check them, and prints the
+//! verdict. Only a study's folder is checked here, in [`results`].
 
-pub(super) mod bill;
-mod clearing;
+mod bill_verdicts;
 mod conflicts;
-mod invoice;
-mod ppa_invoice;
 pub(super) mod results;
-mod seals;
-mod trust;
+mod seal_verdicts;
+mod wording;
 
 use std::path::{Path, PathBuf};
 
+use ::causes::{Accepted, Cause as _, Report};
+use books::InputLimit;
+use books::files::FileError;
+use books::verify::{Recoveries, TrustedKeys, bill, clearing, community, seals};
 use clap::Args;
+use ledger::query::certificate::Proof;
 use serde_json::json;
 
-pub(super) use self::seals::{check, read_proof};
-pub(super) use self::trust::TrustedKeys;
 use super::support::client;
-use super::support::input_limit::InputLimit;
-use super::{Failure, text};
+use super::support::input_limit::LimitOption;
+use super::{Failure, causes, text};
 use server::bill::ppa_invoice::is_page;
 use server::keys::{identity, jwks};
 use server::outln;
@@ -59,8 +48,10 @@ use server::outln;
 /// the bills are recomputed from them. Without keys the signers are not checked; with keys, results that are
 /// not certified fail.
 ///
-/// Exit codes: 0 all is valid, 1 something is invalid (the error names the failing part), 2 a file is
-/// missing, empty, too large or not JSON.
+/// If a generation.json lies beside the genesis, whatever its recoveries have abandoned fails.
+///
+/// Exit codes: 0 everything named is proved; 1 something is invalid, a draft, not final or not compared (the
+/// error names it); 2 a file is missing, empty, too large or not JSON.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Example:
@@ -85,21 +76,23 @@ pub(super) struct Verify {
     /// since exactly that one.
     #[arg(long, value_name = "PROOF")]
     since: Option<PathBuf>,
-    /// Accept a bill that no quorum has confirmed, and name the epochs whose terms aren't bound. Its sender
-    /// may have left epochs out.
+    /// Call a bill or an invoice valid despite this cause. It can be repeated.
+    #[arg(long, value_name = "NAME", value_parser = causes::names(&[bill::Cause::NAMES]))]
+    accept: Vec<String>,
+    /// The same as --accept unconfirmed: accept a bill that no quorum has confirmed, and name the epochs whose
+    /// terms aren't bound. Its sender may have left epochs out.
     #[arg(long)]
     allow_unconfirmed: bool,
-    /// Refuse a bill that isn't final, an invoice of a run with missing values, and a seller's invoice that
-    /// corrects a period which the proof lacks.
-    #[arg(long)]
+    /// Accept no cause, as by default. Also refuse a community's invoice whose issuer has accepted missing
+    /// values.
+    #[arg(long, conflicts_with = "accept")]
     strict: bool,
-    /// Print {"valid": …, "verdict" or "error": …}; for valid results also "certified", for valid bills
-    /// "confirmed" and "final", and with a seller's invoice "compared", which is false if the proof lacks its
-    /// corrected period.
+    /// Print {"valid": …, "verdict" or "error": …}, with any "causes"; for valid results also "certified",
+    /// for valid bills "confirmed" and "final", and with a seller's invoice "compared".
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    limit: InputLimit,
+    limit: LimitOption,
 }
 
 impl Verify {
@@ -132,12 +125,12 @@ impl Verify {
 
     fn trusted_keys(&self) -> Result<TrustedKeys, Failure> {
         let mut trusted = match &self.genesis {
-            Some(file) => TrustedKeys::by_genesis(file)?,
+            Some(file) => trust_genesis(file)?,
             None => TrustedKeys::default(),
         };
         for file in &self.keys {
-            let text = self.limit.read(file, 0)?;
-            self.limit.check_untyped(file, &text)?;
+            let text = self.limit.get().read(file, 0)?;
+            self.limit.get().check_untyped(file, &text)?;
             let keys = jwks::parse(&text);
             trusted.add_list(keys.map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?);
         }
@@ -146,22 +139,18 @@ impl Verify {
 
     /// Checks a folder of a community's invoices, or of a study's results.
     fn check_folder(&self, folder: &Path, trusted: &TrustedKeys) -> Result<(), Failure> {
-        if let Some(files) = invoice::files_in(folder)? {
-            return self.check_invoices(&files, |place, held_bytes| {
-                self.limit.read(&files[place], held_bytes)
+        if let Some(files) = community::files_in(folder)? {
+            return self.check_invoices(&files, trusted, |place, held_bytes| {
+                self.limit.get().read(&files[place], held_bytes)
             });
         }
 
         self.refuse_since("a study's results")?;
-        self.limit
-            .check_results(folder)
-            .map_err(text::printable_failure)?;
+        let sizes = self.limit.get().check_results(folder);
+        sizes.map_err(|error| text::printable_failure(error.into()))?;
         match results::check(folder, self.inputs.as_deref(), self.has_keys().then_some(trusted)) {
-            Ok(verdict) => {
-                let lines: Vec<_> = verdict.words.lines().map(text::printable).collect();
-                self.print(Ok(lines.join("\n")), &[("certified", verdict.is_certified)])
-            }
-            Err(failure) => self.print(Err(text::printable_failure(failure)), &[]),
+            Ok(verdict) => self.print(Ok(verdict.words), &[("certified", verdict.is_certified)]),
+            Err(failure) => self.print(Err(failure), &[]),
         }
     }
 
@@ -170,7 +159,7 @@ impl Verify {
         let mut texts = Vec::new();
         let mut held_bytes = 0;
         for file in &self.file {
-            let text = self.limit.read(file, held_bytes)?;
+            let text = self.limit.get().read(file, held_bytes)?;
             held_bytes += text.len() as u64;
             texts.push(text);
         }
@@ -187,14 +176,12 @@ impl Verify {
                 ));
             };
             self.refuse_since("a clearing")?;
-            return self.print(
-                clearing::check(text, trusted).map_err(text::printable_failure),
-                &[],
-            );
+            let cleared = clearing::check(text, trusted).map_err(Failure::from);
+            return self.print(cleared.map(|cleared| seal_verdicts::clearing(&cleared)), &[]);
         }
 
         if let Some(place) = texts.iter().position(|text| bill::is_proof(text)) {
-            return self.check_bill(&texts, place);
+            return self.check_bill(&texts, place, trusted);
         }
         if let Some(place) = texts.iter().position(|text| is_page(text)) {
             return Err(Failure::Usage(format!(
@@ -204,8 +191,8 @@ impl Verify {
             )));
         }
 
-        if texts.iter().any(|text| invoice::is_invoice(text)) {
-            return self.check_invoices(&self.file, |place, _| Ok(texts[place].clone()));
+        if texts.iter().any(|text| community::is_invoice(text)) {
+            return self.check_invoices(&self.file, trusted, |place, _| Ok(texts[place].clone()));
         }
         if texts.iter().all(|text| text.starts_with("<!DOCTYPE html>")) {
             return Err(Failure::Usage(format!(
@@ -215,7 +202,7 @@ impl Verify {
         }
 
         self.refuse_since("proofs of seals")?;
-        self.print(seals::check_files(&self.file, &texts, trusted), &[])
+        self.print(check_seals(&seals::sources(&self.file, &texts), trusted), &[])
     }
 
     /// Refuses --since for anything but a bill. If it were ignored, a valid verdict would seem to cover it.
@@ -231,20 +218,29 @@ impl Verify {
     fn check_invoices(
         &self,
         files: &[PathBuf],
-        read: impl FnMut(usize, u64) -> Result<String, Failure>,
+        trusted: &TrustedKeys,
+        read: impl FnMut(usize, u64) -> Result<String, FileError>,
     ) -> Result<(), Failure> {
-        let (Some(genesis), [], None, None) = (&self.genesis, &self.keys[..], &self.since, &self.inputs)
+        let (Some(genesis), [], None, None) = (trusted.genesis(), &self.keys[..], &self.since, &self.inputs)
         else {
             let message = "invoices are verified against the genesis alone: give --genesis FILE, and no --keys, --since or --inputs";
             return Err(Failure::Usage(message.to_owned()));
         };
-        let verdict = invoice::check(files, read, &identity::read_genesis(genesis)?, self.strict);
-        self.print(verdict.map_err(text::printable_failure), &[])
+        let run = match community::check(files, read, genesis, trusted.recoveries()) {
+            Ok(run) => run,
+            Err(error) => return self.print(Err(error.into()), &[]),
+        };
+
+        if self.strict && run.invoices.values().any(|proved| proved.proof.invoice.is_incomplete) {
+            let message = "--strict: the run was made although values were missing";
+            return self.print(Err(Failure::Refused(message.to_owned())), &[]);
+        }
+        self.print(Ok(bill_verdicts::community(&run)), &[])
     }
 
     /// Checks the bill's proof at this place among the files' texts, and the others against it.
-    fn check_bill(&self, texts: &[String], place: usize) -> Result<(), Failure> {
-        let (Some(genesis), []) = (&self.genesis, &self.keys[..]) else {
+    fn check_bill(&self, texts: &[String], place: usize, trusted: &TrustedKeys) -> Result<(), Failure> {
+        let (Some(genesis), []) = (trusted.genesis(), &self.keys[..]) else {
             let message = "a bill is verified against the genesis alone: give --genesis FILE, and no --keys";
             return Err(Failure::Usage(message.to_owned()));
         };
@@ -253,52 +249,44 @@ impl Verify {
         let mut documents: Vec<_> = files.zip(texts.iter().map(String::as_str)).collect();
         let (_, proof) = documents.remove(place);
         let read_earlier = |file: &PathBuf| {
-            bill::parse(&self.limit.read(file, 0)?)
+            bill::parse(&self.limit.get().read(file, 0)?)
                 .map_err(|why| Failure::Usage(format!("--since {}: {why}", file.display())))
         };
         let earlier = self.since.as_ref().map(read_earlier).transpose()?;
-        let verdict = bill::check(
-            proof,
-            &documents,
-            &identity::read_genesis(genesis)?,
-            earlier.as_ref(),
-        );
-
-        let verdict = match verdict.and_then(|verdict| self.accept(verdict)) {
+        let verdict = match bill::check(proof, &documents, genesis, trusted.recoveries(), earlier.as_ref()) {
             Ok(verdict) => verdict,
-            Err(failure) => return self.print(Err(text::printable_failure(failure)), &[]),
+            Err(error) => return self.print(Err(error.into()), &[]),
         };
-        let mut flags = vec![
-            ("confirmed", verdict.bill.is_confirmed()),
-            ("final", verdict.bill.is_final()),
-        ];
-        flags.extend(verdict.is_compared.map(|is_compared| ("compared", is_compared)));
-        self.print(Ok(verdict.words), &flags)
+
+        let found = verdict.causes();
+        let reports = Vec::from_iter(found.iter().map(|cause| wording::report(cause, genesis.epoch_ms)));
+        let accepted = Accepted::from_iter(&self.accept).with(bill::Cause::Unconfirmed.name(), self.allow_unconfirmed);
+        let open = accepted.open(&reports);
+        if !open.is_empty() {
+            return self.stop(&open);
+        }
+
+        let mut flags = vec![("confirmed", verdict.bill.is_confirmed()), ("final", true)];
+        if !verdict.invoices.is_empty() {
+            flags.push(("compared", true));
+        }
+        self.print(Ok(bill_verdicts::bill(&verdict, earlier.is_some())), &flags)
     }
 
-    /// Applies --strict and --allow-unconfirmed to a valid bill.
-    fn accept(&self, verdict: bill::Verdict) -> Result<bill::Verdict, Failure> {
-        if self.strict
-            && let Some(why) = verdict.bill.why_not_final()
-        {
-            return Err(Failure::Refused(format!("the bill is not final: {why}")));
+    fn stop(&self, open: &[Report]) -> Result<(), Failure> {
+        let failure = causes::stop("it isn't proved", open);
+        if self.json {
+            let report = json!({"valid": false, "error": open[0].message, "causes": open});
+            client::print(&report, false)?;
         }
-        if self.strict && verdict.is_compared == Some(false) {
-            let message = "--strict: the invoice corrects a period that the proof lacks; make your bill with --since to include it";
-            return Err(Failure::Refused(message.to_owned()));
-        }
-        if !verdict.bill.is_confirmed() && !self.allow_unconfirmed {
-            return Err(Failure::Refused(
-                "too few nodes have confirmed this bill, so its contracts' terms aren't proved, and epochs may be missing or outdated; \
-                 ask for a new bill, or see what it does prove with --allow-unconfirmed"
-                    .to_owned(),
-            ));
-        }
-        Ok(verdict)
+        Err(failure)
     }
 
     /// Prints a verdict, and returns its failure, if any. `flags` are added to the JSON of a valid one.
     fn print(&self, verdict: Result<String, Failure>, flags: &[(&str, bool)]) -> Result<(), Failure> {
+        let verdict = verdict.map_err(text::printable_failure);
+        let verdict = verdict.map(|words| Vec::from_iter(words.split('\n').map(text::printable)).join("\n"));
+
         if self.json {
             let report = match &verdict {
                 Ok(words) => {
@@ -319,6 +307,37 @@ impl Verify {
     }
 }
 
-pub(super) fn read(file: &Path) -> Result<String, Failure> {
-    InputLimit::DEFAULT.read(file, 0)
+/// Trusts a genesis, and the record of recoveries beside it.
+pub(super) fn trust_genesis(file: &Path) -> Result<TrustedKeys, Failure> {
+    let genesis = identity::read_genesis(file)?;
+
+    let folder = file.parent().unwrap_or(Path::new(""));
+    let recoveries = Recoveries {
+        lineage: identity::load_lineage(folder, &genesis)?,
+        last_cut: identity::load_recovery(folder, &genesis)?.map_or(0, |last| last.cut),
+    };
+    Ok(TrustedKeys::by_genesis(genesis, recoveries))
+}
+
+/// Verifies the proof of a seal, and describes the result.
+pub(super) fn check_seal(text: &str, trusted: &TrustedKeys) -> Result<String, Failure> {
+    let (proof, verified) = seals::check(text, trusted)?;
+    Ok(seal_verdicts::seal(&proof, &verified))
+}
+
+fn check_seals(proofs: &[seals::Source<'_>], trusted: &TrustedKeys) -> Result<String, Failure> {
+    if let [proof] = proofs {
+        return check_seal(proof.text, trusted);
+    }
+
+    let several = seals::check_all(proofs, trusted)?;
+    if !several.conflicts.is_empty() {
+        return Err(Failure::Refused(conflicts::describe(&several.conflicts, proofs)));
+    }
+    Ok(seal_verdicts::seals(proofs.len(), &several))
+}
+
+/// Reads a file with the proof of a seal, without checking it.
+pub(super) fn read_seal(file: &Path) -> Result<Proof, Failure> {
+    Ok(seals::parse(&InputLimit::DEFAULT.read(file, 0)?)?)
 }

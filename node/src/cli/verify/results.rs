@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 
+use books::verify::{TrustedKeys, seals};
 use ledger::model::seal::Seal;
 use ledger::query::consistency::History;
 use study::{InputsFound, Results, SealFigures, Seals};
 
-use super::seals::{read_proof, verify_one};
-use super::trust::TrustedKeys;
 use crate::cli::Failure;
 use crate::cli::table::thousands;
 
@@ -164,12 +163,12 @@ fn read_seals(
         }
 
         let verified = match trusted {
-            Some(trusted) => verify_one(&line, trusted),
+            Some(trusted) => seals::check(&line, trusted),
             None => {
-                read_proof(&line).and_then(|proof| verify_one(&line, &TrustedKeys::named_in(&proof.voters)))
+                seals::parse(&line).and_then(|proof| seals::check(&line, &TrustedKeys::named_in(&proof.voters)))
             }
         };
-        let (proof, verified) = verified.map_err(|failure| invalid(&failure))?;
+        let (proof, verified) = verified.map_err(|error| invalid(&Failure::from(error)))?;
         history.add(&proof, &verified.verdict, &verified.lineage);
 
         let seal = &proof.seal;

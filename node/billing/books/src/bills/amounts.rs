@@ -4,22 +4,25 @@
 use std::collections::BTreeMap;
 use std::ops::{AddAssign, Sub, SubAssign};
 
-use server::bill::Account;
+use proofs::bill::Account;
+use serde::{Serialize, Serializer};
 
 /// In millionths of the currency. It has no amounts of 0, so that equal sums compare as equal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Amounts(BTreeMap<Account, i128>);
+pub struct Amounts(BTreeMap<Account, i128>);
 
 impl Amounts {
     pub(super) fn is_zero(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn total(&self) -> i128 {
+    /// The sum over all counterparties.
+    pub fn total(&self) -> i128 {
         self.0.values().sum()
     }
 
-    pub(super) fn by_account(&self) -> &BTreeMap<Account, i128> {
+    /// The parts of the total.
+    pub fn by_account(&self) -> &BTreeMap<Account, i128> {
         &self.0
     }
 
@@ -28,6 +31,13 @@ impl Amounts {
             *self.0.entry(account.clone()).or_default() += factor * amount;
         }
         self.0.retain(|_, amount| *amount != 0);
+    }
+}
+
+/// As the total, in the decimal form of a bill's amounts.
+impl Serialize for Amounts {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&formatting::decimal(self.total(), 6))
     }
 }
 

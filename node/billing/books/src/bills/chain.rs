@@ -5,23 +5,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::PathBuf;
 
+use ledger::Epoch;
+use proofs::bill::{Invalid, MOST_EPOCHS, Period, Proof};
+
 use super::amounts::Amounts;
-use server::bill::{MOST_EPOCHS, Proof};
 
 /// A state of the ledger. A later one is greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::cli) struct Version {
-    pub(in crate::cli) generation: u32,
-    pub(in crate::cli) block: u64,
+pub(crate) struct Version {
+    pub(crate) generation: u32,
+    pub(crate) block: u64,
 }
 
 impl Version {
-    pub(in crate::cli) const OLDEST: Version = Version {
+    pub(crate) const OLDEST: Version = Version {
         generation: 0,
         block: 0,
     };
 
-    pub(in crate::cli) fn of(proof: &Proof) -> Version {
+    pub(crate) fn of(proof: &Proof) -> Version {
         Version {
             generation: proof.generation(),
             block: proof.as_of,
@@ -44,14 +46,65 @@ pub(super) struct Charge {
     pub(super) since: Option<Cost>,
 }
 
-#[derive(Clone, Debug)]
+impl Cost {
+    fn of(proof: &Proof) -> Result<Cost, Invalid> {
+        Ok(Cost {
+            version: Version::of(proof),
+            amounts: proof.amounts()?.into(),
+        })
+    }
+}
+
+/// What is kept of a proof, since proofs are large.
+#[derive(Clone, Debug, Default)]
 pub(super) struct SentBill {
     pub(super) file: PathBuf,
     /// That of its own period, and then any of another one.
     pub(super) charges: Vec<Charge>,
+    pub(super) zone: String,
+    pub(super) is_final: bool,
+    /// The names of the causes that its sender has accepted.
+    pub(super) accepted: BTreeSet<String>,
 }
 
 impl SentBill {
+    pub(super) fn of(file: PathBuf, proof: &Proof) -> Result<SentBill, Invalid> {
+        let charge = |proof: &Proof, earlier: Option<&Proof>| {
+            Ok::<_, Invalid>(Charge {
+                epochs: proof.period.range(),
+                cost: Cost::of(proof)?,
+                since: earlier.map(Cost::of).transpose()?,
+            })
+        };
+        let earlier = proof.since.as_ref().map(|since| &since.earlier);
+        let charges = match proof.corrected() {
+            Some(corrected) => vec![charge(proof, None)?, charge(corrected, earlier)?],
+            None => vec![charge(proof, earlier)?],
+        };
+
+        Ok(SentBill {
+            file,
+            charges,
+            zone: proof.period.zone.clone(),
+            is_final: proof.is_final() && proof.corrected().is_none_or(Proof::is_final),
+            accepted: proof.accepted().clone(),
+        })
+    }
+
+    /// Those of its own period.
+    pub(super) fn epochs(&self) -> &Range<u64> {
+        &self.charges[0].epochs
+    }
+
+    pub(super) fn version(&self) -> Version {
+        self.charges[0].cost.version
+    }
+
+    /// Its charge for any of these epochs.
+    pub(super) fn overlapping(&self, epochs: &Range<u64>) -> Option<&Charge> {
+        self.charges.iter().find(|charge| overlap(&charge.epochs, epochs))
+    }
+
     /// Whether it corrects a cost that the other bill was the first to state.
     pub(super) fn builds_on(&self, other: &SentBill) -> bool {
         let mut stated = other
@@ -65,6 +118,19 @@ impl SentBill {
     }
 }
 
+pub(super) fn overlap(one: &Range<u64>, other: &Range<u64>) -> bool {
+    one.start < other.end && other.start < one.end
+}
+
+/// The period of some epochs, which lie within or between valid periods.
+pub(super) fn period(epochs: &Range<u64>, zone: &str) -> Period {
+    Period {
+        first: Epoch::new(epochs.start).unwrap_or_default(),
+        last: Epoch::new(epochs.end - 1).unwrap_or_default(),
+        zone: zone.to_owned(),
+    }
+}
+
 /// The bill that a new one of these epochs continues, and its charge for the period that the new one
 /// corrects.
 pub(super) fn baseline<'a>(bills: &'a [SentBill], epochs: &Range<u64>) -> Option<(&'a SentBill, &'a Charge)> {
@@ -73,7 +139,7 @@ pub(super) fn baseline<'a>(bills: &'a [SentBill], epochs: &Range<u64>) -> Option
         .flat_map(|bill| bill.charges.iter().map(move |charge| (bill, charge)));
     let (bill, charge) = all.max_by_key(|(bill, charge)| {
         // Of equal versions, a recipient can check only that of a bill's own period in every case.
-        let is_own = bill.charges[0].epochs == charge.epochs;
+        let is_own = *bill.epochs() == charge.epochs;
         (
             charge.epochs == *epochs,
             charge.epochs.end,
@@ -204,7 +270,7 @@ fn total(mut charges: Vec<&Charge>) -> Coverage {
 
 #[cfg(test)]
 mod tests {
-    use server::bill::Account;
+    use proofs::bill::Account;
 
     use super::*;
 
@@ -258,8 +324,8 @@ mod tests {
                 self.sent.insert(
                     0,
                     SentBill {
-                        file: PathBuf::new(),
                         charges,
+                        ..SentBill::default()
                     },
                 );
             }

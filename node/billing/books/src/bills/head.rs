@@ -7,7 +7,7 @@ use std::path::Path;
 use serde::Deserializer;
 use serde::de::{DeserializeSeed, Error as _, IgnoredAny, MapAccess, Visitor};
 
-use crate::cli::support::input_limit::read_unpacked;
+use crate::input::read_unpacked;
 
 /// How much of a file to look at. Only the genesis, which has at most 1 MiB, or a bill in JSON comes before a
 /// proof's asset.
@@ -18,6 +18,8 @@ const START_BYTES: u64 = 2 << 20;
 pub(super) struct Head {
     pub(super) asset: Option<String>,
     pub(super) block: Option<u64>,
+    /// Whether it names the format of a bill's proof, even if it is damaged.
+    pub(super) has_format: bool,
 }
 
 pub(super) fn head_of(file: &Path) -> Head {
@@ -28,7 +30,10 @@ pub(super) fn head_of(file: &Path) -> Head {
 }
 
 fn head_in(start: &[u8]) -> Head {
-    let mut head = Head::default();
+    let mut head = Head {
+        has_format: String::from_utf8_lossy(start).contains("\"gridseal-bill/"),
+        ..Head::default()
+    };
     // The search ends with an error once it has both, so that the rest isn't parsed.
     let _ = Search(&mut head).deserialize(&mut serde_json::Deserializer::from_slice(start));
     head

@@ -1,280 +1,152 @@
-//! Compares the bills that were sent with what their periods cost today, and says how to settle each
-//! difference.
+//! Compares the bills that were sent with what their periods cost today. It does no I/O.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use formatting::decimal;
-use ledger::Epoch;
-use proofs::epoch_text;
-use protocol::id_text::quoted_id;
+use causes::Cause as _;
+use proofs::bill::{Invalid, Period, Proof};
 
-use super::amounts::Amounts;
-use super::chain::{self, Charge, Coverage, Part, SentBill};
-use super::sent::{self, Sent};
-use super::{advice, files};
-use crate::cli::printed_commands::{command_line, quoted, shell_option};
-use crate::cli::{Failure, text};
-use server::bill::{Bill, Invalid, Period, Proof};
+use super::cause::{BILLED_TWICE, Cause, OVERLAPPING_PERIOD};
+use super::chain::{self, Coverage, Part, SentBill};
+use super::sent::Sent;
 
-/// The number of counterparties that a warning names.
-const MAX_NAMED: usize = 5;
-
-pub(super) struct Reconciliation<'a> {
-    pub(super) sent: &'a Sent,
-    /// The new bill, which counts as sent.
-    pub(super) proof: &'a Proof,
-    pub(super) out: Option<&'a Path>,
-    pub(super) may_seal: bool,
+/// The differences between the bills and the ledger.
+#[derive(Debug, Default)]
+pub struct Findings {
+    /// Those that stop the new bill.
+    pub causes: Vec<Cause>,
+    /// Those that don't, because a sent bill has accepted them, or because the new one settles a difference
+    /// itself.
+    pub others: Vec<Cause>,
 }
 
-pub(super) fn invalid(why: Invalid) -> Failure {
-    Failure::Refused(format!("the bill is invalid: {why}"))
+/// The comparison of the sent bills, and of a new one, with today's proofs of their periods.
+///
+/// The caller asks for the [next period](Self::next_period), and [compares](Self::compare) its proof, until
+/// none is left. So only one proof is held at a time.
+pub struct Reconciliation<'a> {
+    sent: &'a Sent,
+    new: &'a Proof,
+    /// What is still to be compared, newest first.
+    parts: Vec<Part>,
+    /// Whether the new bill neither corrects a period nor fills a gap. Otherwise each of two differences
+    /// would keep the other from being billed.
+    is_new_period: bool,
+    findings: Findings,
 }
 
-impl Reconciliation<'_> {
-    /// Prints the warnings and notes. `fetch` gets today's proof of a period.
-    pub(super) async fn report(
-        &self,
-        fetch: impl AsyncFn(Period) -> Result<Proof, Failure>,
-    ) -> Result<(), Failure> {
-        let charges = sent::charges(self.proof).map_err(invalid)?;
-        let mut bills = self.sent.bills.clone();
-        bills.push(SentBill {
-            file: PathBuf::new(),
-            charges: charges.clone(),
-        });
+impl<'a> Reconciliation<'a> {
+    /// Counts the new bill as sent.
+    ///
+    /// # Errors
+    /// Its proof is invalid.
+    pub fn new(sent: &'a Sent, new: &'a Proof) -> Result<Self, Invalid> {
+        let epochs = new.period.range();
+        let billed = || sent.bills.iter().flat_map(|bill| &bill.charges);
+        let begins_within = billed().any(|charge| charge.epochs.start <= epochs.start);
+        let ends_within = billed().any(|charge| charge.epochs.end >= epochs.end);
 
-        let parts = chain::parts(&bills);
-        for part in &parts {
-            let period = self.period(part);
-            match self.cost(&period, &charges, &fetch).await {
-                Ok(cost) => self.report_difference(part, cost),
-                Err(why @ Failure::Unavailable(_)) => {
-                    warn(&format!(
-                        "the bills from {} on weren't compared: {why}",
-                        self.time(part.epochs.start)
-                    ));
-                    return Ok(());
-                }
-                Err(why) => warn(&format!(
-                    "{} wasn't compared with its bills: {why}",
-                    self.describe(&period)
-                )),
-            }
+        let mut bills = sent.bills.clone();
+        bills.push(SentBill::of(PathBuf::new(), new)?);
+        let mut parts = chain::parts(&bills);
+        // The new bill's own overlap is a cause already.
+        parts.retain(|part| part.coverage != Coverage::Overlap || !chain::overlap(&part.epochs, &epochs));
+        parts.reverse();
+
+        Ok(Reconciliation {
+            sent,
+            new,
+            parts,
+            is_new_period: !(begins_within && ends_within),
+            findings: Findings::default(),
+        })
+    }
+
+    /// The oldest period that is still to be compared.
+    pub fn next_period(&self) -> Option<Period> {
+        let part = self.parts.last()?;
+        Some(chain::period(&part.epochs, &self.new.period.zone))
+    }
+
+    /// Today's proof of a period, if the new bill has it.
+    pub fn proof_of(&self, period: &Period) -> Option<&'a Proof> {
+        let mut proofs = std::iter::once(self.new).chain(self.new.corrected());
+        proofs.find(|proof| proof.period.range() == period.range())
+    }
+
+    /// Compares the next period with today's proof of it.
+    ///
+    /// # Errors
+    /// That proof is invalid.
+    pub fn compare(&mut self, today: &Proof) -> Result<(), Invalid> {
+        let Some((part, period)) = self.take_next() else {
+            return Ok(());
+        };
+        let difference = part.difference(today.amounts()?.into());
+
+        if !difference.unbilled.is_zero() {
+            let period = period.clone();
+            let amount = difference.unbilled;
+            let cause = match part.coverage {
+                Coverage::Gap => Cause::UnbilledGap { period, amount },
+                _ => Cause::UnbilledChange { period, amount },
+            };
+            // An acceptance holds until the period changes again.
+            let is_accepted = self.accepting(cause.name(), &part).any(|bill| {
+                let version = bill.version();
+                version.generation == today.generation() && version.block >= today.newest_block()
+            });
+            self.add(cause, is_accepted);
         }
 
-        if !self.sent.is_folder {
-            text::note(&format!(
-                "note: earlier bills were compared back to {}. To compare all, give --since the folder of their proofs",
-                self.time(parts[0].epochs.start)
-            ));
-        } else if !self.out.is_some_and(|name| files::is_in(name, &self.sent.path)) {
-            text::note(&format!(
-                "note: if you send this bill, save it in {} with --out, or it will be charged again",
-                self.sent.path.display()
-            ));
+        if !difference.repeated.is_zero() {
+            let is_accepted = self.is_repetition_accepted(&part);
+            let amount = difference.repeated;
+            self.add(Cause::BilledTwice { period, amount }, is_accepted);
         }
         Ok(())
     }
 
-    /// What a period costs today. The new bill's charges already say that for theirs.
-    async fn cost(
-        &self,
-        period: &Period,
-        charges: &[Charge],
-        fetch: &impl AsyncFn(Period) -> Result<Proof, Failure>,
-    ) -> Result<Amounts, Failure> {
-        if let Some(charge) = charges.iter().find(|charge| charge.epochs == period.range()) {
-            return Ok(charge.cost.amounts.clone());
-        }
-
-        let mut unchecked = u64::MAX;
-        loop {
-            let proof = fetch(period.clone()).await?;
-            if (&proof.genesis, &proof.asset, &proof.period)
-                != (&self.proof.genesis, &self.proof.asset, period)
-            {
-                return Err(Failure::Refused("the node returned another bill".to_owned()));
-            }
-
-            let bill = Bill::of(&proof).map_err(invalid)?;
-            if let Some(fewer) = bill.only_unchecked().filter(|count| *count < unchecked) {
-                unchecked = fewer;
-                continue;
-            }
-            if let Some(why) = bill.why_not_final() {
-                let mut sentences = vec![format!(
-                    "{} is not final, so its amount may still change: {why}",
-                    self.describe(period)
-                )];
-                if bill.awaits_seals() {
-                    sentences.push(advice::how_to_seal(&bill, self.may_seal, proof.genesis.epoch_ms));
-                }
-                warn(&format!("{}. Bill again once it is final", sentences.join(". ")));
-            }
-            return proof.amounts().map(Amounts::from).map_err(invalid);
+    /// Leaves the next period out, because there is no proof of it.
+    pub fn skip(&mut self, why: String) {
+        if let Some((part, period)) = self.take_next() {
+            let cause = Cause::UncomparedPeriod { period, why };
+            let is_accepted = self.accepting(cause.name(), &part).next().is_some();
+            self.add(cause, is_accepted);
         }
     }
 
-    fn report_difference(&self, part: &Part, cost: Amounts) {
-        let period = self.period(part);
-        let subject = self.describe(&period);
-        let difference = part.difference(cost);
-
-        if !difference.unbilled.is_zero() {
-            let amount = itemised(&difference.unbilled);
-            let finding = match part.coverage {
-                Coverage::Gap => format!("lies between the bills, and amounts to {amount}"),
-                _ => format!("has changed by {amount} since it was billed"),
-            };
-            let condition = if self.sent.is_folder {
-                "To bill that"
-            } else {
-                "Unless another bill has charged that"
-            };
-            warn(&format!(
-                "{subject} {finding}. {condition}, run `{}`",
-                self.command(part)
-            ));
-        }
-        if !difference.repeated.is_zero() {
-            warn(&format!(
-                "{subject} was billed more than once, so the bills' sum is off by {}. No bill can take that back; refund it by hand, \
-                 unless you already have",
-                itemised(&difference.repeated)
-            ));
-        }
+    /// What has been found.
+    pub fn findings(self) -> Findings {
+        self.findings
     }
 
-    /// The command that bills a part's difference.
-    fn command(&self, part: &Part) -> String {
-        let period = self.period(part);
-        let mut options = format!("{} --wait", self.options(&period));
-        if self.sent.is_folder || part.coverage != Coverage::Gap {
-            options += &format!(" {}", shell_option("since", &self.sent.path.to_string_lossy()));
-        }
-        options += &self.sent.limit.as_option();
-        options += &format!(
-            " {}",
-            shell_option("out", &self.unused_name(&period).to_string_lossy())
-        );
-
-        command_line("bill", &[self.proof.asset.as_str()], &options)
+    fn take_next(&mut self) -> Option<(Part, Period)> {
+        let period = self.next_period()?;
+        Some((self.parts.pop()?, period))
     }
 
-    fn unused_name(&self, period: &Period) -> PathBuf {
-        let asset = self
-            .proof
-            .asset
-            .as_str()
-            .replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        let when = self
-            .month(period)
-            .unwrap_or_else(|| format!("{}-{}", period.first, period.last));
-
-        let mut number = 1;
-        loop {
-            let file = format!("{asset}-{when}-correction{number}");
-            let name = if self.sent.is_folder {
-                self.sent.path.join(file)
-            } else {
-                self.sent.path.with_file_name(file)
-            };
-            if !files::proof_paths(&name).iter().any(|path| path.exists()) {
-                return name;
-            }
-            number += 1;
-        }
+    /// The bills of later periods that have accepted a cause.
+    fn accepting(&self, name: &str, part: &Part) -> impl Iterator<Item = &SentBill> {
+        let later = self.sent.bills.iter().filter(|bill| bill.epochs().start >= part.epochs.end);
+        later.filter(move |bill| bill.accepted.contains(name))
     }
 
-    fn period(&self, part: &Part) -> Period {
-        // Parts lie within and between valid periods.
-        Period {
-            first: Epoch::new(part.epochs.start).unwrap_or_default(),
-            last: Epoch::new(part.epochs.end - 1).unwrap_or_default(),
-            zone: self.proof.period.zone.clone(),
-        }
-    }
-
-    fn options(&self, period: &Period) -> String {
-        let zone = quoted(&period.zone);
-        match self.month(period) {
-            Some(month) => format!("--month {month} --zone {zone}"),
-            None => {
-                let epoch_ms = self.proof.genesis.epoch_ms;
-                let edges = epoch_text::period_options(period.first.get(), period.last.get(), epoch_ms);
-                format!("{edges} --zone {zone}")
-            }
-        }
-    }
-
-    fn describe(&self, period: &Period) -> String {
-        let epochs = period.range();
-        match self.month(period) {
-            Some(month) => format!("the month {month}"),
-            None => format!(
-                "the period from {} to {}",
-                self.time(epochs.start),
-                self.time(epochs.end)
-            ),
-        }
-    }
-
-    /// `None` unless the period is a calendar month.
-    fn month(&self, period: &Period) -> Option<String> {
-        let start = self.time(period.first.get());
-        let month = start.get(.."2026-11".len())?;
-        let whole = Period::parse(
-            Some(month),
-            (None, None),
-            &period.zone,
-            self.proof.genesis.epoch_ms,
-        )
-        .ok()?;
-        (whole == *period).then(|| month.to_owned())
-    }
-
-    fn time(&self, epoch: u64) -> String {
-        let clock = self.proof.period.clock(self.proof.genesis.epoch_ms);
-        clock.map(|clock| clock.show(epoch)).unwrap_or_default()
-    }
-}
-
-fn warn(message: &str) {
-    text::note(&format!("warning: {message}"));
-}
-
-/// The total, and its parts if it has several.
-fn itemised(amounts: &Amounts) -> String {
-    let total = money(amounts.total());
-    let accounts = amounts.by_account();
-    if accounts.len() == 1 {
-        return total;
-    }
-
-    let mut parts = Vec::new();
-    for (account, amount) in accounts.iter().take(MAX_NAMED) {
-        let trade = if account.buys {
-            "purchases from"
-        } else {
-            "sales to"
+    /// No proof shows a refund by hand, so an acceptance holds until the part is billed once more.
+    fn is_repetition_accepted(&self, part: &Part) -> bool {
+        let charging = self.sent.bills.iter().filter(|bill| chain::overlap(bill.epochs(), &part.epochs));
+        let Some(newest) = charging.map(SentBill::version).max() else {
+            return false;
         };
-        parts.push(format!(
-            "{} for {trade} {}",
-            money(*amount),
-            quoted_id(&account.counterparty)
-        ));
-    }
-    if accounts.len() > MAX_NAMED {
-        parts.push(format!("{} more", accounts.len() - MAX_NAMED));
-    }
-    format!("{total} ({})", parts.join(", "))
-}
 
-/// The exact amount, with two decimals if those are enough.
-pub(in crate::cli) fn money(millionths: i128) -> String {
-    if millionths % 10_000 == 0 {
-        return decimal(millionths / 10_000, 2);
+        self.sent.has_accepted(BILLED_TWICE, newest)
+            || (part.coverage == Coverage::Overlap && self.sent.has_accepted(OVERLAPPING_PERIOD, newest))
     }
-    decimal(millionths, 6)
+
+    fn add(&mut self, cause: Cause, is_accepted: bool) {
+        if self.is_new_period && !is_accepted {
+            self.findings.causes.push(cause);
+        } else {
+            self.findings.others.push(cause);
+        }
+    }
 }

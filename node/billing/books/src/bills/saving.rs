@@ -1,28 +1,49 @@
-//! Writes the files of `gridseal bill --out`.
+//! Writes a bill and its proof to files whose names begin alike.
 
-use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::read::GzEncoder;
+use proofs::bill::{Bill, Format, Proof};
 
-use crate::cli::support::drafts;
-use crate::cli::support::input_limit::InputLimit;
-use crate::cli::{Failure, text};
-use server::bill::{Bill, Format, Proof};
+use crate::files::{self, FileError, at};
+use crate::input::InputLimit;
 
 const PROOF: &str = ".proof.json";
 const PACKED_PROOF: &str = ".proof.json.gz";
 
 /// How a bill is saved.
 #[derive(Clone, Copy)]
-pub(super) struct Options {
+pub struct SaveOptions {
     /// An earlier bill can't be made again, so it is replaced only on request.
-    pub(super) force: bool,
-    pub(super) gzip: bool,
-    pub(super) limit: InputLimit,
+    pub force: bool,
+    /// Whether to pack the proof.
+    pub gzip: bool,
+    /// For reading a proof that has the same name.
+    pub limit: InputLimit,
+}
+
+/// What saving a bill has done.
+pub struct Saved {
+    /// The bill's files.
+    pub written: Vec<PathBuf>,
+    /// The files of that name that aren't bills, and were left as they are.
+    pub left: Vec<PathBuf>,
+    /// The limit on input that a reader of the proof needs, if that is higher than usual.
+    pub needed_mb: Option<u64>,
+}
+
+/// Why nothing was saved.
+#[derive(Debug, thiserror::Error)]
+pub enum SaveError {
+    /// Another bill has this name.
+    #[error("{}: it exists with other contents", .0.display())]
+    Exists(PathBuf),
+    /// The disk has refused.
+    #[error(transparent)]
+    File(#[from] FileError),
 }
 
 struct Output {
@@ -48,13 +69,13 @@ impl Output {
             File::open(&self.path).and_then(|file| file.take(heading.len() as u64).read_to_end(&mut start));
         read.is_err() || !heading.as_bytes().starts_with(&start)
     }
-
-    fn failure(&self, why: impl Display) -> Failure {
-        Failure::Usage(format!("{}: {why}", self.path.display()))
-    }
 }
 
-pub(super) fn save(name: &Path, proof: &Proof, bill: &Bill, options: Options) -> Result<(), Failure> {
+/// Writes all files of a bill, or none.
+///
+/// # Errors
+/// The name is taken, or a file can't be written.
+pub fn save(name: &Path, proof: &Proof, bill: &Bill, options: SaveOptions) -> Result<Saved, SaveError> {
     let json = proof.to_json() + "\n";
     let needed_mb = options.limit.needed_for(&json);
 
@@ -72,44 +93,60 @@ pub(super) fn save(name: &Path, proof: &Proof, bill: &Bill, options: Options) ->
     ]);
     let (taken, outputs): (Vec<_>, Vec<_>) = all.into_iter().partition(Output::is_taken);
 
-    let saved = proof_paths(name);
-    let equivalents = saved
-        .iter()
-        .filter_map(|path| equivalents(path, bill, options.limit));
-    let equivalents = Vec::from_iter(equivalents.flatten());
-    for output in &outputs {
-        let is_same =
-            || fs::read(&output.path).is_ok_and(|old| old == output.content || equivalents.contains(&old));
-        if output.path.is_dir() || (!options.force && output.path.exists() && !is_same()) {
-            return Err(output.failure(
-                "it exists with other contents. If you sent that bill, or an invoice from it, choose another --out, and use --since \
-                 to charge only what has changed. If it is a draft, add --force, because --since counts every proof in its folder as sent",
-            ));
+    if let Some(output) = outputs.iter().find(|output| output.path.is_dir()) {
+        return Err(at(&output.path)("it is a folder").into());
+    }
+    if !options.force {
+        check_replaces_no_bill(name, &outputs, bill, options.limit)?;
+    }
+    let contents = Vec::from_iter(outputs.iter().map(|output| (&*output.path, &*output.content)));
+    files::write_together(&contents)?;
+
+    let paths = |outputs: Vec<Output>| outputs.into_iter().map(|output| output.path).collect();
+    Ok(Saved {
+        written: paths(outputs),
+        left: paths(taken),
+        needed_mb,
+    })
+}
+
+/// A file may be replaced if it stays the same, or shows the same bill or a draft.
+fn check_replaces_no_bill(
+    name: &Path,
+    outputs: &[Output],
+    bill: &Bill,
+    limit: InputLimit,
+) -> Result<(), SaveError> {
+    // The same bill may have the signatures of other voters, and then its proof and its page differ.
+    let mut replaceable = Vec::new();
+    for path in proof_paths(name) {
+        if let Some(old) = saved_bill(&path, limit)
+            && (old == *bill || old.is_draft())
+        {
+            replaceable.push((path, old));
         }
     }
-    write_all(&outputs)?;
 
-    let mut names = Vec::from_iter(outputs.iter().map(|output| output.path.display().to_string()));
-    let last = names.pop().unwrap_or_default();
-    text::note(&format!("Wrote {} and {last}", names.join(", ")));
-    for output in taken {
-        text::note(&format!(
-            "warning: {} isn't a bill, so it was left as it is. To get the bill in that format too, choose another --out",
-            output.path.display()
-        ));
-    }
-    if let Some(megabytes) = needed_mb {
-        text::note(&format!(
-            "warning: the proof exceeds the limit on input, so `verify`, `invoice` and later bills with --since need \
-             --max-input-mb {megabytes} to read it. Tell its recipient, or bill shorter periods"
-        ));
+    for output in outputs.iter().filter(|output| output.path.exists()) {
+        let content = fs::read(&output.path).map_err(at(&output.path))?;
+        let is_part_of = |(path, old): &(PathBuf, Bill)| {
+            *path == output.path || old.is_shown_by(&String::from_utf8_lossy(&content))
+        };
+        if content != output.content && !replaceable.iter().any(is_part_of) {
+            return Err(SaveError::Exists(output.path.clone()));
+        }
     }
     Ok(())
 }
 
+fn saved_bill(path: &Path, limit: InputLimit) -> Option<Bill> {
+    let proof = Proof::parse(&limit.read(path, 0).ok()?).ok()?;
+    Bill::of(&proof).ok()
+}
+
 /// The proof in the requested form. If the other form exists, it is replaced too, or it would count as
 /// another bill.
-fn proof_outputs(name: &Path, json: String, gzip: bool) -> Result<Vec<Output>, Failure> {
+fn proof_outputs(name: &Path, json: String, gzip: bool) -> Result<Vec<Output>, FileError> {
     let [plain_path, packed_path] = proof_paths(name);
     let output = |path, content| Output {
         path,
@@ -122,7 +159,7 @@ fn proof_outputs(name: &Path, json: String, gzip: bool) -> Result<Vec<Output>, F
         let mut packed = Vec::new();
         GzEncoder::new(json.as_bytes(), Compression::default())
             .read_to_end(&mut packed)
-            .map_err(|why| Failure::Broken(format!("can't pack the proof: {why}")))?;
+            .map_err(at(&packed_path))?;
         outputs.push(output(packed_path, packed));
     }
     if !gzip || plain_path.exists() {
@@ -131,44 +168,36 @@ fn proof_outputs(name: &Path, json: String, gzip: bool) -> Result<Vec<Output>, F
     Ok(outputs)
 }
 
-/// A saved proof and its invoice, if they are of the same bill. They may have the signatures of other voters,
-/// and count as equal.
-fn equivalents(path: &Path, bill: &Bill, limit: InputLimit) -> Option<[Vec<u8>; 2]> {
-    let old = Bill::of(&Proof::parse(&limit.read(path, 0).ok()?).ok()?).ok()?;
-    if old != *bill {
-        return None;
-    }
-    Some([fs::read(path).ok()?, old.render(Format::Invoice).into_bytes()])
-}
-
-/// Writes under temporary names first, so that a full disk doesn't leave a mix of two bills.
-fn write_all(outputs: &[Output]) -> Result<(), Failure> {
-    let files = Vec::from_iter(outputs.iter().map(|output| (&*output.path, &*output.content)));
-    drafts::write_together(&files).map_err(|(path, why)| Failure::Usage(format!("{}: {why}", path.display())))
-}
-
 /// Where the plain and the packed proof of this name belong.
 pub(super) fn proof_paths(name: &Path) -> [PathBuf; 2] {
     [PROOF, PACKED_PROOF].map(|ending| with_ending(name, ending))
 }
 
-pub(super) fn is_named_like_proof(path: &Path) -> bool {
-    let name = path.to_string_lossy();
-    name.ends_with(PROOF) || name.ends_with(PACKED_PROOF)
+/// The name under which a proof was saved; `None` if the file isn't named like one.
+pub fn name_of(file: &Path) -> Option<PathBuf> {
+    let file = file.to_string_lossy();
+    let name = file.strip_suffix(PROOF).or_else(|| file.strip_suffix(PACKED_PROOF))?;
+    Some(name.into())
 }
 
-/// Whether both paths lead to the same existing file.
-pub(in crate::cli) fn is_same(one: &Path, other: &Path) -> bool {
-    one.canonicalize()
-        .is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
+/// The name with the lowest number after it that no proof has.
+pub fn unused_name(start: &Path) -> PathBuf {
+    let mut number = 1;
+    loop {
+        let name = with_ending(start, &number.to_string());
+        if !proof_paths(&name).iter().any(|path| path.exists()) {
+            return name;
+        }
+        number += 1;
+    }
 }
 
 /// Whether the proof that was saved under this name is directly in the folder.
-pub(super) fn is_in(name: &Path, folder: &Path) -> bool {
+pub fn is_saved_in(name: &Path, folder: &Path) -> bool {
     proof_paths(name).iter().any(|proof| {
         proof
             .file_name()
-            .is_some_and(|file| is_same(proof, &folder.join(file)))
+            .is_some_and(|file| files::is_same(proof, &folder.join(file)))
     })
 }
 

@@ -1,145 +1,263 @@
-//! Reads the bills that `--since` names, and chooses the one that the new bill continues.
+//! Reads the bills that were sent, and chooses the one that a new bill continues.
 
-use std::fmt::Display;
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use protocol::request::cluster;
+use proofs::bill::{Bill, Period, Proof};
 use serde::Deserialize;
 
-use super::chain::{self, Charge, Cost, SentBill, Version};
-use super::{files, owner, periods};
-use crate::cli::support::input_limit::InputLimit;
-use crate::cli::support::period::PeriodOptions;
-use crate::cli::{Failure, text, verify};
-use server::bill::{Bill, Invalid, Period, Proof};
-use server::client::Client;
+use super::cause::{Cause, MISSING_PROOF, UNFINISHED_PROOF};
+use super::chain::{self, SentBill, Version};
+use super::{head, saving};
+use crate::files::{self, FileError, at};
+use crate::input::InputLimit;
+use crate::verify;
 
-/// What is known of the bills that were sent.
-pub(super) struct Sent {
-    /// The value of `--since`.
-    pub(super) path: PathBuf,
-    pub(super) is_folder: bool,
-    pub(super) limit: InputLimit,
-    pub(super) bills: Vec<SentBill>,
-    /// The proof that the new bill continues.
-    pub(super) earlier: Option<Proof>,
+/// Where the sent bills are.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Source {
+    /// The user has named one proof.
+    Proof(PathBuf),
+    /// The user has named a folder, and so has said that its bills were sent.
+    Folder(PathBuf),
+    /// The folder in which the new bill is saved. A bill of the same period there may be a first attempt.
+    OutFolder(PathBuf),
+}
+
+impl Source {
+    /// The proof or the folder.
+    pub fn path(&self) -> &Path {
+        let (Source::Proof(path) | Source::Folder(path) | Source::OutFolder(path)) = self;
+        path
+    }
+
+    /// Whether it has all sent bills.
+    pub fn is_folder(&self) -> bool {
+        !matches!(self, Source::Proof(_))
+    }
 }
 
 /// The bill that is about to be made.
-pub(super) struct NewBill<'a> {
+pub struct NewBill<'a> {
     /// The spellings of its asset.
-    pub(super) asset: &'a [String],
-    pub(super) period: &'a PeriodOptions,
-    pub(super) out: Option<&'a Path>,
+    pub asset: &'a [String],
+    /// The id of its cluster.
+    pub cluster: &'a str,
+    /// The name under which it will be saved.
+    pub out: Option<&'a Path>,
+}
+
+/// Why a new bill can't follow the sent ones.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "each variant's message describes it")]
+pub enum SentError {
+    #[error(transparent)]
+    File(#[from] FileError),
+    #[error("{} builds on {}, so that can't be replaced", later.display(), replaced.display())]
+    BuiltOn { later: PathBuf, replaced: PathBuf },
+    #[error("{} has a period that overlaps the new one", file.display())]
+    Overlap { file: PathBuf, period: Period },
+}
+
+/// What is known of an asset's sent bills.
+pub struct Sent {
+    /// Where they are.
+    pub source: Source,
+    /// The asset's proofs from other clusters, which don't count.
+    pub of_other_clusters: Vec<PathBuf>,
+    pub(super) bills: Vec<SentBill>,
+    limit: InputLimit,
+    /// The proof that the user has named. Standard input can't be read twice.
+    named: Option<Proof>,
+}
+
+/// The bill that a new one continues.
+pub struct Earlier {
+    /// Where its proof is.
+    pub file: PathBuf,
+    /// The period that the new bill corrects, as that bill has it.
+    pub proof: Proof,
+}
+
+/// How a new bill follows the sent ones.
+pub struct Continuation {
+    /// `None` for a first bill, and for one that fills a gap.
+    pub earlier: Option<Earlier>,
+    /// What the folder alone shows against the new bill.
+    pub causes: Vec<Cause>,
 }
 
 impl Sent {
-    pub(super) fn from_file(file: &Path, limit: InputLimit) -> Result<Sent, Failure> {
-        let proof = read(file, limit)?;
-        let (bill, is_final) = checked(file, &proof)?;
-        if !is_final {
-            warn_of_draft(file);
-        }
-        Ok(Sent {
-            path: file.to_owned(),
-            is_folder: false,
+    /// Reads the asset's bills, apart from drafts and the one that the new bill replaces.
+    ///
+    /// # Errors
+    /// A proof is damaged, or the replaced bill has been continued.
+    pub fn read(source: Source, new: &NewBill<'_>, limit: InputLimit) -> Result<Sent, SentError> {
+        let path = source.path().to_owned();
+        let mut sent = Sent {
+            source,
+            of_other_clusters: Vec::new(),
+            bills: Vec::new(),
             limit,
-            bills: vec![bill],
-            earlier: Some(proof),
-        })
+            named: None,
+        };
+
+        if sent.source.is_folder() {
+            sent.read_folder(&path, new)?;
+        } else {
+            sent.read_named(&path, new)?;
+        }
+        Ok(sent)
     }
 
-    pub(super) async fn from_folder(
-        client: &Client,
-        folder: &Path,
-        new: &NewBill<'_>,
-        limit: InputLimit,
-    ) -> Result<Sent, Failure> {
-        let genesis = client.fetch(0, &cluster::Genesis::new()).await?;
-        let period = new.period.period(genesis.epoch_ms)?;
+    fn read_named(&mut self, file: &Path, new: &NewBill<'_>) -> Result<(), FileError> {
+        let proof = read(file, self.limit)?;
+        let cluster = proof.genesis.cluster().to_string();
+        if cluster != new.cluster || !new.asset.contains(&proof.asset.to_string()) {
+            return Err(at(file)(format!(
+                "that is a bill of {} in cluster {cluster}; expected one of this asset in this cluster",
+                proof.asset
+            )));
+        }
 
-        // Proofs are large, so only their charges are kept.
-        let mut bills = Vec::new();
-        let mut drafts = Vec::new();
-        let mut billed = Vec::new();
+        let bill = checked(file, &proof)?;
+        self.bills.push(bill.ok_or_else(|| at(file)("that is a draft, which never counts as sent"))?);
+        self.named = Some(proof);
+        Ok(())
+    }
+
+    fn read_folder(&mut self, folder: &Path, new: &NewBill<'_>) -> Result<(), SentError> {
         for file in json_files(folder)? {
-            let Some(proof) = read_if_of(&file, new.asset, limit)? else {
+            let Some(proof) = read_if_of(&file, new.asset, self.limit)? else {
                 continue;
             };
-            if proof.genesis.cluster().to_string() == genesis.cluster.0.to_string() {
-                let (bill, is_final) = checked(&file, &proof)?;
-                bills.push(bill);
-                for part in std::iter::once(&proof).chain(proof.corrected()) {
-                    billed.push((file.clone(), part.period.clone()));
-                }
-                if !is_final {
-                    drafts.push(file);
-                }
+            if proof.genesis.cluster().to_string() == new.cluster {
+                self.bills.extend(checked(&file, &proof)?);
             } else {
-                text::note(&format!(
-                    "note: {} belongs to another cluster, and is ignored",
-                    file.display()
-                ));
+                self.of_other_clusters.push(file);
             }
         }
-        if let Some(name) = new.out {
-            for out in files::proof_paths(name) {
-                remove_replaced(&mut bills, &out)?;
-            }
-        }
-        billed.retain(|(file, _)| bills.iter().any(|bill| bill.file == *file));
-        refuse_overlap(&billed, &period, genesis.epoch_ms)?;
-        for bill in chain::orphans(&bills) {
-            text::note(&format!(
-                "warning: {} continues a bill that isn't in this folder. Put its proof back, or its corrections count as unbilled",
-                bill.file.display()
-            ));
-        }
 
-        if bills.is_empty() {
-            text::note(&format!(
-                "note: {} has no earlier bill of this asset, so nothing before this period is charged",
-                folder.display()
-            ));
+        for out in new.out.into_iter().flat_map(saving::proof_paths) {
+            self.remove_replaced(out)?;
         }
-
-        let mut earlier = None;
-        if let Some((bill, charge)) = chain::baseline(&bills, &period.range()) {
-            text::note(&format!("This bill continues {}.", bill.file.display()));
-            if drafts.contains(&bill.file) {
-                warn_of_draft(&bill.file);
-            }
-
-            let mut proof = read(&bill.file, limit)?;
-            let corrected = proof.since.take().and_then(|since| since.current);
-            earlier = if proof.period.range() == charge.epochs {
-                Some(proof)
-            } else {
-                corrected
-            };
-        }
-        Ok(Sent {
-            path: folder.to_owned(),
-            is_folder: true,
-            limit,
-            bills,
-            earlier,
-        })
+        Ok(())
     }
-}
 
-fn warn_of_draft(file: &Path) {
-    text::note(&format!(
-        "warning: {} wasn't final, so it can't have been invoiced, but this bill counts it as sent. If it is a draft, delete it, and \
-         make this bill again with --force",
-        file.display()
-    ));
+    /// Leaves out the bill that the new one replaces, so that a repeated command makes the same bill.
+    fn remove_replaced(&mut self, out: PathBuf) -> Result<(), SentError> {
+        let Some(place) = self.bills.iter().position(|bill| files::is_same(&bill.file, &out)) else {
+            return Ok(());
+        };
+
+        let replaced = self.bills.remove(place);
+        match self.bills.iter().find(|bill| bill.builds_on(&replaced)) {
+            Some(later) => Err(SentError::BuiltOn {
+                later: later.file.clone(),
+                replaced: out,
+            }),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether there is no bill yet.
+    pub fn is_empty(&self) -> bool {
+        self.bills.is_empty()
+    }
+
+    /// The zone of the bill that the new one continues. `period_in` gives the new period in a zone.
+    pub fn zone(&self, period_in: impl Fn(&str) -> Option<Period>) -> Option<&str> {
+        let continued = self.bills.iter().max_by_key(|bill| {
+            let is_repeated = period_in(&bill.zone).is_some_and(|new| new.range() == *bill.epochs());
+            (is_repeated, bill.epochs().end, bill.version())
+        })?;
+        Some(&continued.zone)
+    }
+
+    /// Finds the bill that a new one of this period continues.
+    ///
+    /// # Errors
+    /// Its proof can't be read again, or the period overlaps that of a bill which is known to be sent.
+    pub fn continuation(&self, period: &Period) -> Result<Continuation, SentError> {
+        let mut causes = Vec::from_iter(self.clash(period)?);
+        if let Some(named) = &self.named {
+            let mut proof = named.baseline(period).clone();
+            proof.since = None;
+            let file = self.source.path().to_owned();
+            let earlier = Some(Earlier { file, proof });
+            return Ok(Continuation { earlier, causes });
+        }
+
+        for bill in &self.bills {
+            if !bill.is_final && !self.has_accepted(UNFINISHED_PROOF, bill.version()) {
+                causes.push(Cause::UnfinishedProof { file: bill.file.clone() });
+            }
+        }
+        for bill in chain::orphans(&self.bills) {
+            if !self.has_accepted(MISSING_PROOF, bill.version()) {
+                causes.push(Cause::MissingProof { file: bill.file.clone() });
+            }
+        }
+
+        let earlier = self.earlier(period)?;
+        Ok(Continuation { earlier, causes })
+    }
+
+    fn earlier(&self, period: &Period) -> Result<Option<Earlier>, FileError> {
+        let Some((bill, charge)) = chain::baseline(&self.bills, &period.range()) else {
+            return Ok(None);
+        };
+
+        let mut own = read(&bill.file, self.limit)?;
+        let corrected = own.since.take().and_then(|since| since.current);
+        let proof = if own.period.range() == charge.epochs {
+            Some(own)
+        } else {
+            corrected
+        };
+        let file = bill.file.clone();
+        Ok(proof.map(|proof| Earlier { file, proof }))
+    }
+
+    /// Finds a bill that has charged some epochs of the new period.
+    fn clash(&self, new: &Period) -> Result<Option<Cause>, SentError> {
+        let epochs = new.range();
+        let is_named = !matches!(self.source, Source::OutFolder(_));
+
+        // A period that was billed before stays open to corrections, even if it overlaps another.
+        let same = self.bills.iter().filter(|bill| bill.charges.iter().any(|charge| charge.epochs == epochs));
+        if let Some(bill) = same.max_by_key(|bill| bill.version()) {
+            if is_named {
+                return Ok(None);
+            }
+            return Ok(Some(Cause::RepeatedPeriod { file: bill.file.clone() }));
+        }
+
+        let overlapping = self.bills.iter().filter_map(|bill| Some((bill, bill.overlapping(&epochs)?)));
+        let last = overlapping.max_by_key(|(bill, charge)| (charge.epochs.end, *bill.epochs() == charge.epochs));
+        let Some((bill, charge)) = last else {
+            return Ok(None);
+        };
+
+        let file = bill.file.clone();
+        let period = chain::period(&charge.epochs, &bill.zone);
+        if is_named {
+            return Err(SentError::Overlap { file, period });
+        }
+        let rest = charge.epochs.end..epochs.end;
+        let rest = (!rest.is_empty()).then(|| chain::period(&rest, &new.zone));
+        Ok(Some(Cause::OverlappingPeriod { file, period, rest }))
+    }
+
+    /// Whether a bill of this or a later version has accepted a cause.
+    pub(super) fn has_accepted(&self, name: &str, since: Version) -> bool {
+        let mut later = self.bills.iter().filter(|bill| bill.version() >= since);
+        later.any(|bill| bill.accepted.contains(name))
+    }
 }
 
 /// A folder's readable proofs of the same asset and cluster, from a version up to that of `newest`. They
 /// aren't checked.
-pub(in crate::cli) fn proofs_up_to(
+pub(crate) fn proofs_up_to(
     newest: &Proof,
     oldest: Version,
     folder: &Path,
@@ -154,140 +272,60 @@ pub(in crate::cli) fn proofs_up_to(
     };
 
     let files = json_files(folder).unwrap_or_default();
-    files
-        .into_iter()
-        .filter(|file| file.is_file())
-        .filter_map(move |file| {
-            let head = owner::head_of(&file);
-            if head.asset? != newest.asset.as_str()
-                || head.block.is_some_and(|block| !blocks.contains(&block))
-            {
-                return None;
-            }
+    files.into_iter().filter_map(move |file| {
+        let head = head::head_of(&file);
+        if head.asset? != newest.asset.as_str() || head.block.is_some_and(|block| !blocks.contains(&block)) {
+            return None;
+        }
 
-            let proof = read(&file, limit).ok()?;
-            let fits = proof.genesis == newest.genesis && versions.contains(&Version::of(&proof));
-            fits.then_some((file, proof))
-        })
-}
-
-/// What the bill of a proof charges.
-pub(super) fn charges(proof: &Proof) -> Result<Vec<Charge>, Invalid> {
-    let charge = |proof: &Proof, earlier: Option<&Proof>| {
-        Ok::<_, Invalid>(Charge {
-            epochs: proof.period.range(),
-            cost: cost(proof)?,
-            since: earlier.map(cost).transpose()?,
-        })
-    };
-
-    let earlier = proof.since.as_ref().map(|since| &since.earlier);
-    Ok(match proof.corrected() {
-        Some(corrected) => vec![charge(proof, None)?, charge(corrected, earlier)?],
-        None => vec![charge(proof, earlier)?],
+        let proof = read(&file, limit).ok()?;
+        let fits = proof.genesis == newest.genesis && versions.contains(&Version::of(&proof));
+        fits.then_some((file, proof))
     })
 }
 
-fn cost(proof: &Proof) -> Result<Cost, Invalid> {
-    Ok(Cost {
-        version: Version::of(proof),
-        amounts: proof.amounts()?.into(),
-    })
+fn read(file: &Path, limit: InputLimit) -> Result<Proof, FileError> {
+    verify::bill::parse(&limit.read(file, 0)?).map_err(at(file))
 }
 
-fn wrong(path: &Path, why: impl Display) -> Failure {
-    Failure::Usage(format!("--since {}: {why}", path.display()))
+/// The bill of a valid proof; `None` for a draft.
+fn checked(file: &Path, proof: &Proof) -> Result<Option<SentBill>, FileError> {
+    let invalid = |why| at(file)(format!("the proof is invalid: {why}"));
+    if Bill::of(proof).map_err(invalid)?.is_draft() {
+        return Ok(None);
+    }
+    SentBill::of(file.to_owned(), proof).map(Some).map_err(invalid)
 }
 
-fn read(file: &Path, limit: InputLimit) -> Result<Proof, Failure> {
-    verify::bill::parse(&limit.read(file, 0)?).map_err(|why| wrong(file, why))
-}
-
-/// The bill of a valid proof, and whether it is final.
-fn checked(file: &Path, proof: &Proof) -> Result<(SentBill, bool), Failure> {
-    let invalid = |why| wrong(file, format!("the proof is invalid: {why}"));
-    let is_final = Bill::of(proof).map_err(invalid)?.is_final();
-    let bill = SentBill {
-        file: file.to_owned(),
-        charges: charges(proof).map_err(invalid)?,
-    };
-    Ok((bill, is_final))
-}
-
-fn json_files(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
-    let mut files = Vec::new();
-    for entry in fs::read_dir(folder).map_err(|why| wrong(folder, why))? {
-        let entry = entry.map_err(|why| wrong(folder, why))?;
-        let path = entry.path();
-        let name = entry.file_name();
-        let name = name.as_encoded_bytes();
+fn json_files(folder: &Path) -> Result<Vec<PathBuf>, FileError> {
+    let mut files = files::files_in(folder).map_err(at(folder))?;
+    files.retain(|path| {
+        let name = path.file_name().unwrap_or_default().as_encoded_bytes();
         let is_json = name.ends_with(b".json") || name.ends_with(b".json.gz");
         // macOS keeps a file's attributes under such a name.
-        let is_attributes = name.starts_with(b"._");
-        if is_json && !path.is_dir() && !is_attributes {
-            files.push(path);
-        }
-    }
-
-    files.sort();
+        is_json && !name.starts_with(b"._")
+    });
     Ok(files)
 }
 
 /// `None` if the file is no proof of this asset's bill. A damaged proof is an error, because its period would
 /// be billed again.
-fn read_if_of(file: &Path, asset: &[String], limit: InputLimit) -> Result<Option<Proof>, Failure> {
-    if owner::head_of(file)
-        .asset
-        .is_some_and(|owner| !asset.contains(&owner))
-    {
+fn read_if_of(file: &Path, asset: &[String], limit: InputLimit) -> Result<Option<Proof>, FileError> {
+    // Any folder can be that of the sent bills, so an unrelated file must never be in the way.
+    let head = head::head_of(file);
+    let may_be_proof = head.has_format || saving::name_of(file).is_some();
+    if !may_be_proof || head.asset.is_some_and(|owner| !asset.contains(&owner)) {
         return Ok(None);
     }
 
     let json = limit.read(file, 0)?;
-    let why = match verify::bill::parse(&json) {
-        Ok(proof) => return Ok(asset.contains(&proof.asset.to_string()).then_some(proof)),
-        Err(why) => why,
-    };
-
-    let has_format = json.contains("\"gridseal-bill/");
-    let is_broken = || files::is_named_like_proof(file) && serde_json::from_str::<Object>(&json).is_err();
-    if has_format || is_broken() {
-        return Err(wrong(file, format!("{why}; restore it from a copy")));
+    match verify::bill::parse(&json) {
+        Ok(proof) => Ok(asset.contains(&proof.asset.to_string()).then_some(proof)),
+        Err(_) if !head.has_format && serde_json::from_str::<Object>(&json).is_ok() => Ok(None),
+        Err(why) => Err(at(file)(format!("{why}; restore it from a copy"))),
     }
-    Ok(None)
 }
 
 /// Any JSON object, such as the proof of a community's invoice.
 #[derive(Deserialize)]
 struct Object {}
-
-/// Leaves out the bill that `--out` replaces, so that a repeated command makes the same bill.
-fn remove_replaced(bills: &mut Vec<SentBill>, out: &Path) -> Result<(), Failure> {
-    let Some(place) = bills.iter().position(|bill| files::is_same(&bill.file, out)) else {
-        return Ok(());
-    };
-
-    let replaced = bills.remove(place);
-    match bills.iter().find(|bill| bill.builds_on(&replaced)) {
-        Some(later) => Err(Failure::Usage(format!(
-            "--out: {} builds on {}, so that can't be replaced. Choose another --out to bill what has changed since",
-            later.file.display(),
-            out.display()
-        ))),
-        None => Ok(()),
-    }
-}
-
-/// A period that was billed before stays open to corrections, even if it overlaps another.
-fn refuse_overlap(billed: &[(PathBuf, Period)], new: &Period, epoch_ms: u64) -> Result<(), Failure> {
-    if billed.iter().any(|(_, old)| old.range() == new.range()) {
-        return Ok(());
-    }
-
-    for (file, old) in billed {
-        if old.first <= new.last && new.first <= old.last {
-            return Err(wrong(file, periods::describe_overlap(old, new, epoch_ms)));
-        }
-    }
-    Ok(())
-}

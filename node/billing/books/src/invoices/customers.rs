@@ -1,14 +1,13 @@
-//! Who needs an invoice from a proof, and who of them pays a fee without a delivery.
+//! Who needs an invoice from a proof.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::fitness::invalid;
-use super::history::{Claim, History, Page, has_fee};
-use super::letterhead;
-use crate::cli::Failure;
-use formatting::list;
-use server::bill::Proof;
-use server::bill::ppa_invoice::{self, Letterhead, Supply};
+use proofs::bill::Proof;
+use proofs::bill::ppa_invoice::{self, Letterhead, Supply};
+
+use super::error::Error;
+use super::fitness;
+use super::history::{Claim, History, Page};
 
 /// The bill's buyers, the customers whose fee is due although they got no energy, and those whose pages
 /// charged what the bill no longer has.
@@ -16,17 +15,15 @@ pub(super) fn all(
     proof: &Proof,
     letterheads: &BTreeMap<String, Letterhead>,
     pages: &[Page],
-) -> Result<BTreeSet<String>, Failure> {
-    let mut customers = ppa_invoice::buyers(proof).map_err(invalid)?;
+) -> Result<BTreeSet<String>, Error> {
+    let mut customers = ppa_invoice::buyers(proof)?;
 
     // The months are the same for every buyer.
     let seller = proof.asset.as_str();
-    let supply = Supply::sold(proof, seller).map_err(invalid)?;
+    let supply = Supply::sold(proof, seller)?;
     if supply.fee_months().is_ok_and(|months| !months.is_empty()) {
         if letterheads.contains_key(seller) {
-            return Err(Failure::Usage(format!(
-                "this is a bill of {seller}, which the letterhead lists as a customer. An invoice needs the seller's bill"
-            )));
+            return Err(Error::SellerIsCustomer(seller.to_owned()));
         }
         let paying = letterheads
             .iter()
@@ -36,7 +33,7 @@ pub(super) fn all(
 
     let invoiced = BTreeSet::from_iter(pages.iter().map(|page| page.invoice.supply.buyer.clone()));
     for buyer in &invoiced - &customers {
-        let claim = Claim::of(proof, &buyer).map_err(invalid)?;
+        let claim = Claim::of(proof, &buyer)?;
         let outstanding = History::of(pages, &buyer).outstanding(&claim);
         if outstanding.is_ok_and(|outstanding| outstanding.has_energy()) {
             customers.insert(buyer);
@@ -45,63 +42,35 @@ pub(super) fn all(
     Ok(customers)
 }
 
-/// The customer that `--to` names, or else the only one.
-pub(super) fn choose(
-    to: Option<&str>,
-    proof: &Proof,
-    customers: &BTreeSet<String>,
-) -> Result<String, Failure> {
-    let Some(first) = customers.first() else {
-        return Err(Failure::Refused(format!(
-            "this bill of {} has no sale under a PPA, no correction of one, and no fee to charge. An invoice needs the seller's bill",
-            proof.asset
-        )));
-    };
-
-    match to.map(letterhead::normalized) {
-        Some(buyer) if customers.contains(&buyer) => Ok(buyer),
-        Some(buyer) => Err(Failure::Refused(format!(
-            "this bill has nothing to charge {buyer}; these need an invoice: {}",
-            list(customers)
-        ))),
-        None if customers.len() == 1 => Ok(first.clone()),
-        None => Err(Failure::Usage(format!(
-            "several buyers need an invoice; name one with --to: {}",
-            list(customers)
-        ))),
+/// The customer that the user has named, or else the only one.
+pub(super) fn choose(to: Option<&str>, proof: &Proof, customers: &BTreeSet<String>) -> Result<String, Error> {
+    match (to, customers.first()) {
+        (Some(buyer), _) if customers.contains(buyer) => Ok(buyer.to_owned()),
+        (None, Some(only)) if customers.len() == 1 => Ok(only.clone()),
+        (None, Some(_)) => Err(Error::SeveralBuyers(customers.clone())),
+        // The other errors would suggest that the buyer owes nothing.
+        _ if fitness::continues_unfinished(proof) => Err(Error::NothingBeyondDraft),
+        (_, None) => Err(Error::NoSale(proof.asset.to_string())),
+        (Some(buyer), Some(_)) => Err(Error::NothingToCharge {
+            buyer: buyer.to_owned(),
+            customers: customers.clone(),
+        }),
     }
 }
 
-/// A customer's supply, without a new period that it has been charged; `None` if the pages have charged all
-/// that the proof does.
-pub(super) fn awaited(proof: &Proof, buyer: &str, pages: &[Page]) -> Result<Option<Supply>, Failure> {
-    let claim = Claim::of(proof, buyer).map_err(invalid)?;
-    let Ok(outstanding) = History::of(pages, buyer).outstanding(&claim) else {
-        return Ok(Some(claim.supply));
-    };
-
-    let is_awaited = outstanding.billed.is_some() || outstanding.has_energy();
-    Ok(is_awaited.then_some(Supply {
-        billed: outstanding.billed,
-        ..claim.supply
-    }))
+/// What a proof charges a customer, and no page has charged yet.
+pub(super) enum Awaited {
+    Nothing,
+    /// A new period without a delivery.
+    Fee(Box<Supply>),
+    Energy,
 }
 
-/// A proof can't tell an idle customer from a former one, so the fee stays due.
-pub(super) fn idle_warning(supply: &Supply, letterhead: &Letterhead) -> Option<String> {
-    let has_delivery = supply
-        .billed
-        .as_ref()?
-        .lines
-        .iter()
-        .any(|line| line.after.energy != 0);
-    if has_delivery || !has_fee(supply, letterhead.monthly_fee) {
-        return None;
-    }
-
-    let Supply { seller, buyer, .. } = supply;
-    Some(format!(
-        "{buyer} owes the fee, but got no energy from {seller} in this period. If it has no PPA with {seller}, \
-         remove its `monthly_fee` from the letterhead"
-    ))
+pub(super) fn awaited(proof: &Proof, buyer: &str, pages: &[Page]) -> Result<Awaited, Error> {
+    let claim = Claim::of(proof, buyer)?;
+    Ok(match History::of(pages, buyer).outstanding(&claim) {
+        Ok(outstanding) if !outstanding.has_energy() && outstanding.billed.is_none() => Awaited::Nothing,
+        Ok(outstanding) if !outstanding.has_energy() => Awaited::Fee(Box::new(claim.supply)),
+        _ => Awaited::Energy,
+    })
 }

@@ -1,15 +1,14 @@
 //! Decides what a new invoice charges, given the pages that exist. It does no I/O.
 
-use std::fmt;
-use std::path::PathBuf;
+use proofs::bill::Period;
+use proofs::bill::ppa_invoice::{Invoice, Part};
 
 use super::differences::Outdated;
-use super::history::{self, Claim, History, Page};
-use super::refusal::Refusal;
+use super::error::Error;
+use super::history::{self, Charge, Claim, Clash, History, Page};
 use super::vat;
-use server::bill::ppa_invoice::{Invoice, Part};
 
-/// What the command line asks for.
+/// What the user asks for.
 pub(super) struct Order<'a> {
     /// The invoice as it would be without any other page.
     pub(super) plain: Invoice,
@@ -19,45 +18,50 @@ pub(super) struct Order<'a> {
     pub(super) force: bool,
 }
 
-/// Why `--amend` gives no invoice.
-pub(super) enum NoAmendment {
-    NoPage {
-        buyer: String,
-    },
-    NoDifference {
-        page: PathBuf,
-    },
-    /// Only the letterhead differs.
-    OtherLetterhead {
-        advice: String,
-    },
+/// A page beside which a new invoice can't be written.
+#[derive(Clone, Debug)]
+pub struct Conflict {
+    /// The earlier invoice.
+    pub page: Page,
+    /// What the two have in common.
+    pub reason: Reason,
 }
 
-impl fmt::Display for NoAmendment {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            NoAmendment::NoPage { buyer } => write!(
-                f,
-                "no page beside the proof or --out has charged what this proof charges {buyer}. Put the sent page there, \
-                 or omit --amend if there is none"
-            ),
-            NoAmendment::NoDifference { page } => {
-                write!(
-                    f,
-                    "there is no difference from {}, so nothing more is due",
-                    page.display()
-                )
-            }
-            NoAmendment::OtherLetterhead { advice } => {
-                write!(f, "no energy or price has changed, but {advice}")
-            }
+/// Why a page conflicts with a new invoice.
+#[derive(Clone, Debug)]
+pub enum Reason {
+    /// It is another invoice with the same number.
+    Number {
+        /// Whether the new one could charge the difference from it.
+        is_amendable: bool,
+    },
+    /// It has already charged some or all of what the proof does.
+    Charged {
+        /// What it has charged.
+        period: Period,
+        /// Whether anything remains to be charged.
+        has_difference: bool,
+        /// Set if the letterhead has changed since.
+        outdated: Option<Outdated>,
+    },
+    /// It has charged this period, which overlaps the new one without being the same.
+    Overlap(Period),
+    /// It corrects this period, whose first charge is on no page.
+    Unfounded(Period),
+}
+
+impl Conflict {
+    fn of(charge: Charge<'_>, reason: impl FnOnce(Period) -> Reason) -> Conflict {
+        Conflict {
+            page: charge.page.clone(),
+            reason: reason(charge.part.period.clone()),
         }
     }
 }
 
-pub(super) struct Draft<'a> {
+pub(super) struct Draft {
     pub(super) invoice: Invoice,
-    pub(super) refusals: Vec<Refusal<'a>>,
+    pub(super) conflicts: Vec<Conflict>,
     /// Where its correction's VAT rate comes from, if it has a correction.
     pub(super) vat_source: Option<VatSource>,
     /// A second correction. A page has room for one.
@@ -75,11 +79,7 @@ pub(super) enum VatSource {
 
 impl Order<'_> {
     /// `namesakes` are the pages with the order's number, and `others` the rest.
-    pub(super) fn draft<'a>(
-        &self,
-        others: &'a [Page],
-        namesakes: &'a [Page],
-    ) -> Result<Draft<'a>, NoAmendment> {
+    pub(super) fn draft(&self, others: &[Page], namesakes: &[Page]) -> Result<Draft, Error> {
         let history = History::of(others, &self.plain.supply.buyer);
         let mut draft = self.charges(&history)?;
 
@@ -101,7 +101,8 @@ impl Order<'_> {
             let own =
                 History::of(std::slice::from_ref(page), &self.plain.supply.buyer).outstanding(self.claim);
             let is_amendable = own.is_ok_and(|own| own.amended.is_some() && own.has_energy());
-            draft.refusals.insert(0, Refusal::Number { page, is_amendable });
+            let conflict = Conflict { page: page.clone(), reason: Reason::Number { is_amendable } };
+            draft.conflicts.insert(0, conflict);
         }
         Ok(draft)
     }
@@ -110,6 +111,8 @@ impl Order<'_> {
     pub(super) fn repeats(&self, new: &Invoice, old: &Invoice) -> bool {
         let essence = |invoice: &Invoice| {
             let mut essence = invoice.clone();
+            essence.accepted.clear();
+            essence.shows_offsets = false;
             if !self.has_date {
                 essence.date.clear();
             }
@@ -122,47 +125,40 @@ impl Order<'_> {
         essence(new) == essence(old)
     }
 
-    fn charges<'a>(&self, history: &History<'a>) -> Result<Draft<'a>, NoAmendment> {
+    fn charges(&self, history: &History<'_>) -> Result<Draft, Error> {
         let mut draft = Draft {
             invoice: self.plain.clone(),
-            refusals: Vec::new(),
+            conflicts: Vec::new(),
             vat_source: None,
             remaining: None,
         };
         let outstanding = match history.outstanding(self.claim) {
             Ok(outstanding) => outstanding,
             Err(clash) => {
-                draft.refusals.push(Refusal::Clash(clash));
+                draft.conflicts.push(match clash {
+Clash::Overlap(charge) => Conflict::of(charge, Reason::Overlap),
+Clash::Unfounded(charge) => Conflict::of(charge, Reason::Unfounded),
+});
                 return Ok(draft);
             }
         };
 
         let Some(charge) = outstanding.amended else {
             if self.amend {
-                return Err(NoAmendment::NoPage {
-                    buyer: self.plain.supply.buyer.clone(),
-                });
+                return Err(Error::NothingToAmend(self.plain.supply.buyer.clone()));
             }
             return Ok(draft);
         };
         let has_difference = outstanding.billed.is_some() || outstanding.has_energy();
         let outdated = Outdated::find(&self.plain, charge, history);
         if !self.amend {
-            draft.refusals.push(Refusal::Charged {
-                charge,
-                has_difference,
-                outdated,
-            });
+            draft.conflicts.push(Conflict::of(charge, |period| Reason::Charged { period, has_difference, outdated }));
             return Ok(draft);
         }
         if !has_difference {
             return Err(match outdated {
-                Some(outdated) => NoAmendment::OtherLetterhead {
-                    advice: outdated.advice(),
-                },
-                None => NoAmendment::NoDifference {
-                    page: charge.page.file.clone(),
-                },
+                Some(outdated) => Error::OnlyLetterheadDiffers(outdated),
+                None => Error::NoDifference(charge.page.file.clone()),
             });
         }
 

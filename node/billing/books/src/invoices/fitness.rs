@@ -1,40 +1,30 @@
 //! Decides whether a proof is fit for an invoice.
 
-use crate::cli::Failure;
-use server::bill::{Bill, Invalid, Proof, Unconfirmed};
+use proofs::bill::{Bill, Proof, Unconfirmed};
 
-/// Why it isn't, and how to get one that is.
-pub(super) fn why_unfit(proof: &Proof) -> Result<Option<String>, Failure> {
-    // Under another name, the draft would stay in the folder and count as sent.
-    const AGAIN: &str = "again with --wait, the same --out and --force";
+use super::error::Error;
 
-    let bill = Bill::of(proof).map_err(invalid)?;
-    Ok(if let Some(why) = bill.why_no_amount() {
-        Some(format!("the bill is NOT FOR PAYMENT: {why}"))
-    } else if let Some(why) = bill.why_not_final() {
-        Some(format!(
-            "the bill is not final: {why}. Seal its period, and make it {AGAIN}"
-        ))
-    } else if bill.why_unconfirmed() == Some(Unconfirmed::Earlier) {
-        Some(format!(
-            "no quorum of voters has confirmed the earlier bill that it continues, so that one can't have been invoiced. \
-             If it is a draft, delete its proof, and make this bill {AGAIN}"
-        ))
-    } else if bill.why_unconfirmed().is_some() {
-        Some(format!(
-            "no quorum of voters has confirmed the bill. Make it {AGAIN}"
-        ))
-    } else {
-        None
-    })
+pub(super) fn check(proof: &Proof) -> Result<(), Error> {
+    let bill = Bill::of(proof)?;
+    if let Some(why) = bill.why_no_amount() {
+        return Err(Error::NoAmount(why));
+    }
+    // This comes before finality, because a draft never counts as sent, and any other proof does.
+    if bill.is_draft() {
+        return Err(Error::Draft);
+    }
+    if let Some(why) = bill.why_not_final() {
+        return Err(Error::NotFinal(why));
+    }
+
+    match bill.why_unconfirmed() {
+        None => Ok(()),
+        Some(Unconfirmed::Earlier) => Err(Error::EarlierUnconfirmed),
+        Some(_) => Err(Error::Unconfirmed),
+    }
 }
 
 /// Whether a fit proof continues a bill that was unfit. It has confirmed that bill, so only finality is open.
-pub(super) fn continues_draft(proof: &Proof) -> bool {
-    let baseline = proof.since.as_ref().map(|since| Bill::of(&since.earlier));
-    matches!(baseline, Some(Ok(bill)) if !bill.is_final())
-}
-
-pub(super) fn invalid(why: Invalid) -> Failure {
-    Failure::Refused(format!("the proof is invalid: {why}"))
+pub(super) fn continues_unfinished(proof: &Proof) -> bool {
+    proof.since.as_ref().is_some_and(|since| !since.earlier.is_final())
 }

@@ -3,15 +3,18 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use crate::cli::bill::Version;
-use server::bill::ppa_invoice::{Invoice, Line, Part, Sum, Supply};
-use server::bill::{Invalid, Period, Proof};
+use proofs::bill::ppa_invoice::{Invoice, Line, Part, Sum, Supply};
+use proofs::bill::{Invalid, Period, Proof};
+
+use crate::bills::Version;
 
 /// An invoice that was written.
 #[derive(Clone, Debug)]
-pub(super) struct Page {
-    pub(super) file: PathBuf,
-    pub(super) invoice: Invoice,
+pub struct Page {
+    /// Where it is.
+    pub file: PathBuf,
+    /// What it shows.
+    pub invoice: Invoice,
 }
 
 /// What a proof charges one buyer, if all earlier proofs were invoiced.

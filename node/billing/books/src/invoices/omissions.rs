@@ -1,20 +1,20 @@
-//! Warns of earlier proofs that count as sent, although a buyer has no invoice from them.
+//! Finds earlier proofs that count as sent, although a buyer has no invoice from them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use proofs::bill::ppa_invoice::{Letterhead, Part};
+use proofs::bill::{Period, Proof};
+
+use super::cause::Cause;
+use super::error::Error;
 use super::fitness;
-use super::history::{Claim, Gap, History, Page, has_fee, version};
-use super::pages::folder_of;
-use crate::cli::bill::{self, Version};
-use crate::cli::support::input_limit::InputLimit;
-use server::bill::ppa_invoice::{Letterhead, Part};
-use server::bill::{Period, Proof};
+use super::history::{Claim, History, Page, has_fee, version};
+use crate::bills::{self, Version};
+use crate::files::folder_of;
+use crate::input::InputLimit;
 
-const DRAFT_ADVICE: &str = "Unless you sent an invoice for it, delete that draft, make the later bills again with --force, \
-                            and replace this invoice with --force before you send it";
-
-/// An invoice that has just been made, and the other pages in its folders.
+/// An invoice that is about to be written, and the other pages in its folders.
 pub(super) struct NewInvoice<'a> {
     pub(super) proof: &'a Proof,
     pub(super) proof_file: &'a Path,
@@ -34,11 +34,21 @@ struct Omission {
     /// Whether it was made before the new invoice's proof. Otherwise their invoices may be written in any
     /// order.
     is_earlier: bool,
-    is_draft: bool,
+    /// Whether no invoice can be written from it.
+    is_unfit: bool,
+}
+
+/// The invoices that are missing.
+#[derive(Default)]
+pub(super) struct Missing {
+    /// Those to the new invoice's buyer, whose pages wouldn't add up.
+    pub(super) causes: Vec<Cause>,
+    /// The other buyers that lack one, by proof. Their own next invoices stop for it.
+    pub(super) of_others: Vec<(PathBuf, BTreeSet<String>)>,
 }
 
 impl NewInvoice<'_> {
-    pub(super) fn warnings(&self) -> Vec<String> {
+    pub(super) fn missing(&self) -> Missing {
         let buyer = &self.claim.supply.buyer;
         let gap = History::of(self.older_pages(), buyer)
             .gap(self.claim)
@@ -48,33 +58,46 @@ impl NewInvoice<'_> {
             .as_ref()
             .map(|gap| gap.newest.map_or(Version::OLDEST, |charge| version(charge.part)));
         let start = gap_start.into_iter().chain(self.previous_round()).min();
-        let mut omissions = start.map(|start| self.omissions(start)).unwrap_or_default();
+        let omissions = start.map(|start| self.omissions(start)).unwrap_or_default();
 
-        let mut warnings = Vec::new();
-        if fitness::continues_draft(self.proof) {
-            warnings.push(self.draft_warning());
-            omissions.retain(|omission| !omission.is_draft);
-        } else if let Some(gap) = &gap {
-            let mut causes = Vec::new();
-            for omission in &mut omissions {
-                let has_period = omission
-                    .periods
-                    .iter()
-                    .any(|period| period.range() == gap.part.period.range());
-                if has_period && !omission.is_draft && omission.buyers.remove(buyer) {
-                    causes.push(omission.file.display().to_string());
-                }
+        let mut missing = Missing::default();
+        let continues_unfinished = fitness::continues_unfinished(self.proof);
+        if continues_unfinished {
+            let proof = self.baseline_file();
+            missing.causes.push(Cause::UnfinishedProof { proof });
+        }
+
+        let mut is_gap_explained = continues_unfinished;
+        for mut omission in omissions {
+            let is_own = omission.buyers.remove(buyer);
+            let explains_gap = is_own && gap.as_ref().is_some_and(|gap| omission.has_period(&gap.part.period));
+            is_gap_explained |= explains_gap;
+
+            let proof = omission.file;
+            if omission.is_earlier && !omission.is_unfit && !omission.buyers.is_empty() {
+                missing.of_others.push((proof.clone(), omission.buyers));
             }
-            if !gap.is_idle || !causes.is_empty() {
-                warnings.push(self.gap_warning(gap, &causes));
+            if !(explains_gap || (is_own && omission.is_earlier)) {
+                continue;
+            }
+            if !omission.is_unfit {
+                missing.causes.push(Cause::MissingInvoice { proof });
+            } else if !continues_unfinished {
+                missing.causes.push(Cause::UnfinishedProof { proof: Some(proof) });
             }
         }
 
-        let reported = omissions
-            .iter()
-            .filter(|omission| omission.is_earlier && !omission.buyers.is_empty());
-        warnings.extend(reported.map(Omission::warning));
-        warnings
+        if let Some(gap) = gap
+            && !gap.is_idle
+            && !is_gap_explained
+        {
+            missing.causes.push(Cause::UninvoicedAmount {
+                period: gap.part.period.clone(),
+                assumed: gap.assumed,
+                invoiced: gap.invoiced,
+            });
+        }
+        missing
     }
 
     fn older_pages(&self) -> &[Page] {
@@ -119,7 +142,7 @@ impl NewInvoice<'_> {
         let buyers = BTreeSet::from_iter(self.pages.iter().map(|page| &page.invoice.supply.buyer));
 
         let mut omissions = Vec::new();
-        for (file, other) in bill::proofs_up_to(self.proof, start, folder, self.limit) {
+        for (file, other) in bills::proofs_up_to(self.proof, start, folder, self.limit) {
             let version = Version::of(&other);
             let is_own_bill = version == Version::of(self.proof) && other.period == self.proof.period;
             if is_own_bill || !self.expects_pages_of(&other) {
@@ -132,6 +155,13 @@ impl NewInvoice<'_> {
                 continue;
             }
 
+            let is_unfit = match fitness::check(&other) {
+                Ok(()) => false,
+                // A draft never counts as sent.
+                Err(Error::Draft) => continue,
+                Err(_) => true,
+            };
+
             let is_correction = other.since.is_some() && other.corrected().is_none();
             let periods = std::iter::once(&other).chain(other.corrected());
             omissions.push(Omission {
@@ -141,7 +171,7 @@ impl NewInvoice<'_> {
                 buyers: lacking,
                 is_earlier: version < Version::of(self.proof)
                     || (!is_correction && other.period.last < self.proof.period.first),
-                is_draft: matches!(fitness::why_unfit(&other), Ok(Some(_))),
+                is_unfit,
             });
         }
 
@@ -167,65 +197,20 @@ impl NewInvoice<'_> {
         outstanding.has_energy() || (outstanding.billed.is_some() && has_fee(&claim.supply, fee))
     }
 
-    fn draft_warning(&self) -> String {
-        let mut name = "a bill".to_owned();
-        if let (Some(since), Some(folder)) = (&self.proof.since, folder_of(self.proof_file)) {
-            let baseline = &since.earlier;
-            let mut candidates = bill::proofs_up_to(baseline, Version::of(baseline), folder, self.limit);
-            let is_draft =
-                |other: &Proof| other.baseline(&baseline.period).reference() == baseline.reference();
-            if let Some((file, _)) = candidates.find(|(_, other)| is_draft(other)) {
-                name = file.display().to_string();
-            }
-        }
+    /// The proof of the bill that this one continues.
+    fn baseline_file(&self) -> Option<PathBuf> {
+        let baseline = &self.proof.since.as_ref()?.earlier;
+        let folder = folder_of(self.proof_file)?;
 
-        format!(
-            "this proof continues {name}, which wasn't final and so couldn't be invoiced, and leaves out what that one charged. {DRAFT_ADVICE}"
-        )
-    }
-
-    fn gap_warning(&self, gap: &Gap<'_>, causes: &[String]) -> String {
-        let supply = &self.claim.supply;
-        let assumed = if gap.is_idle {
-            "the fee".to_owned()
-        } else {
-            bill::money(gap.assumed)
-        };
-        let found = match gap.newest {
-            Some(charge) => format!(
-                "{} states {}, a difference of {}",
-                charge.page.file.display(),
-                bill::money(gap.invoiced),
-                bill::money(gap.assumed - gap.invoiced)
-            ),
-            None => "no page here has charged that".to_owned(),
-        };
-        let cause = if causes.is_empty() {
-            let block = self.claim.baseline.map_or(0, |baseline| baseline.block);
-            format!("that period's proof of block {block}")
-        } else {
-            causes.join(" and ")
-        };
-
-        format!(
-            "this proof takes {assumed} as invoiced to {} for {}, but {found}. There is no invoice from {cause}. \
-             Unless you keep it elsewhere, write it, and then repeat this command with --force",
-            supply.buyer,
-            supply.when(gap.part),
-        )
+        let mut candidates = bills::proofs_up_to(baseline, Version::of(baseline), folder, self.limit);
+        let is_baseline = |other: &Proof| other.baseline(&baseline.period).reference() == baseline.reference();
+        let (file, _) = candidates.find(|(_, other)| is_baseline(other))?;
+        Some(file)
     }
 }
 
 impl Omission {
-    fn warning(&self) -> String {
-        let file = self.file.display();
-        if self.is_draft {
-            return format!("{file} can't be invoiced, but later bills count it as sent. {DRAFT_ADVICE}");
-        }
-
-        let buyers = Vec::from_iter(self.buyers.iter().map(String::as_str)).join(", ");
-        format!(
-            "there is no invoice from {file}, although later bills count it as sent. Unless you keep it elsewhere, write one to: {buyers}"
-        )
+    fn has_period(&self, period: &Period) -> bool {
+        self.periods.iter().any(|own| own.range() == period.range())
     }
 }

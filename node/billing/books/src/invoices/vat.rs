@@ -1,7 +1,8 @@
 //! Gives a correction the VAT of the invoice that it amends.
 
+use proofs::bill::ppa_invoice::{Invoice, Part};
+
 use super::history::has_fee;
-use server::bill::ppa_invoice::{Invoice, Part};
 
 /// An invisible separator, which begins each note that is about a page's correction. The first format has one
 /// list for all notes, and a later correction of the page's own period must not inherit these.
@@ -35,7 +36,7 @@ pub(super) fn inherit(invoice: &mut Invoice, first: &Invoice) {
 }
 
 /// A line of a letterhead's `vat_note`, which can then no longer be mistaken for a note about a correction.
-pub(super) fn unmarked(line: &str) -> String {
+pub fn unmarked(line: &str) -> String {
     line.trim_start_matches(REMARK).to_owned()
 }
 

@@ -1,15 +1,16 @@
 //! Verifies the proofs of a community's invoices against a genesis, and that the given pages and tables show
 //! their figures.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use billing::Proof;
 use ledger::Genesis;
+use proofs::bill::invoice::{self, Letterhead};
 
-use crate::cli::support::local_nodes::at;
-use crate::cli::{Failure, text};
-use server::bill::invoice::{self, Letterhead};
+use super::error::Error;
+use super::recoveries::Recoveries;
+use crate::files::{FileError, at};
 
 /// Whether the text claims to be an invoice's proof.
 fn is_proof(text: &str) -> bool {
@@ -19,12 +20,15 @@ fn is_proof(text: &str) -> bool {
 }
 
 /// Whether the text claims to be an invoice's proof or page.
-pub(super) fn is_invoice(text: &str) -> bool {
+pub fn is_invoice(text: &str) -> bool {
     is_proof(text) || (text.starts_with('<') && invoice::number_of_page(text).is_some())
 }
 
 /// The pages, proofs and table in a folder of invoices; `None` for any other folder.
-pub(super) fn files_in(folder: &Path) -> Result<Option<Vec<PathBuf>>, Failure> {
+///
+/// # Errors
+/// The folder can't be read.
+pub fn files_in(folder: &Path) -> Result<Option<Vec<PathBuf>>, FileError> {
     let entries = std::fs::read_dir(folder).map_err(at(folder))?;
     let files = entries.map(|entry| entry.map(|entry| entry.path()));
     let mut files = files.collect::<Result<Vec<_>, _>>().map_err(at(folder))?;
@@ -42,28 +46,36 @@ pub(super) fn files_in(folder: &Path) -> Result<Option<Vec<PathBuf>>, Failure> {
 }
 
 /// An invoice whose proof holds.
-struct Proved {
-    proof: Proof,
-    /// The letterhead of its page, once that is verified too.
-    letterhead: Option<Letterhead>,
+pub struct Proved {
+    /// It lacks its quarter-hours.
+    pub proof: Proof,
+    /// The letterhead of its page, if that is verified too.
+    pub letterhead: Option<Letterhead>,
 }
 
 /// By invoice number.
-type Verified = BTreeMap<String, Proved>;
+pub type Invoices = BTreeMap<String, Proved>;
 
-fn refused(file: &Path, why: impl std::fmt::Display) -> Failure {
-    Failure::Refused(format!("{}: {why}", file.display()))
+/// Invoices whose pages and tables agree with their proofs.
+pub struct Run {
+    /// There is at least one.
+    pub invoices: Invoices,
+    /// Whether a table of the whole run was among the files.
+    pub has_table: bool,
 }
 
-/// The verdict in words. `read` returns the text of the file at a position, given the bytes that are held
+/// Verifies the files. `read` returns the text of the one at a position, given the bytes that are held
 /// already.
-pub(super) fn check(
+///
+/// # Errors
+/// The first file that fails.
+pub fn check(
     files: &[PathBuf],
-    mut read: impl FnMut(usize, u64) -> Result<String, Failure>,
+    mut read: impl FnMut(usize, u64) -> Result<String, FileError>,
     genesis: &Genesis,
-    is_strict: bool,
-) -> Result<String, Failure> {
-    let mut verified = Verified::new();
+    recoveries: &Recoveries,
+) -> Result<Run, Error> {
+    let mut verified = Invoices::new();
     let mut documents = Vec::new();
     let mut held_bytes = 0;
     for (position, file) in files.iter().enumerate() {
@@ -74,15 +86,7 @@ pub(super) fn check(
             continue;
         }
 
-        let invalid = |why: &dyn std::fmt::Display| refused(file, format!("the proof is invalid: {why}"));
-        let mut proof: Proof = serde_json::from_slice(text.as_bytes()).map_err(|why| invalid(&why))?;
-        proof.verify(genesis).map_err(|why| invalid(&why))?;
-        if is_strict && proof.invoice.is_incomplete {
-            return Err(refused(
-                file,
-                "--strict: the run was made although values were missing",
-            ));
-        }
+        let mut proof = check_proof(&text, genesis, recoveries).map_err(|error| error.in_file(file))?;
 
         // Drop the quarter-hour values to save memory. They are most of a proof, and no page or table shows
         // them.
@@ -93,54 +97,57 @@ pub(super) fn check(
             letterhead: None,
         };
         if verified.insert(number, proved).is_some() {
-            return Err(refused(
-                file,
-                "another proof has the same invoice number; verify them separately",
-            ));
+            return Err(Error::RepeatedNumber.in_file(file));
         }
     }
     if verified.is_empty() {
-        return Err(Failure::Usage(
-            "found no proof of an invoice: name the page together with its NAME.proof.json. Drafts have no proofs".to_owned(),
-        ));
+        return Err(Error::NoInvoiceProof);
     }
 
     let (tables, pages): (Vec<_>, Vec<_>) = documents
         .iter()
         .partition(|(file, _)| file.extension().is_some_and(|ending| ending == "csv"));
     for (file, page) in &pages {
-        check_page(page, &mut verified).map_err(|why| refused(file, why))?;
+        check_page(page, &mut verified).map_err(|error| error.in_file(file))?;
     }
     for (file, table) in &tables {
-        check_table(table, &verified).map_err(|why| refused(file, why))?;
+        check_table(table, &verified).map_err(|error| error.in_file(file))?;
     }
-    Ok(verdict(&verified, !tables.is_empty()))
+    Ok(Run {
+        invoices: verified,
+        has_table: !tables.is_empty(),
+    })
+}
+
+fn check_proof(text: &str, genesis: &Genesis, recoveries: &Recoveries) -> Result<Proof, Error> {
+    let proof: Proof = serde_json::from_slice(text.as_bytes()).map_err(Error::invalid)?;
+    proof.verify(genesis).map_err(Error::invalid)?;
+
+    let generation = proof.certificate.generation().map_err(Error::invalid)?;
+    recoveries.check_run(generation, proof.head.block)?;
+    Ok(proof)
 }
 
 /// Checks that a page is the rendering of a verified invoice, and notes its letterhead.
-fn check_page(page: &str, verified: &mut Verified) -> Result<(), &'static str> {
+fn check_page(page: &str, verified: &mut Invoices) -> Result<(), Error> {
     let proved = invoice::number_of_page(page)
         .and_then(|number| verified.get_mut(number))
-        .ok_or("it is not the invoice of any of these proofs")?;
+        .ok_or(Error::PageWithoutProof)?;
     let letterhead = Letterhead::of_page(page, &proved.proof)
-        .ok_or("it is not the invoice of its proof: it was changed, or made from another proof")?;
+        .ok_or(Error::OtherPage)?;
     proved.letterhead = Some(letterhead);
     Ok(())
 }
 
 /// Renders the run's tables again. That takes all its invoices, and their pages for the names and accounts.
-fn check_table(table: &str, verified: &Verified) -> Result<(), &'static str> {
+fn check_table(table: &str, verified: &Invoices) -> Result<(), Error> {
     let head = verified.values().next().map(|proved| &proved.proof.head);
     let mut invoices = Vec::new();
     for Proved { proof, letterhead } in verified.values() {
         let is_whole_run = head == Some(&proof.head) && proof.head.count == verified.len() as u64;
         match letterhead {
             Some(letterhead) if is_whole_run => invoices.push((proof.invoice.clone(), letterhead.clone())),
-            _ => {
-                return Err(
-                    "a table is verified with the proofs and pages of all invoices of its run, and no others",
-                );
-            }
+            _ => return Err(Error::TableWithoutRun),
         }
     }
 
@@ -152,69 +159,6 @@ fn check_table(table: &str, verified: &Verified) -> Result<(), &'static str> {
     if tables.iter().any(|right| right.lines().eq(table.lines())) {
         Ok(())
     } else {
-        Err("it is not the table of these invoices: it was changed, or made from another run")
+        Err(Error::OtherTable)
     }
-}
-
-fn verdict(verified: &Verified, has_table: bool) -> String {
-    let all: Vec<_> = verified.values().collect();
-    let mut words = match all[..] {
-        [Proved { proof, letterhead }] => format!(
-            "{}\nVALID: enough of the cluster's nodes computed and signed this invoice, in run {} of {}.\n\
-             Their keys can be traced to your genesis file.\n{}\n",
-            invoice::text(&proof.invoice),
-            proof.head.number,
-            proof.head.community,
-            match letterhead {
-                Some(_) => "The page shows exactly these figures.",
-                None => "No page was checked; name it after the proof.",
-            }
-        ),
-        _ => format!(
-            "VALID: enough of the cluster's nodes computed and signed these {} invoices.\n\
-             Their keys can be traced to your genesis file.\n{} pages show exactly their figures.\n",
-            all.len(),
-            all.iter().filter(|proved| proved.letterhead.is_some()).count()
-        ),
-    };
-
-    if has_table {
-        words += "The table has the amounts of the whole run.\n";
-    }
-    if all.iter().any(|proved| proved.proof.invoice.is_incomplete) {
-        words += "Warning: meter values were missing, and count as 0.\n";
-    }
-
-    for account in accounts(verified) {
-        words += &format!(
-            "NOT PROVED, so check before paying, {}\n",
-            text::printable(&account)
-        );
-    }
-    words +=
-        "Not proved: names, addresses, bank details and the day of issue, or that the meters told the truth.";
-    words.lines().map(text::printable).collect::<Vec<_>>().join("\n")
-}
-
-/// The bank accounts that money would go to. No signature covers them, so the verdict lists them.
-fn accounts(verified: &Verified) -> BTreeSet<String> {
-    let mut accounts = BTreeSet::new();
-    for Proved { proof, letterhead } in verified.values() {
-        let Some(letterhead) = letterhead else { continue };
-
-        // An account can be in any line of the issuer or of the payment instructions.
-        let payee = [&letterhead.issuer[..], &letterhead.payment].concat().join(", ");
-        if !payee.is_empty() {
-            accounts.insert(format!("the issuer and its account: {payee}"));
-        }
-
-        // Among several invoices, only the members who are paid are listed.
-        if !letterhead.iban.is_empty() && (verified.len() == 1 || proof.invoice.total < 0) {
-            accounts.insert(format!(
-                "the account of {}: {}",
-                proof.invoice.member, letterhead.iban
-            ));
-        }
-    }
-    accounts
 }

@@ -4,19 +4,36 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use ledger::query::certificate::{self, Proof};
-use ledger::query::consistency::History;
+use ledger::query::consistency::{Conflict, History};
+use ledger::{AssetId, Epoch};
 use serde::de::IgnoredAny;
 
-use super::conflicts::{self, Source};
-use super::trust::{self, TrustedKeys, Verified, broken};
-use crate::cli::Failure;
+use super::error::Error;
+use super::trust::{TrustedKeys, Verified};
 
-/// Verifies all proofs in these files, whose `texts` are in the same order, and describes the result.
-pub(super) fn check_files(
-    files: &[PathBuf],
-    texts: &[String],
-    trusted: &TrustedKeys,
-) -> Result<String, Failure> {
+/// A proof as the user gave it.
+pub struct Source<'a> {
+    /// Where it is, such as "line 3".
+    pub place: String,
+    /// Its JSON.
+    pub text: &'a str,
+}
+
+/// Several proofs, each of which holds.
+#[derive(Default)]
+pub struct Several {
+    /// The assets that they seal.
+    pub assets: BTreeSet<AssetId>,
+    /// The epochs that they seal.
+    pub epochs: BTreeSet<Epoch>,
+    /// Whether the voters of any are on no list, but linked to the genesis.
+    pub is_endorsed: bool,
+    /// What keeps them from fitting one history.
+    pub conflicts: Vec<Conflict>,
+}
+
+/// The proofs in these files, whose `texts` are in the same order.
+pub fn sources<'a>(files: &[PathBuf], texts: &'a [String]) -> Vec<Source<'a>> {
     let mut proofs = Vec::new();
     for (file, text) in files.iter().zip(texts) {
         let prefix = if files.len() > 1 {
@@ -29,27 +46,15 @@ pub(super) fn check_files(
             text,
         }));
     }
-
-    match &proofs[..] {
-        [proof] => check(proof.text, trusted),
-        proofs => check_all(proofs, trusted),
-    }
+    proofs
 }
 
 /// Parses a response of `balancing.proof`.
 ///
 /// # Errors
-/// `Usage` if the text is not JSON; `Refused` if it is JSON but not a proof.
-pub(in crate::cli) fn read_proof(text: &str) -> Result<Proof, Failure> {
-    serde_json::from_str(text).map_err(|error| {
-        let message = format!("not a proof as returned by balancing.proof: {error}");
-        if error.is_data() {
-            Failure::Refused(message)
-        } else {
-            // A syntax error suggests that the user named the wrong file, or an empty one.
-            Failure::Usage(message)
-        }
-    })
+/// It is none.
+pub fn parse(text: &str) -> Result<Proof, Error> {
+    serde_json::from_str(text).map_err(Error::NoSealProof)
 }
 
 /// Splits a text into its JSON values, each with the number of its first line. From the first text that is
@@ -76,114 +81,50 @@ fn split(text: &str) -> Vec<(usize, &str)> {
     }
 }
 
-/// Verifies several proofs and describes the result.
+/// Verifies one proof.
 ///
 /// # Errors
-/// Those of [`check`], with the place of the first proof that fails; `Refused` if the proofs conflict.
-fn check_all(proofs: &[Source<'_>], trusted: &TrustedKeys) -> Result<String, Failure> {
-    let mut assets = BTreeSet::new();
-    let mut epochs = BTreeSet::new();
-    let mut history = History::default();
-    let mut any_endorsed = false;
-    for Source { place, text } in proofs {
-        let (proof, verified) = verify_one(text, trusted).map_err(|failure| match failure {
-            Failure::Refused(message) => Failure::Refused(format!("{place}: {message}")),
-            Failure::Usage(message) => Failure::Usage(format!("{place}: {message}")),
-            other => other,
-        })?;
-        history.add(&proof, &verified.verdict, &verified.lineage);
-        any_endorsed |= verified.is_endorsed;
-        assets.insert(proof.seal.asset);
-        epochs.insert(proof.seal.epoch);
-    }
-
-    let conflicts = history.conflicts();
-    if !conflicts.is_empty() {
-        return Err(Failure::Refused(conflicts::describe(&conflicts, proofs)));
-    }
-    Ok(format!(
-        "VALID: all {} seals are final, of {} assets in {} epochs.\n\
-         Proved: enough nodes with {} computed exactly these seals from the same log. Not proved: that the meters told the truth.\n\
-         Only the given seals were checked. To check that none of a study's is missing, verify its folder of results.",
-        proofs.len(),
-        assets.len(),
-        epochs.len(),
-        trust::whose_keys(any_endorsed)
-    ))
-}
-
-/// Verifies one proof and describes the result.
-///
-/// # Errors
-/// `Refused`, saying which part fails.
-pub(in crate::cli) fn check(proof: &str, trusted: &TrustedKeys) -> Result<String, Failure> {
-    verify_one(proof, trusted).map(|(proof, verified)| words(&proof, &verified))
-}
-
-/// Verifies a proof against what is trusted.
-pub(super) fn verify_one(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verified), Failure> {
-    let proof = read_proof(text)?;
-    let additions = serde_json::from_str(text).map_err(|error| broken(&error))?;
-    let verify = |keys: &[_]| certificate::verify(&proof, keys);
-    let verified = trusted.verify(&proof.header, &proof.voters, additions, verify)?;
+/// The part that fails.
+pub fn check(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verified), Error> {
+    let (proof, verified) = check_signatures(text, trusted)?;
+    trusted.recoveries().check_block(&verified.lineage, proof.header.index)?;
     Ok((proof, verified))
 }
 
-/// The verdict in words: what is proved, by whom, and what is not.
-fn words(proof: &Proof, verified: &Verified) -> String {
-    let verdict = &verified.verdict;
-    let lineage = &verified.lineage;
-    let keys = trust::whose_keys(verified.is_endorsed);
-    let seal = &proof.seal;
-    let contracts = &seal.contracts;
-    let served = contracts.iter().filter(|contract| contract.energy.get() > 0);
-    let served = match contracts.len() {
-        0 => String::new(),
-        all => format!("; {} of its own {all} contracts delivered", served.count()),
-    };
+/// Verifies several proofs, and compares them with each other.
+///
+/// # Errors
+/// Those of [`check`], with the place of the first proof that fails.
+pub fn check_all(proofs: &[Source<'_>], trusted: &TrustedKeys) -> Result<Several, Error> {
+    let mut several = Several::default();
+    let mut history = History::default();
+    let mut first_abandoned = None;
+    for Source { place, text } in proofs {
+        let (proof, verified) = check_signatures(text, trusted).map_err(|error| error.at(place))?;
+        if let Err(error) = trusted.recoveries().check_block(&verified.lineage, proof.header.index) {
+            first_abandoned.get_or_insert(error.at(place));
+        }
 
-    let signers = conflicts::nodes(&verdict.signers);
-    let generation = match lineage.number() {
-        0 => String::new(),
-        number => format!(", generation {number}"),
-    };
-    let statements = match seal.watermark {
-        1 => "1 statement".to_owned(),
-        count => format!("{count} statements"),
-    };
-    let quorums: Vec<String> = verdict
-        .quorums
-        .iter()
-        .map(|(voters, needed)| format!("{needed} of {voters} are needed"))
-        .collect();
-    let signed_block = match verdict.distance {
-        0 => format!("block {}", proof.header.index),
-        1 => format!(
-            "the next block, which contains the hash of block {},",
-            proof.header.index
-        ),
-        steps => format!(
-            "a later block, whose chain of {steps} hashes leads back to block {},",
-            proof.header.index
-        ),
-    };
+        history.add(&proof, &verified.verdict, &verified.lineage);
+        several.is_endorsed |= verified.is_endorsed;
+        several.assets.insert(proof.seal.asset);
+        several.epochs.insert(proof.seal.epoch);
+    }
 
-    format!(
-        "VALID: version {} of the seal of {} for epoch {} is final.\n\
-         It covers {statements}: {} Wh in, {} Wh out{served}.\n\
-         Its hash {} is recorded in block {} of cluster {}{generation}.\n\
-         {signers} signed {signed_block} with {keys}; {}.\n\
-         Proved: these nodes computed exactly this seal from the same log. Not proved: that the meters told the truth.",
-        seal.version,
-        seal.asset,
-        seal.epoch,
-        seal.energy_in,
-        seal.energy_out,
-        verdict.digest,
-        proof.header.index,
-        proof.header.cluster,
-        quorums.join("; "),
-    )
+    // Conflicts say more, because they name every such proof, and a fork too.
+    several.conflicts = history.conflicts();
+    match first_abandoned {
+        Some(error) if several.conflicts.is_empty() => Err(error),
+        _ => Ok(several),
+    }
+}
+
+fn check_signatures(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verified), Error> {
+    let proof = parse(text)?;
+    let additions = serde_json::from_str(text).map_err(Error::invalid)?;
+    let verify = |keys: &[_]| certificate::verify(&proof, keys);
+    let verified = trusted.verify(&proof.header, &proof.voters, additions, verify)?;
+    Ok((proof, verified))
 }
 
 #[cfg(test)]

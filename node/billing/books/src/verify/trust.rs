@@ -1,7 +1,6 @@
 //! Decides whether the voters of a seal's or a clearing's proof are trusted.
 
 use std::cell::RefCell;
-use std::path::Path;
 
 use ledger::log::block::Header;
 use ledger::log::generation::{GenerationProof, Lineage};
@@ -12,23 +11,20 @@ use ledger::{Genesis, NodeId, PublicKey};
 use protocol::response::books::proof::EncodedLinks;
 use serde::Deserialize;
 
-use crate::cli::Failure;
-use server::keys::identity;
-
-const NOT_LINKED: &str = "No endorsement in the proof links its voters to the genesis. If members or keys have changed, fetch the \
-    proof again, after the admins have run `gridseal member endorse` if `gridseal status` asks for it. Or pass the list of \
-    `gridseal keys voters --proof FILE`, from a source that you trust, with --keys";
+use super::error::Error;
+use super::recoveries::Recoveries;
 
 type KeyList = Vec<(NodeId, PublicKey)>;
 
 /// What a proof is verified against.
 #[derive(Default)]
-pub(in crate::cli) struct TrustedKeys {
+pub struct TrustedKeys {
     /// Lists of voters' keys. A proof must fit one of them, unless its links lead from the genesis to its
     /// voters.
     lists: Vec<KeyList>,
     /// It also names the cluster: another one may have the same keys.
     genesis: Option<Genesis>,
+    recoveries: Recoveries,
     /// The last links that were followed. A study has thousands of proofs with the same ones.
     followed: RefCell<Option<(EncodedLinks, Trust)>>,
 }
@@ -44,16 +40,18 @@ pub(super) struct Additions {
 }
 
 /// A proof that holds.
-pub(super) struct Verified {
-    pub(super) verdict: Verdict,
-    pub(super) lineage: Lineage,
+pub struct Verified {
+    /// Who signed what.
+    pub verdict: Verdict,
+    /// The recoveries before its block.
+    pub lineage: Lineage,
     /// Whether its voters are on no list, but linked to the genesis.
-    pub(super) is_endorsed: bool,
+    pub is_endorsed: bool,
 }
 
 impl TrustedKeys {
     /// The keys that a proof names itself. They show that it is intact, not who signed it.
-    pub(super) fn named_in(voters: &Voters) -> Self {
+    pub fn named_in(voters: &Voters) -> Self {
         Self {
             lists: voters.0.iter().map(|config| keys_of(config)).collect(),
             ..Self::default()
@@ -61,16 +59,27 @@ impl TrustedKeys {
     }
 
     /// The node keys of a genesis, and those that they have endorsed.
-    pub(in crate::cli) fn by_genesis(file: &Path) -> Result<Self, Failure> {
-        let genesis = identity::read_genesis(file)?;
-        Ok(Self {
+    pub fn by_genesis(genesis: Genesis, recoveries: Recoveries) -> Self {
+        Self {
             lists: vec![genesis.nodes.clone()],
             genesis: Some(genesis),
+            recoveries,
             ..Self::default()
-        })
+        }
     }
 
-    pub(super) fn add_list(&mut self, keys: KeyList) {
+    /// The genesis, if it is among what is trusted.
+    pub fn genesis(&self) -> Option<&Genesis> {
+        self.genesis.as_ref()
+    }
+
+    /// The recoveries of the genesis's cluster.
+    pub fn recoveries(&self) -> &Recoveries {
+        &self.recoveries
+    }
+
+    /// Also trusts these voters.
+    pub fn add_list(&mut self, keys: KeyList) {
         self.lists.push(keys);
     }
 
@@ -82,37 +91,33 @@ impl TrustedKeys {
         voters: &Voters,
         Additions { generation, links }: Additions,
         verify: impl Fn(&[(NodeId, PublicKey)]) -> Result<Verdict, VerifyError>,
-    ) -> Result<Verified, Failure> {
+    ) -> Result<Verified, Error> {
         if let Some(own) = self.genesis.as_ref().map(Genesis::cluster)
             && own != header.cluster
         {
-            return Err(Failure::Refused(format!(
-                "the proof belongs to cluster {}, but the genesis belongs to cluster {own}",
-                header.cluster
-            )));
+            return Err(Error::OtherCluster { named: header.cluster, own });
         }
 
         // One list that fits is enough. Otherwise, a fault of the proof says more than a wrong list.
         let results = self.lists.iter().map(|keys| verify(keys));
         let best = results.min_by_key(|result| (result.is_err(), result.as_ref().is_err_and(is_wrong_list)));
-        let best = best.ok_or_else(|| broken(&"no keys are trusted"))?;
+        let best = best.ok_or_else(|| Error::invalid("no keys are trusted"))?;
 
         // If no list fits, the proof's links may still lead from the genesis to its voters.
         let (result, is_endorsed) = match (best, &self.genesis) {
             (Err(error), Some(genesis)) if is_wrong_list(&error) => {
                 let keys = self.linked(genesis, links, voters)?;
-                let keys = keys.ok_or_else(|| broken(&format!("{error}. {NOT_LINKED}")))?;
+                let keys = keys.ok_or(Error::Unlinked(error))?;
                 (verify(&keys), true)
             }
             (result, _) => (result, false),
         };
-        let verdict = result.map_err(|error| broken(&error))?;
+        let verdict = result.map_err(Error::invalid)?;
 
         let lineage = match generation {
             Some(generation) if generation.opens(header) => generation.lineage,
             Some(_) => {
-                return Err(broken(
-                    &"its `generation` is not the one that the block's header commits to",
+                return Err(Error::invalid("its `generation` is not the one that the block's header commits to",
                 ));
             }
             None => Lineage::default(),
@@ -130,12 +135,12 @@ impl TrustedKeys {
         genesis: &Genesis,
         links: EncodedLinks,
         voters: &Voters,
-    ) -> Result<Option<KeyList>, Failure> {
+    ) -> Result<Option<KeyList>, Error> {
         let trust = match self.followed.take() {
             Some((followed, trust)) if followed == links => trust,
             _ => {
-                let decoded = links.decode().ok_or_else(|| broken(&"its `links` are damaged"))?;
-                Trust::of(genesis, &decoded).map_err(|error| broken(&error))?
+                let decoded = links.decode().ok_or_else(|| Error::invalid("its `links` are damaged"))?;
+                Trust::of(genesis, &decoded).map_err(Error::invalid)?
             }
         };
         let config = voters.0.iter().find(|config| trust.has_voters(config));
@@ -153,15 +158,3 @@ fn is_wrong_list(error: &VerifyError) -> bool {
     matches!(error, VerifyError::Untrusted { .. } | VerifyError::Listed { .. })
 }
 
-/// Why the signers' keys count, for a verdict.
-pub(super) fn whose_keys(is_endorsed: bool) -> &'static str {
-    if is_endorsed {
-        "keys that can be traced to your genesis file"
-    } else {
-        "keys on your list"
-    }
-}
-
-pub(super) fn broken(why: &dyn std::fmt::Display) -> Failure {
-    Failure::Refused(format!("the proof is invalid: {why}"))
-}

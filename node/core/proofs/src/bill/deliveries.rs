@@ -1,7 +1,9 @@
-//! What a proof says about deliveries, for the warnings of `gridseal bill`.
+//! What a proof says about deliveries and PPAs, for comparing it with other bills and with invoices.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use billing::Month;
+use ledger::model::merit_order::Reason;
 use ledger::{AssetId, ContractId};
 
 use super::check::Invalid;
@@ -45,6 +47,48 @@ impl Proof {
     #[doc(hidden)]
     pub fn has_changed_since(&self, earlier: &Proof) -> Result<bool, Invalid> {
         Ok(Figures::of(self)?.minus(&Figures::of(earlier)?) != Figures::default())
+    }
+
+    /// The newest block on whose seals or clearings its own period rests; 0 if there is none.
+    #[doc(hidden)]
+    pub fn newest_block(&self) -> u64 {
+        let of_seals = self.seals().map(|sealed| sealed.block);
+        let clearings = self.epochs.iter().filter_map(|entry| entry.cleared.as_ref());
+        let of_clearings = clearings.map(|cleared| cleared.block);
+        of_seals.chain(of_clearings).max().unwrap_or(0)
+    }
+
+    /// The counterparty of each contract whose terms it has.
+    #[doc(hidden)]
+    pub fn counterparties(&self) -> impl Iterator<Item = (&ContractId, &AssetId)> {
+        self.contracts.iter().map(|contract| {
+            let terms = contract.terms();
+            let is_owner = terms.asset == self.asset;
+            (&terms.id, if is_owner { &terms.partner } else { &terms.asset })
+        })
+    }
+
+    /// The contracts that were in force in each month of its own period. Seals list the asset's own contracts
+    /// even while those are idle, but a counterparty's shows only through its deliveries.
+    #[doc(hidden)]
+    pub fn contracts_in_force(&self) -> BTreeMap<Month, BTreeSet<&ContractId>> {
+        let mut by_month = BTreeMap::<_, BTreeSet<_>>::new();
+        let Ok(clock) = self.period.clock(self.genesis.epoch_ms) else {
+            return by_month;
+        };
+
+        for sealed in self.seals() {
+            let Some(day) = clock.day(sealed.seal.epoch.get()) else {
+                continue;
+            };
+            let in_force = by_month.entry(Month::of(day)).or_default();
+
+            let listed = sealed.seal.contracts.iter();
+            let valid = listed.filter(|served| served.reason != Some(Reason::Ended));
+            in_force.extend(valid.map(|served| &served.contract));
+            in_force.extend(sealed.delivering());
+        }
+        by_month
     }
 
     /// The number of recoveries before it.

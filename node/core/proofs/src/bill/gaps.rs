@@ -1,7 +1,7 @@
 //! Finds the meters of a bill that have values in only some of its sealed epochs.
 //!
-//! The ledger doesn't know which meters should have values, so this is a warning beside the bill, and no part
-//! of it.
+//! A proof of a release before causes says nothing about missing values, and looks like a complete one. So a
+//! verifier mentions what the statements show, which may also be a plant's nights.
 
 use std::collections::{BTreeMap, BTreeSet};
 

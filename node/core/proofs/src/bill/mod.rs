@@ -31,8 +31,8 @@
 //!
 //! [`Bill::verify`] also returns a bill that is unconfirmed, or not [final](Bill::is_final) because an epoch
 //! still awaits a seal, a check or a certificate. Empty and estimated epochs don't keep a bill from being
-//! final ([`coverage`]). The command refuses the first unless it is given `--allow-unconfirmed`, and the
-//! second only with `--strict`. It also adds a last step:
+//! final ([`coverage`]). The command refuses the first unless it is given `--accept unconfirmed`, and always
+//! refuses the second and a [draft](Bill::is_draft). It also adds a last step:
 //!
 //! 5. **Each document is this bill.** The bill is rendered again, and compared apart from line endings.
 //!

@@ -11,6 +11,7 @@ use ledger::log::generation::{Lineage, Recovery};
 use ledger::market::{Clearing, Fill, FillProof};
 use ledger::model::contract::Terms;
 use ledger::model::seal::Seal;
+use ledger::model::statement::Kind;
 use ledger::query::trust::Links;
 use ledger::{AssetId, ContractId, Digest, Envelope, Epoch, Genesis, PublicKey, Signature, Statement};
 use serde::de::Error as _;
@@ -139,6 +140,19 @@ pub(super) struct Sealed {
 impl Sealed {
     pub(super) fn statements(&self) -> impl Iterator<Item = &Statement> {
         self.statements.iter().map(|Encoded(statement)| statement)
+    }
+
+    /// The contracts that have delivered energy, after all corrections.
+    pub(super) fn delivering(&self) -> impl Iterator<Item = &ContractId> {
+        let mut net_wh = BTreeMap::<_, i128>::new();
+        for statement in self.statements() {
+            if let Kind::Contract { contract, .. } = &statement.kind {
+                let sign = if statement.from == self.seal.asset { 1 } else { -1 };
+                *net_wh.entry(contract).or_default() += sign * statement.energy.wide();
+            }
+        }
+        net_wh.retain(|_, energy_wh| *energy_wh != 0);
+        net_wh.into_keys()
     }
 }
 
@@ -328,7 +342,9 @@ impl Proof {
         }
     }
 
-    pub(super) fn lineage(&self) -> Lineage {
+    /// The recoveries before it.
+    #[doc(hidden)]
+    pub fn lineage(&self) -> Lineage {
         Lineage(self.recoveries.iter().map(|recovery| recovery.0.link()).collect())
     }
 

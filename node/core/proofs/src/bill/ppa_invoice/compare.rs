@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use billing::money::CENT;
-use formatting::{decimal, short_decimal};
+use formatting::short_decimal;
 
 use super::supply::{Part, Sum, Supply};
 use crate::bill::check::Invalid;
 use crate::bill::invoice::kwh;
+use crate::bill::period::Period;
 use crate::bill::proof::Proof;
 
 /// The first point on which an invoice and a proof disagree.
@@ -45,10 +46,19 @@ pub enum Difference {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Comparison {
     /// The corrected period, if the proof doesn't have it.
-    pub uncompared: Option<String>,
-    /// Set if the proof's corrections come to another amount. That is no fault, since the parties' earlier
-    /// bills can differ.
-    pub warning: Option<String>,
+    pub uncompared: Option<Period>,
+    pub other_correction: Option<OtherCorrection>,
+}
+
+/// A period whose change since the proof's earlier bill isn't what the invoice charges for it. That need not
+/// be a fault, since the parties' earlier bills can differ.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+pub struct OtherCorrection {
+    pub period: Period,
+    /// What the invoice charges, in millionths of the currency.
+    pub charged: i128,
+    /// The change that the proof shows, in millionths of the currency.
+    pub changed: i128,
 }
 
 impl Supply {
@@ -73,14 +83,14 @@ impl Supply {
             match proved.part_like(part) {
                 Some(proved) => self.compare_lines(part, proved)?,
                 None if is_own_period => return Err(self.lacking(part).into()),
-                None => comparison.uncompared = Some(self.when(part)),
+                None => comparison.uncompared = Some(part.period.clone()),
             }
         }
         if let Some(part) = &self.corrected {
             check_arithmetic(part)?;
         }
 
-        comparison.warning = self.other_corrections(&proved);
+        comparison.other_correction = self.other_corrections(&proved);
         Ok(comparison)
     }
 
@@ -123,7 +133,7 @@ impl Supply {
         }))
     }
 
-    fn other_corrections(&self, proved: &Supply) -> Option<String> {
+    fn other_corrections(&self, proved: &Supply) -> Option<OtherCorrection> {
         let corrected = proved.corrected.as_ref()?;
 
         // The next period's proof repeats this one. Unless it has changed, the invoice is just what the
@@ -136,15 +146,12 @@ impl Supply {
             return None;
         }
 
-        let stated = self.part_like(corrected).map_or(0, Part::due);
-        (stated != corrected.due()).then(|| {
-            format!(
-                "for {}, the invoice charges {}, but the change since the proof's earlier bill is {}. \
-                 Check what earlier invoices charged for that period",
-                self.when(corrected),
-                decimal(stated, 6),
-                decimal(corrected.due(), 6)
-            )
+        let charged = self.part_like(corrected).map_or(0, Part::due);
+        let changed = corrected.due();
+        (charged != changed).then(|| OtherCorrection {
+            period: corrected.period.clone(),
+            charged,
+            changed,
         })
     }
 }

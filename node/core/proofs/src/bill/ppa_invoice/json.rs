@@ -1,5 +1,7 @@
 //! An invoice's amounts for a bookkeeping program. As in a bill, figures are exact decimal strings.
 
+use std::collections::BTreeSet;
+
 use formatting::{decimal, short_decimal};
 use serde_json::{Value, json};
 
@@ -13,7 +15,7 @@ impl Invoice {
         let lines = amounts.items.iter().map(|item| self.json_line(item, &amounts));
         let lines = lines.collect::<Result<Vec<_>, _>>()?;
 
-        Ok(json!({
+        let mut json = json!({
             "document": amounts.kind().to_lowercase().replace(' ', "_"),
             "number": self.number,
             "date": amounts.date.to_string(),
@@ -25,7 +27,15 @@ impl Invoice {
             "vatPercent": short_decimal(self.letterhead.vat_rate, 4, 0),
             "vat": amounts.money(amounts.vat),
             "total": amounts.money(amounts.total),
-        }))
+        });
+
+        let of_bill = self.supply.parts().flat_map(|part| &part.causes);
+        let mut accepted = BTreeSet::from_iter(of_bill.map(|cause| cause.kind.name()));
+        accepted.extend(self.accepted.iter().map(String::as_str));
+        if !accepted.is_empty() {
+            json["accepted"] = json!(accepted);
+        }
+        Ok(json)
     }
 
     fn json_line(&self, item: &Item<'_>, amounts: &Amounts<'_>) -> Result<Value, Malformed> {

@@ -15,17 +15,22 @@ mod json;
 mod page;
 mod supply;
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
-pub use compare::{Comparison, Difference};
+pub use compare::{Comparison, Difference, OtherCorrection};
 pub use page::{PageError, is_page};
-pub use supply::{Line, Part, Sum, Supply, buyers};
+pub use supply::{Line, Part, Sum, Supply, buyers, ppa_of, when};
 
 /// The format that a page names. It fixes the page's bytes, and with them the rounding.
 pub const FORMAT: &str = "gridseal-ppa-invoice/1";
 
 /// The format of a page with two VAT rates. Other pages keep the first format, which more verifiers read.
 const FORMAT_WITH_TWO_RATES: &str = "gridseal-ppa-invoice/2";
+
+/// The format of a page that names causes, estimates or an offset as its zone.
+const FORMAT_WITH_CAUSES: &str = "gridseal-ppa-invoice/3";
 
 /// Everything that a page is rendered from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +45,12 @@ pub struct Invoice {
     /// the letterhead's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correction_vat_rate: Option<u32>,
+    /// The names of the invoice's own causes that the seller has accepted. Those of its bill are in the supply.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub accepted: BTreeSet<String>,
+    /// Whether it shows a zone such as `Etc/GMT-1` as `UTC+1`, which the first two formats don't.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shows_offsets: bool,
 }
 
 /// What the seller adds for one customer. No proof covers it.

@@ -5,9 +5,10 @@ use formatting::short_decimal;
 use ledger::crypto::jws::{base64url, base64url_decode};
 
 use super::amounts::{Amounts, Item, Subject};
-use super::{FORMAT, FORMAT_WITH_TWO_RATES, Invoice, Malformed};
+use super::{FORMAT, FORMAT_WITH_CAUSES, FORMAT_WITH_TWO_RATES, Invoice, Malformed, Part};
 use crate::bill::invoice::kwh;
 use crate::bill::render::html::{HEAD, INVOICE_STYLE, elements, escape};
+use crate::bill::render::invoice::times;
 use crate::bill::render::layout::{Block, row, table};
 
 const FORMAT_TAG: &str = "<meta name=\"format\" content=\"";
@@ -23,7 +24,7 @@ th, td { padding: .3em .5em; vertical-align: top; }
 /// Why a text isn't the page of the figures that it embeds.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PageError {
-    #[error("its format is {0:?}, and this build reads {FORMAT} and {FORMAT_WITH_TWO_RATES}")]
+    #[error("its format is {0:?}, and this build reads {FORMAT} to {FORMAT_WITH_CAUSES}")]
     Format(String),
     #[error("it was changed after it was made: it doesn't show exactly what its stated figures give")]
     Changed,
@@ -47,7 +48,7 @@ impl Invoice {
     /// The invoice that a page embeds, if the page is exactly its rendering, apart from line endings.
     pub fn of_page(page: &str) -> Result<Invoice, PageError> {
         let format = content(page, FORMAT_TAG).ok_or(PageError::Changed)?;
-        if format != FORMAT && format != FORMAT_WITH_TWO_RATES {
+        if ![FORMAT, FORMAT_WITH_TWO_RATES, FORMAT_WITH_CAUSES].contains(&format) {
             return Err(PageError::Format(format.chars().take(40).collect()));
         }
 
@@ -80,12 +81,43 @@ impl Invoice {
         ))
     }
 
+    /// The lines in which it names what the seller has accepted, and estimated values.
+    pub fn notices(&self) -> Vec<String> {
+        let mut notices = Vec::new();
+        for part in self.supply.parts() {
+            let Ok(clock) = self.supply.clock(part) else {
+                continue;
+            };
+            let when = self.supply.when(part);
+
+            notices.extend(part.causes.iter().map(|cause| {
+                let name = cause.kind.name();
+                format!("ACCEPTED by the seller ({name}), for {when}: {}.", cause.describe(&clock))
+            }));
+            let estimates = part.estimates.iter();
+            notices.extend(estimates.map(|estimate| format!("ESTIMATED, for {when}: {}.", estimate.describe(&clock))));
+        }
+
+        notices.extend(self.accepted.iter().map(|name| format!("ACCEPTED by the seller: {name}.")));
+        notices
+    }
+
+    fn zone(&self, part: &Part) -> String {
+        let zone = &part.period.zone;
+        match times::offset_name(zone) {
+            Some(offset) if self.shows_offsets => offset,
+            _ => zone.clone(),
+        }
+    }
+
     fn has_two_rates(&self) -> bool {
         self.correction_vat_rate.is_some()
     }
 
     fn format(&self) -> &'static str {
-        if self.has_two_rates() {
+        if self.shows_offsets || !self.notices().is_empty() {
+            FORMAT_WITH_CAUSES
+        } else if self.has_two_rates() {
             FORMAT_WITH_TWO_RATES
         } else {
             FORMAT
@@ -103,15 +135,16 @@ impl Invoice {
         )];
 
         if let Some(part) = &supply.billed {
-            facts.push(format!("Period: {} ({})", supply.when(part), part.period.zone));
+            facts.push(format!("Period: {} ({})", supply.when(part), self.zone(part)));
         }
         if let Some(part) = &supply.corrected {
             facts.push(format!(
                 "Corrected period: {} ({}). It was billed before, so only its changes are charged.",
                 supply.when(part),
-                part.period.zone
+                self.zone(part)
             ));
         }
+        facts.extend(self.notices());
         facts
     }
 

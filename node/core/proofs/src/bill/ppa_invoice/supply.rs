@@ -6,6 +6,7 @@ use billing::Month;
 use serde::{Deserialize, Serialize};
 
 use super::Malformed;
+use crate::bill::causes::{Cause, Estimate, Kind};
 use crate::bill::check::Invalid;
 use crate::bill::figures::Figures;
 use crate::bill::period::{Clock, Period};
@@ -36,6 +37,11 @@ pub struct Part {
     /// The newest block that the proof includes.
     pub block: u64,
     pub lines: Vec<Line>,
+    /// What can make the period's amount wrong, and the seller has accepted. It names only the two parties.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub causes: BTreeSet<Cause>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub estimates: BTreeSet<Estimate>,
 }
 
 /// One version of a PPA.
@@ -69,6 +75,20 @@ pub fn buyers(proof: &Proof) -> Result<BTreeSet<String>, Invalid> {
     let contracts = changes.iter().flat_map(|figures| figures.contracts.keys());
     let sales = contracts.filter(|line| !line.buys);
     Ok(sales.map(|line| line.counterparty.to_string()).collect())
+}
+
+/// A period in words.
+pub fn when(period: &Period, epoch_ms: u64) -> String {
+    let epochs = period.range();
+    match period.clock(epoch_ms) {
+        Ok(clock) => times::range(&clock.show(epochs.start), &clock.show(epochs.end)),
+        Err(_) => format!("epochs {} to {}", period.first, period.last),
+    }
+}
+
+/// The PPA that has a version such as `sun@2`.
+pub fn ppa_of(contract: &str) -> &str {
+    contract.split_once('@').map_or(contract, |(ppa, _)| ppa)
 }
 
 /// The proofs of one period.
@@ -168,11 +188,12 @@ impl Supply {
 
     /// A part's period in words.
     pub fn when(&self, part: &Part) -> String {
-        let epochs = part.period.range();
-        match self.clock(part) {
-            Ok(clock) => times::range(&clock.show(epochs.start), &clock.show(epochs.end)),
-            Err(_) => format!("epochs {} to {}", part.period.first, part.period.last),
-        }
+        when(&part.period, self.epoch_ms)
+    }
+
+    /// Whether the zone of a period is a fixed offset.
+    pub fn has_offsets(&self) -> bool {
+        self.parts().any(|part| times::offset_name(&part.period.zone).is_some())
     }
 
     /// Refuses what no proof can give, and what would charge a delivery twice.
@@ -227,16 +248,25 @@ impl Part {
             after: after.get(key).copied().unwrap_or_default(),
         }));
         // This puts a PPA's versions in order, even `sun@9` and `sun@10`.
-        lines.sort_by_cached_key(|line| {
-            let ppa = line.contract.split('@').next().map(str::to_owned);
-            (ppa, line.contract.len())
-        });
+        lines.sort_by_cached_key(|line| (ppa_of(&line.contract).to_owned(), line.contract.len()));
+
+        let parties = [current.asset.as_str(), counterparty];
+        let ppas = Vec::from_iter(lines.iter().map(|line| ppa_of(&line.contract)));
+        let found = current.causes().iter();
+        let mut causes = BTreeSet::from_iter(found.map(|cause| cause.between(parties, &ppas)));
+        // A node that knows no causes can't put this one into its proof.
+        if current.accepted().contains(Kind::Unchecked.name()) && causes.is_empty() {
+            causes.insert(Cause::new(Kind::Unchecked));
+        }
+        let estimates = current.estimates().iter().map(|estimate| estimate.between(parties));
 
         Ok(Part {
             period: current.period.clone(),
             generation: current.generation(),
             block: current.as_of,
             lines,
+            causes,
+            estimates: estimates.collect(),
         })
     }
 

@@ -9,6 +9,7 @@ pub(super) mod layout;
 pub(super) mod text;
 pub(super) mod words;
 
+use self::invoice::Offsets;
 use super::summary::Bill;
 
 /// The output format of a bill.
@@ -48,10 +49,19 @@ impl Bill {
         match format {
             Format::Text => text::write(&layout::blocks(self)),
             Format::Html => html::write(&layout::blocks(self)),
-            Format::Invoice => invoice::write(self),
+            Format::Invoice => invoice::write(self, Offsets::Plain),
             Format::Csv => csv::write(self),
             Format::Json => format!("{:#}\n", serde_json::json!(self)),
         }
+    }
+
+    /// Whether a text is this bill in any format, as any release has written it. Mail and editors change line
+    /// endings, so those don't count.
+    #[doc(hidden)]
+    pub fn is_shown_by(&self, document: &str) -> bool {
+        let fits = |rendered: String| rendered.lines().eq(document.lines());
+        Format::VERIFIED.iter().any(|format| fits(self.render(*format)))
+            || fits(invoice::write(self, Offsets::Iana))
     }
 }
 

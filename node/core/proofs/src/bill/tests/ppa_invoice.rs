@@ -24,6 +24,8 @@ fn invoice(proof: &Proof) -> Invoice {
         },
         supply: Supply::sold(proof, "ann").expect("valid"),
         correction_vat_rate: None,
+        accepted: Default::default(),
+        shows_offsets: false,
     }
 }
 
@@ -249,8 +251,8 @@ fn the_comparison_says_what_it_leaves_open() {
     let [house, mut ann] = proofs((3, 4));
     let mut supply = invoice(&house).supply;
     let refund = supply.corrected.take();
-    let warning = supply.compare(&ann).expect("no fault").warning;
-    assert!(warning.is_some_and(|warning| warning.contains("-0.200000")));
+    let other = supply.compare(&ann).expect("no fault").other_correction;
+    assert_eq!(other.map(|other| (other.charged, other.changed)), Some((0, -200_000)));
 
     supply.corrected = refund;
     let since = ann.since.take().expect("corrections");
@@ -273,7 +275,7 @@ fn the_next_periods_proof_warns_of_an_invoice_only_after_a_change() {
     let [house, mut ann] = proofs((3, 4));
     let previous = house.since.expect("corrections").current.expect("a proof");
     let supply = invoice(&previous).supply;
-    assert!(supply.compare(&ann).expect("no fault").warning.is_some());
+    assert!(supply.compare(&ann).expect("no fault").other_correction.is_some());
 
     let since = ann.since.as_mut().expect("corrections");
     since.earlier = since.current.clone().expect("a proof");
@@ -286,7 +288,7 @@ fn the_next_periods_proof_warns_of_an_invoice_only_after_a_change() {
         earlier,
         current: None,
     }));
-    assert!(supply.compare(&again).expect("no fault").warning.is_some());
+    assert!(supply.compare(&again).expect("no fault").other_correction.is_some());
 }
 
 #[test]

@@ -31,14 +31,32 @@ const VERIFY: &str = "<p>You don't have to trust the sender. With the proof that
 const UNITS: &str = "Amounts are in the currency that the parties agreed on, and a ct is a hundredth of it. They include no taxes, grid \
      fees or energy from the grid. Totals are rounded from exact sums.";
 
-pub(super) fn write(bill: &Bill) -> String {
+/// How a page names a zone that is a fixed offset.
+#[derive(Clone, Copy)]
+pub(super) enum Offsets {
+    /// Such as `UTC+1`.
+    Plain,
+    /// Such as `Etc/GMT-1`, as pages did up to release 0.12.0.
+    Iana,
+}
+
+impl Offsets {
+    fn name(self, zone: &str) -> String {
+        match (self, times::offset_name(zone)) {
+            (Offsets::Plain, Some(offset)) => offset,
+            _ => zone.to_owned(),
+        }
+    }
+}
+
+pub(super) fn write(bill: &Bill, offsets: Offsets) -> String {
     let title = escape(&format!("Electricity bill for {}", bill.asset_id));
     let period = &bill.period;
     let status = status::word(bill);
     let facts = format!(
         "Period: {} ({}) · Status: {status}",
         times::range(&period.from, &period.to),
-        period.zone
+        offsets.name(&period.zone)
     );
     let section =
         |class: &str, content: String| format!("<section class=\"{class}\">\n{content}</section>\n");
@@ -51,7 +69,7 @@ pub(super) fn write(bill: &Bill) -> String {
         chart::svg(&bill.days),
         elements(&headed("Meters", layout::meters(period))),
         elements(&headed("Notes", status::notes(period))),
-        elements(&corrections(bill)),
+        elements(&corrections(bill, offsets)),
         section("check", elements(&headed("How to check this bill", status::signatures(bill))) + VERIFY),
         format!("<footer>\n{}</footer>\n</html>\n", elements(&footer(bill))),
     ]
@@ -67,7 +85,7 @@ fn headed(heading: &str, blocks: impl IntoIterator<Item = Block>) -> Vec<Block> 
     blocks
 }
 
-fn corrections(bill: &Bill) -> Vec<Block> {
+fn corrections(bill: &Bill, offsets: Offsets) -> Vec<Block> {
     let Some(corrections) = &bill.corrections else {
         return Vec::new();
     };
@@ -75,7 +93,7 @@ fn corrections(bill: &Bill) -> Vec<Block> {
     let mut blocks = vec![Block::Paragraph(format!(
         "These are the changes since the earlier bill for {} ({}).",
         times::range(&changes.from, &changes.to),
-        changes.zone
+        offsets.name(&changes.zone)
     ))];
     blocks.extend(amounts::changes(bill, changes));
     blocks.extend(layout::meters(changes));

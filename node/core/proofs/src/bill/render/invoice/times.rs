@@ -30,8 +30,27 @@ pub(in crate::bill) fn range(from: &str, to: &str) -> String {
     }
 }
 
+/// The name of a zone that is a fixed offset, such as `UTC+1` for `Etc/GMT-1`. Readers would misread the IANA
+/// name, whose sign is the opposite of the offset's.
+pub(in crate::bill) fn offset_name(zone: &str) -> Option<String> {
+    let hours_behind: i8 = zone.strip_prefix("Etc/GMT")?.parse().ok()?;
+    Some(format!("UTC{:+}", -i16::from(hours_behind)))
+}
+
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn only_a_fixed_offset_gets_another_name() {
+        for (zone, name) in [
+            ("Etc/GMT-1", Some("UTC+1")),
+            ("Etc/GMT+12", Some("UTC-12")),
+            ("Etc/GMT", None),
+            ("Africa/Lagos", None),
+        ] {
+            assert_eq!(super::offset_name(zone).as_deref(), name);
+        }
+    }
+
     #[test]
     fn whole_days_include_the_last_and_other_periods_have_times() {
         for (from, to, words) in [
