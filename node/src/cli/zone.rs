@@ -8,20 +8,28 @@ use super::Failure;
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
 pub(super) struct ZoneOption {
-    /// The time zone of dates and times, such as Europe/Berlin, or UTC+1 for one without summer time.
-    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
+    /// The time zone of dates and times, such as Europe/Berlin, or UTC+1 for one without summer time. By
+    /// default UTC.
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE")]
     #[arg(allow_hyphen_values = true, value_parser = parse)]
-    zone: TimeZone,
+    zone: Option<TimeZone>,
 }
 
 impl ZoneOption {
+    /// Takes this zone, unless one is given.
+    pub(super) fn default_to(&mut self, zone: TimeZone) {
+        self.zone.get_or_insert(zone);
+    }
+
+    /// The zone, once it has a [default](Self::default_to).
     pub(super) fn get(&self) -> &TimeZone {
-        &self.zone
+        static UTC: TimeZone = TimeZone::UTC;
+        self.zone.as_ref().unwrap_or(&UTC)
     }
 
     /// The name that a proof gets. Released verifiers know only IANA zones.
     pub(super) fn name_for_proof(&self) -> Result<&str, Failure> {
-        self.zone.iana_name().ok_or_else(|| {
+        self.get().iana_name().ok_or_else(|| {
             Failure::Usage(
                 "--zone: a bill's proof can't have this offset; expected a zone such as Asia/Kolkata, or whole hours such as UTC+1"
                     .to_owned(),
@@ -50,7 +58,7 @@ mod tests {
             let zone = parse(&text).expect(&text);
 
             assert_eq!(zone.to_offset(Timestamp::UNIX_EPOCH).seconds(), minutes * 60);
-            assert_eq!(ZoneOption { zone }.name_for_proof().is_ok(), minutes % 60 == 0);
+            assert_eq!(ZoneOption { zone: Some(zone) }.name_for_proof().is_ok(), minutes % 60 == 0);
         }
         for text in ["", "--dry-run", "Berlin", "UTC+15", "Etc/Unknown"] {
             assert!(parse(text).is_err(), "{text}");

@@ -59,10 +59,7 @@ pub(crate) fn files_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Creates a file that only its owner can read.
-///
-/// # Errors
-/// It exists, or can't be written.
-pub fn create_private(path: &Path, content: &[u8]) -> io::Result<()> {
+fn create_private(path: &Path, content: &[u8]) -> io::Result<()> {
     let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
     file.write_all(content)
 }

@@ -1,41 +1,34 @@
 //! `gridseal bill`: fetches the proof of an asset's bill, computes the bill from it, and prints or saves it.
 
 mod advice;
-mod amounts;
-mod chain;
+mod commands;
 mod fetch;
-mod files;
-mod owner;
-mod periods;
-mod reconcile;
 mod sent;
 mod swapped_parties;
+mod wording;
 mod wrong_direction;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use ::causes::{Accepted, Cause as _, Report};
+use books::bills::{self, NewBill, SaveOptions, Sent};
 use clap::Args;
+use jiff::tz::TimeZone;
 use ledger::Role;
-use protocol::request::balancing;
+use protocol::request::{balancing, cluster};
 use tokio::time::{Instant, sleep_until};
 use unicode_normalization::UnicodeNormalization as _;
 
-pub(super) use self::chain::Version;
+pub(super) use self::commands::BillCommands;
 use self::fetch::{Fetched, fetch};
-pub(super) use self::files::is_same as is_same_file;
-pub(super) use self::reconcile::money;
-use self::reconcile::{Reconciliation, invalid};
-pub(super) use self::sent::proofs_up_to;
-use self::sent::{NewBill, Sent};
+use self::wording::Wording;
 use super::support::client;
-use super::support::input_limit::InputLimit;
+use super::support::input_limit::LimitOption;
 use super::support::period::{PeriodOptions, warn_of_epoch_numbers};
-use super::support::seal_right;
 use super::{Failure, causes, refusals, text};
 use server::base::output;
-use server::bill::{Bill, Cause, Format, Period, Proof, Since, Unconfirmed};
+use server::bill::{Bill, Cause, Format, Invalid, Period, Proof, Since, Unconfirmed};
 use server::client::Client;
 
 /// How long a request is retried.
@@ -82,7 +75,7 @@ pub(super) struct Command {
     #[arg(
         long,
         value_name = "NAME",
-        value_parser = causes::names(&[Cause::NAMES, advice::TooFewSigners::NAMES]),
+        value_parser = causes::names(&[Cause::NAMES, advice::TooFewSigners::NAMES, bills::Cause::NAMES]),
         hide_possible_values = true
     )]
     accept: Vec<String>,
@@ -92,12 +85,15 @@ pub(super) struct Command {
     /// The default, and the opposite of --draft and --accept.
     #[arg(long, conflicts_with_all = ["draft", "accept"])]
     complete: bool,
-    /// The folder of the bills that you have sent, or the proof of one. Adds what has changed in the previous
-    /// period, and warns of any other difference. For a period that was billed before, only its change is
-    /// due.
-    #[arg(long, value_name = "FOLDER|PROOF")]
+    /// The folder of the bills that you have sent, the proof of one, or `none`; by default the folder of --out.
+    ///
+    /// The new bill adds what has changed in the previous period, and has that bill's zone unless you give
+    /// --zone. Any other difference is a cause. If you name the folder, a period that was billed before is
+    /// corrected, and only its change is due.
+    #[arg(long, value_name = "FOLDER|PROOF|none")]
     since: Option<PathBuf>,
-    /// Also write NAME.invoice.html, NAME.proof.json, NAME.txt, NAME.csv and NAME.html.
+    /// Also write NAME.invoice.html, NAME.proof.json, NAME.txt, NAME.csv and NAME.html, which only you can
+    /// read. The bill then counts as sent.
     #[arg(long, value_name = "NAME")]
     out: Option<PathBuf>,
     /// Replace the files of a bill that you haven't sent. A CSV or text file that isn't a bill is never
@@ -114,7 +110,7 @@ pub(super) struct Command {
     #[arg(long, conflicts_with = "format")]
     json: bool,
     #[command(flatten)]
-    limit: InputLimit,
+    limit: LimitOption,
     #[command(flatten)]
     connection: client::Connection,
 }
@@ -128,62 +124,136 @@ impl Command {
 
     async fn make(mut self) -> Result<(), Failure> {
         self.period.check_zone_fits_proof()?;
-        self.period.resolve_last(&self.connection, TIMEOUT).await?;
-        let sent = self.read_sent().await?;
-        let earlier = sent.as_ref().and_then(|sent| sent.earlier.as_ref());
-
+        let source = sent::source(self.since.as_deref(), self.out.as_deref())?;
         let client = self.connection.connect(TIMEOUT).await?;
         let client = client.with_bill_timeout(Duration::from_secs(self.timeout.into()));
-        let (fetched, bill) = self.await_bill(&client, earlier).await?;
-        let Fetched {
-            mut proof,
-            causes: mut reports,
-            notes,
-        } = fetched;
-        warn_of_epoch_numbers(&client, &proof.period, proof.genesis.epoch_ms).await;
-        advice::print_notes(&notes);
 
-        let mut warnings = Vec::from_iter(bill.why_no_amount().map(str::to_owned));
-        if let Some(since) = &proof.since {
-            warnings.extend(periods::zone_warning(
-                &since.earlier.period,
-                &proof.period,
-                proof.genesis.epoch_ms,
-            ));
+        let mut sent = None;
+        if let Some(source) = source {
+            sent = Some(self.read_sent(&client, source).await?);
         }
-        for warning in warnings {
-            text::note(&format!("warning: {warning}"));
-        }
+        self.period.resolve_last(&self.connection, TIMEOUT).await?;
 
-        advice::sharpen_remedies(&client, &proof, &mut reports).await;
-        reports.extend(advice::unconfirmed(&client, &bill).await);
+        let (mut proof, bill, reports) = match &sent {
+            Some((sent, epoch_ms)) => self.following(&client, sent, *epoch_ms).await?,
+            None => self.with_causes(&client, None).await?,
+        };
         let bill = self.decide(&client, &mut proof, bill, &reports).await?;
 
         if let Some(name) = &self.out {
-            let options = files::Options {
+            let options = SaveOptions {
                 force: self.force,
                 gzip: self.gzip,
-                limit: self.limit,
+                limit: self.limit.get(),
             };
-            files::save(name, &proof, &bill, options)?;
+            for line in wording::saved(&bills::save(name, &proof, &bill, options)?) {
+                text::note(&line);
+            }
         }
-
-        if let Some(sent) = &sent {
-            let reconciliation = Reconciliation {
-                sent,
-                proof: &proof,
-                out: self.out.as_deref(),
-                may_seal: seal_right::may_seal(&client).await,
-            };
-            let today = async |period: Period| {
-                fetch(&client, request_for(&proof, &period))
-                    .await
-                    .map(|fetched| fetched.proof)
-            };
-            reconciliation.report(today).await?;
+        if let Some((Sent { source, .. }, _)) = &sent
+            && source.is_folder()
+            && !self.out.as_ref().is_some_and(|name| bills::is_saved_in(name, source.path()))
+        {
+            text::note(&format!(
+                "note: if you send this bill, save it in {} with --out, or it will be charged again",
+                source.path().display()
+            ));
         }
 
         print(bill.render(self.format()))
+    }
+
+    /// Reads the sent bills, and takes their zone as the default. Also returns the length of an epoch.
+    async fn read_sent(&mut self, client: &Client, source: bills::Source) -> Result<(Sent, u64), Failure> {
+        let genesis = client.fetch(0, &cluster::Genesis::new()).await?;
+        let new = NewBill {
+            asset: &self.spellings(),
+            cluster: &genesis.cluster.0.to_string(),
+            out: self.out.as_deref(),
+        };
+        let sent = Sent::read(source, &new, self.limit.get())?;
+
+        for file in &sent.of_other_clusters {
+            text::note(&format!("note: {} belongs to another cluster, and is ignored", file.display()));
+        }
+        if sent.is_empty() && self.since.is_some() {
+            text::note(&format!(
+                "note: {} has no earlier bill of this asset, so nothing before this period is charged",
+                sent.source.path().display()
+            ));
+        }
+
+        let zone = sent.zone(|zone| self.period.period_in(zone, genesis.epoch_ms));
+        if let Some(zone) = zone.and_then(|name| TimeZone::get(name).ok()) {
+            self.period.default_to_zone(zone);
+        }
+        Ok((sent, genesis.epoch_ms))
+    }
+
+    /// The bill that follows the sent ones, with its own causes and with theirs.
+    async fn following(
+        &self,
+        client: &Client,
+        sent: &Sent,
+        epoch_ms: u64,
+    ) -> Result<(Proof, Bill, Vec<Report>), Failure> {
+        let period = self.period.period(epoch_ms)?;
+        let mut wording = Wording {
+            commands: BillCommands {
+                asset: &self.asset,
+                epoch_ms,
+                limit: self.limit.get(),
+            },
+            source: &sent.source,
+            period: &period,
+            earlier_zone: None,
+            out: self.out.as_deref(),
+        };
+
+        let continuation = sent.continuation(&period).map_err(|error| wording.failure(error))?;
+        let earlier = continuation.earlier.as_ref();
+        if let Some(earlier) = earlier {
+            text::note(&format!("This bill continues {}.", earlier.file.display()));
+            wording.earlier_zone = Some(&earlier.proof.period.zone);
+        }
+        let (proof, bill, mut reports) = self.with_causes(client, earlier.map(|earlier| &earlier.proof)).await?;
+
+        let findings = sent::compare(client, sent, &proof, &wording).await?;
+        for other in &findings.others {
+            text::note(&format!("note: {}", wording.report(other).message));
+        }
+        let causes = continuation.causes.iter().chain(&findings.causes);
+        reports.extend(causes.map(|cause| wording.report(cause)));
+        Ok((proof, bill, reports))
+    }
+
+    /// The bill, with the causes that the nodes have found.
+    async fn with_causes(
+        &self,
+        client: &Client,
+        earlier: Option<&Proof>,
+    ) -> Result<(Proof, Bill, Vec<Report>), Failure> {
+        let (fetched, bill) = self.await_bill(client, earlier).await?;
+        let Fetched {
+            proof,
+            causes: mut reports,
+            notes,
+        } = fetched;
+
+        warn_of_epoch_numbers(client, &proof.period, proof.genesis.epoch_ms).await;
+        advice::print_notes(&notes);
+        if let Some(why) = bill.why_no_amount() {
+            text::note(&format!("warning: {why}"));
+        }
+
+        advice::sharpen_remedies(client, &proof, &mut reports).await;
+        if let Some(report) = advice::unconfirmed(client, &bill).await {
+            let is_accepted = earlier.is_some_and(|earlier| earlier.accepted().contains(&report.name));
+            if !(is_accepted && bill.why_unconfirmed() == Some(Unconfirmed::Earlier)) {
+                reports.push(report);
+            }
+        }
+        Ok((proof, bill, reports))
     }
 
     fn format(&self) -> Format {
@@ -250,29 +320,6 @@ impl Command {
         )))
     }
 
-    async fn read_sent(&self) -> Result<Option<Sent>, Failure> {
-        let Some(path) = &self.since else {
-            return Ok(None);
-        };
-        if !path.exists() && path.as_os_str() != "-" {
-            return Err(Failure::Usage(format!(
-                "--since {}: no such proof or folder. For the first bill, create an empty folder",
-                path.display()
-            )));
-        }
-        if !path.is_dir() {
-            return Sent::from_file(path, self.limit).map(Some);
-        }
-
-        let new = NewBill {
-            asset: &self.spellings(),
-            period: &self.period,
-            out: self.out.as_deref(),
-        };
-        let client = self.connection.connect(TIMEOUT).await?;
-        Sent::from_folder(&client, path, &new, self.limit).await.map(Some)
-    }
-
     /// The asset as it was typed, and as a node normalises it.
     fn spellings(&self) -> [String; 2] {
         [self.asset.clone(), self.asset.trim().nfc().collect()]
@@ -318,9 +365,7 @@ impl Command {
         self.check_is_asked_for(&fetched.proof)?;
 
         if let Some(earlier) = earlier {
-            let mut baseline = earlier.baseline(&fetched.proof.period).clone();
-            baseline.since = None;
-            let (since, of_corrected) = since(client, &fetched.proof, baseline).await?;
+            let (since, of_corrected) = since(client, &fetched.proof, earlier.clone()).await?;
             fetched.proof.continue_from(since);
 
             fetched.causes = Accepted::from_iter(fetched.proof.accepted()).open(&fetched.causes);
@@ -364,9 +409,8 @@ fn changed_period(proof: &Proof) -> Result<Option<&Proof>, Failure> {
     Ok(has_changed.then_some(current))
 }
 
-pub(super) fn has_future_epochs(proof: &Proof) -> bool {
-    let last_start = proof.period.last.get().saturating_mul(proof.genesis.epoch_ms);
-    last_start > jiff::Timestamp::now().as_millisecond().unsigned_abs()
+fn invalid(why: Invalid) -> Failure {
+    Failure::Refused(format!("the bill is invalid: {why}"))
 }
 
 /// The request for another period of a proof's asset.
@@ -383,23 +427,11 @@ fn print(document: String) -> Result<(), Failure> {
 
 /// Pairs the earlier proof with a new one of its period, and returns that one's causes too.
 async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<(Since, Vec<Report>), Failure> {
-    if (&earlier.genesis, &earlier.asset) != (&proof.genesis, &proof.asset) {
-        let asset = &earlier.asset;
-        let cluster = earlier.genesis.cluster();
-        return Err(Failure::Usage(format!(
-            "--since: that is a bill of {asset} in cluster {cluster}; expected one of this asset in this cluster"
-        )));
+    if earlier.period.range() == proof.period.range() {
+        return Ok((Since { earlier, current: None }, Vec::new()));
     }
-    let old = &earlier.period;
-    let new = &proof.period;
-    let (current, causes) = if (old.first, old.last) == (new.first, new.last) {
-        (None, Vec::new())
-    } else if old.last < new.first || new.last < old.first {
-        let fetched = fetch(client, request_for(proof, old)).await?;
-        (Some(fetched.proof), fetched.causes)
-    } else {
-        let why = periods::describe_overlap(old, new, proof.genesis.epoch_ms);
-        return Err(Failure::Usage(format!("--since: {why}")));
-    };
-    Ok((Since { earlier, current }, causes))
+
+    let fetched = fetch(client, request_for(proof, &earlier.period)).await?;
+    let current = Some(fetched.proof);
+    Ok((Since { earlier, current }, fetched.causes))
 }

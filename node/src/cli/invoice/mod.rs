@@ -13,7 +13,7 @@ use clap::Args;
 use jiff::civil::Date;
 use serde_json::json;
 
-use super::support::bill_commands::BillCommands;
+use super::bill::BillCommands;
 use super::support::client;
 use super::support::input_limit::LimitOption;
 use super::support::local_nodes::at;

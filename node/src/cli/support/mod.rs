@@ -1,7 +1,6 @@
 //! Code shared by several subcommands.
 
 pub(super) mod admin;
-pub(super) mod bill_commands;
 pub(super) mod cards;
 pub(super) mod certificate;
 pub(super) mod client;

@@ -75,6 +75,17 @@ impl PeriodOptions {
             .map_err(|error| Failure::Usage(format!("--{error}")))
     }
 
+    /// The period as it would be in another zone; `None` if it needs the cluster's clock, or is malformed.
+    pub(in crate::cli) fn period_in(&self, zone: &str, epoch_ms: u64) -> Option<Period> {
+        let range = (self.from.as_deref(), self.to.as_deref());
+        Period::parse(self.month.as_deref(), range, zone, epoch_ms).ok()
+    }
+
+    /// Takes this zone, unless `--zone` is given.
+    pub(in crate::cli) fn default_to_zone(&mut self, zone: TimeZone) {
+        self.zone.default_to(zone);
+    }
+
     pub(in crate::cli) fn check_zone_fits_proof(&self) -> Result<(), Failure> {
         self.zone.name_for_proof().map(drop)
     }

@@ -16,6 +16,6 @@ pub use amounts::Amounts;
 pub use cause::Cause;
 pub(crate) use chain::Version;
 pub use reconcile::{Findings, Reconciliation};
-pub use saving::{SaveError, SaveOptions, Saved, is_saved_in, name_of, save, unused_name};
+pub use saving::{SaveError, SaveOptions, Saved, folder_for, is_saved_in, name_of, save, unused_name};
 pub(crate) use sent::proofs_up_to;
 pub use sent::{Continuation, Earlier, NewBill, Sent, SentError, Source};

@@ -173,6 +173,12 @@ pub(super) fn proof_paths(name: &Path) -> [PathBuf; 2] {
     [PROOF, PACKED_PROOF].map(|ending| with_ending(name, ending))
 }
 
+/// The folder in which a bill of this name is saved.
+pub fn folder_for(name: &Path) -> PathBuf {
+    let proof = with_ending(name, PROOF);
+    files::folder_of(&proof).unwrap_or(Path::new(".")).to_owned()
+}
+
 /// The name under which a proof was saved; `None` if the file isn't named like one.
 pub fn name_of(file: &Path) -> Option<PathBuf> {
     let file = file.to_string_lossy();

@@ -1,7 +1,6 @@
 //! The folder of a run's files. They are written beside it, and appear only when all are complete.
 
-use std::fs::{self, DirBuilder};
-use std::os::unix::fs::DirBuilderExt as _;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use billing::Invoice;
@@ -32,14 +31,13 @@ pub(super) struct Staging(PathBuf);
 impl Staging {
     pub(super) fn within(parent: &Path) -> Result<Staging, Failure> {
         let path = parent.join(format!(".partial-{}", random_key()?));
-        // The names of the files are those of the members.
-        DirBuilder::new().recursive(true).mode(0o700).create(&path).map_err(at(parent))?;
+        fs::create_dir_all(&path).map_err(at(parent))?;
         Ok(Staging(path))
     }
 
     pub(super) fn write(&self, name: &str, content: &str) -> Result<(), Failure> {
         let path = self.0.join(name);
-        books::files::create_private(&path, content.as_bytes()).map_err(at(&path))
+        fs::write(&path, content).map_err(at(&path))
     }
 
     /// Moves the files to `target`. Other files there stay, except the pages of an earlier draft.

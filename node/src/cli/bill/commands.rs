@@ -22,7 +22,7 @@ impl BillCommands<'_> {
             Some(month) => command.option("month", month),
             None => command
                 .option("from", epoch_text::start(period.first.get(), self.epoch_ms))
-                .option("to", epoch_text::start(period.last.get() + 1, self.epoch_ms)),
+                .option("to", epoch_text::end(period.last.get(), self.epoch_ms)),
         };
 
         command = command.option("zone", &period.zone).flag("wait");
