@@ -184,7 +184,10 @@ fn itemised(amounts: &Amounts) -> String {
 }
 
 pub(super) fn saved(saved: &Saved) -> Vec<String> {
-    let mut lines = vec![format!("Wrote {}", list(saved.written.iter().map(|file| file.display())))];
+    let mut names = Vec::from_iter(saved.written.iter().map(|file| file.display().to_string()));
+    let last = names.pop().unwrap_or_default();
+
+    let mut lines = vec![format!("Wrote {} and {last}", list(names))];
     for file in &saved.left {
         lines.push(format!(
             "warning: {} isn't a bill, so it was left as it is. To get the bill in that format too, choose another --out",

@@ -122,7 +122,11 @@ pub(super) fn community(run: &Run) -> String {
         words += "The table has the amounts of the whole run.\n";
     }
     if all.iter().any(|proved| proved.proof.invoice.is_incomplete) {
-        words += "ACCEPTED by the issuer (missing-values): meter values were missing, and count as 0.\n";
+        words += "Warning: meter values were missing, and count as 0.\n";
+    }
+    let letterheads = all.iter().filter_map(|proved| proved.letterhead.as_ref());
+    for sentence in BTreeSet::from_iter(letterheads.filter_map(invoice::Letterhead::acceptance)) {
+        words += &format!("{}\n", text::printable(&sentence));
     }
 
     for account in accounts(verified) {

@@ -47,7 +47,7 @@ fn request(request: Request) -> Label {
         Request::ConfirmBill(_) | Request::ConfirmBillWith(..) | Request::ConfirmBillWithFindings(..) => {
             "confirmation of a bill"
         }
-        Request::ConfirmRun(_) => "confirmation of a billing run",
+        Request::ConfirmRun(_) | Request::ConfirmRunWith(..) => "confirmation of a billing run",
         Request::Progress => "progress",
         Request::Shortage(_) => "shortage",
         Request::Checkpoint(_) => "checkpoint",

@@ -51,6 +51,8 @@ pub(crate) enum Request {
     /// [`Request::ConfirmBillWith`] for a bill with findings, which are given as JSON. Release 0.12.0 answers
     /// `Malformed`.
     ConfirmBillWithFindings(Query, Caveats, String),
+    /// [`Request::ConfirmRun`] for a run that records these accepted causes.
+    ConfirmRunWith(crate::community::Query, causes::Accepted),
 }
 
 impl Request {
