@@ -58,7 +58,10 @@ mod tests {
             let zone = parse(&text).expect(&text);
 
             assert_eq!(zone.to_offset(Timestamp::UNIX_EPOCH).seconds(), minutes * 60);
-            assert_eq!(ZoneOption { zone: Some(zone) }.name_for_proof().is_ok(), minutes % 60 == 0);
+            assert_eq!(
+                ZoneOption { zone: Some(zone) }.name_for_proof().is_ok(),
+                minutes % 60 == 0
+            );
         }
         for text in ["", "--dry-run", "Berlin", "UTC+15", "Etc/Unknown"] {
             assert!(parse(text).is_err(), "{text}");

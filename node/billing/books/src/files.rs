@@ -60,7 +60,11 @@ pub(crate) fn files_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// Creates a file that only its owner can read.
 fn create_private(path: &Path, content: &[u8]) -> io::Result<()> {
-    let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
+    let mut file = File::options()
+        .write(true)
+        .create_new(true)
+        .mode(0o600)
+        .open(path)?;
     file.write_all(content)
 }
 
@@ -106,6 +110,9 @@ mod tests {
         write_together(&[(&path, b"new")]).expect("written");
 
         assert_eq!(fs::read(&path).expect("the file"), b"new");
-        assert_eq!(path.metadata().expect("the file").permissions().mode() & 0o777, 0o600);
+        assert_eq!(
+            path.metadata().expect("the file").permissions().mode() & 0o777,
+            0o600
+        );
     }
 }

@@ -35,7 +35,9 @@ impl BillCommands<'_> {
     /// The command that bills a period under a new name in a folder.
     pub(in crate::cli) fn correction(&self, period: &Period, folder: &Path) -> Command {
         let asset = self.asset.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        let when = self.month(period).unwrap_or_else(|| format!("{}-{}", period.first, period.last));
+        let when = self
+            .month(period)
+            .unwrap_or_else(|| format!("{}-{}", period.first, period.last));
 
         let name = books::bills::unused_name(&folder.join(format!("{asset}-{when}-correction")));
         self.of(period).option("out", name.display())

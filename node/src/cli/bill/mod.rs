@@ -152,7 +152,10 @@ impl Command {
         }
         if let Some((Sent { source, .. }, _)) = &sent
             && source.is_folder()
-            && !self.out.as_ref().is_some_and(|name| bills::is_saved_in(name, source.path()))
+            && !self
+                .out
+                .as_ref()
+                .is_some_and(|name| bills::is_saved_in(name, source.path()))
         {
             text::note(&format!(
                 "note: if you send this bill, save it in {} with --out, or it will be charged again",
@@ -174,7 +177,10 @@ impl Command {
         let sent = Sent::read(source, &new, self.limit.get())?;
 
         for file in &sent.of_other_clusters {
-            text::note(&format!("note: {} belongs to another cluster, and is ignored", file.display()));
+            text::note(&format!(
+                "note: {} belongs to another cluster, and is ignored",
+                file.display()
+            ));
         }
         if sent.is_empty() && self.since.is_some() {
             text::note(&format!(
@@ -210,13 +216,17 @@ impl Command {
             out: self.out.as_deref(),
         };
 
-        let continuation = sent.continuation(&period).map_err(|error| wording.failure(error))?;
+        let continuation = sent
+            .continuation(&period)
+            .map_err(|error| wording.failure(error))?;
         let earlier = continuation.earlier.as_ref();
         if let Some(earlier) = earlier {
             text::note(&format!("This bill continues {}.", earlier.file.display()));
             wording.earlier_zone = Some(&earlier.proof.period.zone);
         }
-        let (proof, bill, mut reports) = self.with_causes(client, earlier.map(|earlier| &earlier.proof)).await?;
+        let (proof, bill, mut reports) = self
+            .with_causes(client, earlier.map(|earlier| &earlier.proof))
+            .await?;
 
         let findings = sent::compare(client, sent, &proof, &wording).await?;
         for other in &findings.others {
@@ -428,7 +438,13 @@ fn print(document: String) -> Result<(), Failure> {
 /// Pairs the earlier proof with a new one of its period, and returns that one's causes too.
 async fn since(client: &Client, proof: &Proof, earlier: Proof) -> Result<(Since, Vec<Report>), Failure> {
     if earlier.period.range() == proof.period.range() {
-        return Ok((Since { earlier, current: None }, Vec::new()));
+        return Ok((
+            Since {
+                earlier,
+                current: None,
+            },
+            Vec::new(),
+        ));
     }
 
     let fetched = fetch(client, request_for(proof, &earlier.period)).await?;

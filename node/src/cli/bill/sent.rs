@@ -103,9 +103,15 @@ async fn warn_unless_final(client: &Client, bill: &Bill, period: &str, epoch_ms:
         return;
     };
 
-    let mut sentences = vec![format!("{period} is not final, so it may need a correction later: {why}")];
+    let mut sentences = vec![format!(
+        "{period} is not final, so it may need a correction later: {why}"
+    )];
     if bill.awaits_seals() {
-        sentences.push(advice::how_to_seal(bill, seal_right::may_seal(client).await, epoch_ms));
+        sentences.push(advice::how_to_seal(
+            bill,
+            seal_right::may_seal(client).await,
+            epoch_ms,
+        ));
     }
     text::note(&format!("warning: {}", sentences.join(". ")));
 }

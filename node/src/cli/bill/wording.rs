@@ -30,7 +30,11 @@ impl Wording<'_> {
     pub(super) fn report(&self, cause: &Cause) -> Report {
         let (message, remedies) = match cause {
             Cause::RepeatedPeriod { file } => (
-                format!("{} has already billed {}", file.display(), self.describe(self.period)),
+                format!(
+                    "{} has already billed {}",
+                    file.display(),
+                    self.describe(self.period)
+                ),
                 vec![self.bill_the_change(), self.replace(file)],
             ),
             Cause::OverlappingPeriod { file, period, rest } => {
@@ -39,8 +43,13 @@ impl Wording<'_> {
                 (format!("{}: {}", file.display(), self.overlap(period)), remedies)
             }
             Cause::UnfinishedProof { file } => (
-                format!("{} wasn't final, so it may be a draft, but it counts as sent", file.display()),
-                vec![Remedy::new("If it wasn't sent, delete it, and make any later bills again with --force")],
+                format!(
+                    "{} wasn't final, so it may be a draft, but it counts as sent",
+                    file.display()
+                ),
+                vec![Remedy::new(
+                    "If it wasn't sent, delete it, and make any later bills again with --force",
+                )],
             ),
             Cause::MissingProof { file } => (
                 format!(
@@ -50,14 +59,24 @@ impl Wording<'_> {
                 vec![Remedy::new("Put that bill's proof back")],
             ),
             Cause::UnbilledChange { period, amount } => (
-                format!("{} has changed by {} since it was billed", self.describe(period), itemised(amount)),
+                format!(
+                    "{} has changed by {} since it was billed",
+                    self.describe(period),
+                    itemised(amount)
+                ),
                 vec![self.bill_separately(period, true)],
             ),
             Cause::UnbilledGap { period, amount } => {
                 let mut remedies = Vec::from_iter(self.earlier_zone.and_then(|zone| self.continue_in(zone)));
                 remedies.push(self.bill_separately(period, false));
                 let subject = self.describe(period);
-                (format!("{subject} lies between the bills, and amounts to {}", itemised(amount)), remedies)
+                (
+                    format!(
+                        "{subject} lies between the bills, and amounts to {}",
+                        itemised(amount)
+                    ),
+                    remedies,
+                )
             }
             Cause::BilledTwice { period, amount } => (
                 format!(
@@ -74,7 +93,9 @@ impl Wording<'_> {
                 vec![Remedy::new("See why it can't be billed").run(self.commands.of(period))],
             ),
         };
-        remedies.into_iter().fold(Report::of(cause, message), Report::remedy)
+        remedies
+            .into_iter()
+            .fold(Report::of(cause, message), Report::remedy)
     }
 
     pub(super) fn failure(&self, error: SentError) -> Failure {
@@ -94,7 +115,11 @@ impl Wording<'_> {
     }
 
     fn overlap(&self, earlier: &Period) -> String {
-        format!("that bill runs {}, and this one {}", self.times(earlier), self.times(self.period))
+        format!(
+            "that bill runs {}, and this one {}",
+            self.times(earlier),
+            self.times(self.period)
+        )
     }
 
     /// The command that bills a period under the new bill's name.
@@ -107,14 +132,18 @@ impl Wording<'_> {
     }
 
     fn bill_the_change(&self) -> Remedy {
-        let command = self.instead(self.period).option("since", self.source.path().display());
+        let command = self
+            .instead(self.period)
+            .option("since", self.source.path().display());
         Remedy::new("If it was sent, bill only what has changed since").run(command)
     }
 
     fn bill_the_rest(&self, rest: Option<&Period>) -> Remedy {
         match rest {
             Some(rest) => Remedy::new("If it was sent, bill only what follows it").run(self.instead(rest)),
-            None => Remedy::new("If it was sent, choose a period that doesn't overlap it, or correct its whole period with --since"),
+            None => Remedy::new(
+                "If it was sent, choose a period that doesn't overlap it, or correct its whole period with --since",
+            ),
         }
     }
 
@@ -122,7 +151,11 @@ impl Wording<'_> {
         let Some(name) = bills::name_of(file) else {
             return Remedy::new("If it wasn't sent, delete it");
         };
-        let command = self.commands.of(self.period).option("out", name.display()).flag("force");
+        let command = self
+            .commands
+            .of(self.period)
+            .option("out", name.display())
+            .flag("force");
         Remedy::new("If it wasn't sent, replace it").run(command)
     }
 
@@ -131,21 +164,34 @@ impl Wording<'_> {
         if zone == self.period.zone {
             return None;
         }
-        Some(Remedy::new(format!("The earlier bill has the time zone {zone}. To continue it, omit --zone")))
+        Some(Remedy::new(format!(
+            "The earlier bill has the time zone {zone}. To continue it, omit --zone"
+        )))
     }
 
     fn bill_separately(&self, period: &Period, was_billed: bool) -> Remedy {
         let path = self.source.path();
         if self.source.is_folder() {
-            let command = self.commands.correction(period, path).option("since", path.display());
+            let command = self
+                .commands
+                .correction(period, path)
+                .option("since", path.display());
             return Remedy::new("Bill that by itself, and send that bill too").run(command);
         }
 
         // A single proof can't show the new bill, so only the folder lets the command pass afterwards.
-        let command = self.commands.correction(period, folder_of(path).unwrap_or(Path::new(".")));
-        let since = if was_billed { path } else { Path::new(super::sent::NONE) };
-        Remedy::new("Give --since the folder of all your bills. Unless one of them has charged that, first run")
-            .run(command.option("since", since.display()))
+        let command = self
+            .commands
+            .correction(period, folder_of(path).unwrap_or(Path::new(".")));
+        let since = if was_billed {
+            path
+        } else {
+            Path::new(super::sent::NONE)
+        };
+        Remedy::new(
+            "Give --since the folder of all your bills. Unless one of them has charged that, first run",
+        )
+        .run(command.option("since", since.display()))
     }
 
     pub(super) fn describe(&self, period: &Period) -> String {
@@ -157,7 +203,11 @@ impl Wording<'_> {
 
     fn times(&self, period: &Period) -> String {
         let epochs = period.range();
-        format!("from {} to {}", self.time(period, epochs.start), self.time(period, epochs.end))
+        format!(
+            "from {} to {}",
+            self.time(period, epochs.start),
+            self.time(period, epochs.end)
+        )
     }
 
     /// When an epoch begins, in a period's zone.
@@ -177,8 +227,16 @@ fn itemised(amounts: &Amounts) -> String {
     }
 
     let parts = accounts.iter().map(|(account, amount)| {
-        let trade = if account.buys { "purchases from" } else { "sales to" };
-        format!("{} for {trade} {}", money(*amount), quoted_id(&account.counterparty))
+        let trade = if account.buys {
+            "purchases from"
+        } else {
+            "sales to"
+        };
+        format!(
+            "{} for {trade} {}",
+            money(*amount),
+            quoted_id(&account.counterparty)
+        )
     });
     format!("{total} ({})", abridged_list(parts, MAX_NAMED))
 }
@@ -218,7 +276,9 @@ impl From<SentError> for Failure {
     fn from(error: SentError) -> Failure {
         Failure::Usage(match error {
             SentError::BuiltOn { .. } => {
-                format!("--out: {error}. To bill what has changed since, choose another --out, and give --since their folder")
+                format!(
+                    "--out: {error}. To bill what has changed since, choose another --out, and give --since their folder"
+                )
             }
             SentError::File(_) | SentError::Overlap { .. } => format!("among the sent bills, {error}"),
         })

@@ -95,7 +95,11 @@ fn parse(text: &str) -> Result<Letterheads, Failure> {
     let common = Letterhead {
         issuer,
         payment: lines(payment),
-        vat_notes: vat_note.unwrap_or_default().lines().map(books::invoices::unmarked).collect(),
+        vat_notes: vat_note
+            .unwrap_or_default()
+            .lines()
+            .map(books::invoices::unmarked)
+            .collect(),
         currency: currency.to_owned(),
         vat_rate: file.vat.0,
         ..Letterhead::default()

@@ -126,7 +126,9 @@ impl Command {
         let open = Accepted::from_iter(&prepared.invoice.accepted).open(&reports);
         self.issue(&prepared, &open, refused)?;
 
-        causes::note_accepted(&Vec::from_iter(reports.into_iter().filter(|report| !open.contains(report))));
+        causes::note_accepted(&Vec::from_iter(
+            reports.into_iter().filter(|report| !open.contains(report)),
+        ));
         for doubt in letterheads.doubts(&supply.buyer) {
             text::note(&format!("warning: {}: {doubt}", letterhead_file.display()));
         }
@@ -156,7 +158,9 @@ impl Command {
         let summary = prepared.invoice.summary().map_err(|why| refused(why.into()))?;
         match (&self.out, prepared.conflicts.first()) {
             (None, _) => {}
-            (Some(out), _) if prepared.is_written => text::note(&format!("Kept {}: {summary}", out.display())),
+            (Some(out), _) if prepared.is_written => {
+                text::note(&format!("Kept {}: {summary}", out.display()))
+            }
             (Some(out), Some(conflict)) => return Err(refusal::of_conflict(conflict, Some(out))),
             (Some(_), None) if !open.is_empty() => {
                 if self.json {

@@ -21,16 +21,18 @@ pub(super) fn of_error(error: &Error, proof: &Path, letterhead: &Path) -> Failur
         Error::NotFinal(_) => unfit(&format!("Seal its period, and make it {AGAIN}")),
         Error::Draft => unfit("Make it again without --draft"),
         Error::Unconfirmed => unfit(&format!("Make it {AGAIN}")),
-        Error::EarlierUnconfirmed => {
-            unfit(&format!("If that wasn't sent, delete its proof, and make this bill {AGAIN}"))
-        }
+        Error::EarlierUnconfirmed => unfit(&format!(
+            "If that wasn't sent, delete its proof, and make this bill {AGAIN}"
+        )),
         Error::NothingBeyondDraft => unfit(
             "Unless you sent an invoice for it, delete that draft, and make the later bills again with --force",
         ),
 
         Error::SellerIsCustomer(_) => Failure::Usage(format!("{error}. {NEEDS_SELLER}")),
         Error::NoSale(_) => Failure::Refused(format!("{error}. {NEEDS_SELLER}")),
-        Error::SeveralBuyers(buyers) => Failure::Usage(format!("{error}; name one with --to: {}", list(buyers))),
+        Error::SeveralBuyers(buyers) => {
+            Failure::Usage(format!("{error}; name one with --to: {}", list(buyers)))
+        }
         Error::NoLetterhead(buyer) => Failure::Usage(format!(
             "{}: {error}; add a table [customer.{buyer:?}] with a `name`",
             letterhead.display()
@@ -68,7 +70,11 @@ pub(super) fn of_conflict(Conflict { page, reason }: &Conflict, out: Option<&Pat
             }
             ("is another invoice with this number".to_owned(), advice)
         }
-        Reason::Charged { period, has_difference, outdated } => {
+        Reason::Charged {
+            period,
+            has_difference,
+            outdated,
+        } => {
             let mut advice = match (has_difference, is_out) {
                 (false, _) => "nothing more is due, and --amend would find no difference".to_owned(),
                 (true, false) => amending.to_owned(),
@@ -82,11 +88,17 @@ pub(super) fn of_conflict(Conflict { page, reason }: &Conflict, out: Option<&Pat
             (format!("has already charged {}", when(period, epoch_ms)), advice)
         }
         Reason::Overlap(period) => (
-            format!("has charged {}, which overlaps this bill's period", when(period, epoch_ms)),
+            format!(
+                "has charged {}, which overlaps this bill's period",
+                when(period, epoch_ms)
+            ),
             "bill that same period, or one that doesn't overlap it, with --since".to_owned(),
         ),
         Reason::Unfounded(period) => (
-            format!("corrects {}, which this bill charges in full", when(period, epoch_ms)),
+            format!(
+                "corrects {}, which this bill charges in full",
+                when(period, epoch_ms)
+            ),
             "cancel it by hand, move it out of the folder, and repeat this command".to_owned(),
         ),
     };

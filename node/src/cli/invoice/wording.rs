@@ -16,14 +16,23 @@ pub(super) fn report(cause: &Cause, supply: &Supply, proof_file: &Path, bills: &
     let advise = |message: String, advice: &str| Report::of(cause, message).remedy(Remedy::new(advice));
 
     match cause {
-        Cause::OtherRecipient { page, period, former, current, has_new_period } => {
+        Cause::OtherRecipient {
+            page,
+            period,
+            former,
+            current,
+            has_new_period,
+        } => {
             let message = format!(
                 "this invoice goes to \"{current}\", but it corrects {} and shows that energy, which {} charged to \"{former}\"",
                 when(period),
                 page.display()
             );
             if !has_new_period {
-                return advise(message, "If these are two customers, put the former one into the letterhead");
+                return advise(
+                    message,
+                    "If these are two customers, put the former one into the letterhead",
+                );
             }
 
             let folder = folder_of(proof_file).unwrap_or(Path::new("."));
@@ -37,7 +46,12 @@ pub(super) fn report(cause: &Cause, supply: &Supply, proof_file: &Path, bills: &
                     "Invoice that bill with the former customer in the letterhead. Then make the deleted bill again with --force",
                 ))
         }
-        Cause::OtherVatRate { page, period, rate, other_rate } => advise(
+        Cause::OtherVatRate {
+            page,
+            period,
+            rate,
+            other_rate,
+        } => advise(
             format!(
                 "this invoice has a VAT rate of {} for {}, but {} has {}",
                 percent(*rate),
@@ -59,18 +73,31 @@ pub(super) fn report(cause: &Cause, supply: &Supply, proof_file: &Path, bills: &
             "Put that invoice there",
         ),
         Cause::ImplausibleVatRate { rate } => advise(
-            format!("the VAT rate is {}, which is more than any country charges", percent(*rate)),
+            format!(
+                "the VAT rate is {}, which is more than any country charges",
+                percent(*rate)
+            ),
             "Write the letterhead's `vat` with its unit, such as \"19 %\"",
         ),
         Cause::FeeWithoutPpa { months } => advise(
-            format!("{buyer} would owe the fee for {}, but the proof shows no PPA with {buyer} then", list(months)),
+            format!(
+                "{buyer} would owe the fee for {}, but the proof shows no PPA with {buyer} then",
+                list(months)
+            ),
             "Remove a former or future customer's `monthly_fee` from the letterhead",
         ),
         Cause::MissingInvoice { proof } => advise(
-            format!("{buyer} has no invoice from {}, although later bills count it as sent", proof.display()),
+            format!(
+                "{buyer} has no invoice from {}, although later bills count it as sent",
+                proof.display()
+            ),
             "Write that invoice first. If you keep it elsewhere, put it beside the proof",
         ),
-        Cause::UninvoicedAmount { period, assumed, invoiced } => advise(
+        Cause::UninvoicedAmount {
+            period,
+            assumed,
+            invoiced,
+        } => advise(
             format!(
                 "this proof takes {} as invoiced to {buyer} for {}, but the invoices here state {}",
                 short_decimal(*assumed, 6, 2),
@@ -80,7 +107,10 @@ pub(super) fn report(cause: &Cause, supply: &Supply, proof_file: &Path, bills: &
             "Write the invoice from that period's newest proof first. If you keep it elsewhere, put it beside this proof",
         ),
         Cause::UnreadableInvoice { file, why } => advise(
-            format!("{}: {why}. So it is unknown what was charged there", file.display()),
+            format!(
+                "{}: {why}. So it is unknown what was charged there",
+                file.display()
+            ),
             "If you have sent it, restore it from a copy. Otherwise delete it",
         ),
         Cause::UnfinishedProof { proof } => {
@@ -94,7 +124,10 @@ pub(super) fn report(cause: &Cause, supply: &Supply, proof_file: &Path, bills: &
             )
         }
         Cause::PeriodNotEnded { period } => advise(
-            format!("{} hasn't ended, so the invoice covers only a part of it", when(period)),
+            format!(
+                "{} hasn't ended, so the invoice covers only a part of it",
+                when(period)
+            ),
             "Wait for its end, and make the bill again with --force",
         ),
     }

@@ -83,7 +83,10 @@ fn sellers_invoice(compared: &ComparedInvoice) -> String {
     ];
     lines.extend(compared.invoice.notices());
     if let Some(correction) = &compared.other_correction {
-        lines.push(format!("Note: {}.", wording::other_correction(correction, supply.epoch_ms)));
+        lines.push(format!(
+            "Note: {}.",
+            wording::other_correction(correction, supply.epoch_ms)
+        ));
     }
     lines.push(
         "Not proved: the VAT, the fee, the currency, the number and day of issue, names and addresses, the bank account, \
@@ -135,7 +138,8 @@ pub(super) fn community(run: &Run) -> String {
             text::printable(&account)
         );
     }
-    words + "Not proved: names, addresses, bank details and the day of issue, or that the meters told the truth."
+    words
+        + "Not proved: names, addresses, bank details and the day of issue, or that the meters told the truth."
 }
 
 /// The bank accounts that money would go to. No signature covers them, so the verdict lists them.

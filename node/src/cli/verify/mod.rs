@@ -231,7 +231,12 @@ impl Verify {
             Err(error) => return self.print(Err(error.into()), &[]),
         };
 
-        if self.strict && run.invoices.values().any(|proved| proved.proof.invoice.is_incomplete) {
+        if self.strict
+            && run
+                .invoices
+                .values()
+                .any(|proved| proved.proof.invoice.is_incomplete)
+        {
             let message = "--strict: the run was made although values were missing";
             return self.print(Err(Failure::Refused(message.to_owned())), &[]);
         }
@@ -260,7 +265,8 @@ impl Verify {
 
         let found = verdict.causes();
         let reports = Vec::from_iter(found.iter().map(|cause| wording::report(cause, genesis.epoch_ms)));
-        let accepted = Accepted::from_iter(&self.accept).with(bill::Cause::Unconfirmed.name(), self.allow_unconfirmed);
+        let accepted =
+            Accepted::from_iter(&self.accept).with(bill::Cause::Unconfirmed.name(), self.allow_unconfirmed);
         let open = accepted.open(&reports);
         if !open.is_empty() {
             return self.stop(&open);

@@ -164,9 +164,8 @@ fn read_seals(
 
         let verified = match trusted {
             Some(trusted) => seals::check(&line, trusted),
-            None => {
-                seals::parse(&line).and_then(|proof| seals::check(&line, &TrustedKeys::named_in(&proof.voters)))
-            }
+            None => seals::parse(&line)
+                .and_then(|proof| seals::check(&line, &TrustedKeys::named_in(&proof.voters))),
         };
         let (proof, verified) = verified.map_err(|error| invalid(&Failure::from(error)))?;
         history.add(&proof, &verified.verdict, &verified.lineage);

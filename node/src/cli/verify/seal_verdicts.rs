@@ -75,7 +75,11 @@ pub(super) fn seals(count: usize, several: &Several) -> String {
 }
 
 pub(super) fn clearing(cleared: &Cleared) -> String {
-    let Cleared { proof, summary: proved, verified } = cleared;
+    let Cleared {
+        proof,
+        summary: proved,
+        verified,
+    } = cleared;
     let result = match proved.price {
         Some(price) => format!("{} Wh at {} per kWh", proved.volume, amount(price)),
         None => "no trade".to_owned(),

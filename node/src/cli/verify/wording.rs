@@ -30,7 +30,9 @@ fn advice(error: &Error) -> Option<&'static str> {
              with --keys"
         }
         Error::Abandoned { .. } => "Ask for a new proof, or for a bill that corrects this one",
-        Error::MayBeAbandoned => "Ask the issuer for a new proof, which `gridseal community bill` writes for a billed month",
+        Error::MayBeAbandoned => {
+            "Ask the issuer for a new proof, which `gridseal community bill` writes for a billed month"
+        }
         Error::NotFinal(_) => "Its amount may still change, so ask for a final bill",
         Error::OtherBaseline => "Check --since",
         Error::Uncompared { .. } => {

@@ -127,13 +127,21 @@ impl<'a> Reconciliation<'a> {
 
     /// The bills of later periods that have accepted a cause.
     fn accepting(&self, name: &str, part: &Part) -> impl Iterator<Item = &SentBill> {
-        let later = self.sent.bills.iter().filter(|bill| bill.epochs().start >= part.epochs.end);
+        let later = self
+            .sent
+            .bills
+            .iter()
+            .filter(|bill| bill.epochs().start >= part.epochs.end);
         later.filter(move |bill| bill.accepted.contains(name))
     }
 
     /// No proof shows a refund by hand, so an acceptance holds until the part is billed once more.
     fn is_repetition_accepted(&self, part: &Part) -> bool {
-        let charging = self.sent.bills.iter().filter(|bill| chain::overlap(bill.epochs(), &part.epochs));
+        let charging = self
+            .sent
+            .bills
+            .iter()
+            .filter(|bill| chain::overlap(bill.epochs(), &part.epochs));
         let Some(newest) = charging.map(SentBill::version).max() else {
             return false;
         };

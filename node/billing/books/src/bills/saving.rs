@@ -182,7 +182,9 @@ pub fn folder_for(name: &Path) -> PathBuf {
 /// The name under which a proof was saved; `None` if the file isn't named like one.
 pub fn name_of(file: &Path) -> Option<PathBuf> {
     let file = file.to_string_lossy();
-    let name = file.strip_suffix(PROOF).or_else(|| file.strip_suffix(PACKED_PROOF))?;
+    let name = file
+        .strip_suffix(PROOF)
+        .or_else(|| file.strip_suffix(PACKED_PROOF))?;
     Some(name.into())
 }
 

@@ -120,7 +120,8 @@ impl Sent {
         }
 
         let bill = checked(file, &proof)?;
-        self.bills.push(bill.ok_or_else(|| at(file)("that is a draft, which never counts as sent"))?);
+        self.bills
+            .push(bill.ok_or_else(|| at(file)("that is a draft, which never counts as sent"))?);
         self.named = Some(proof);
         Ok(())
     }
@@ -145,7 +146,11 @@ impl Sent {
 
     /// Leaves out the bill that the new one replaces, so that a repeated command makes the same bill.
     fn remove_replaced(&mut self, out: PathBuf) -> Result<(), SentError> {
-        let Some(place) = self.bills.iter().position(|bill| files::is_same(&bill.file, &out)) else {
+        let Some(place) = self
+            .bills
+            .iter()
+            .position(|bill| files::is_same(&bill.file, &out))
+        else {
             return Ok(());
         };
 
@@ -189,12 +194,16 @@ impl Sent {
 
         for bill in &self.bills {
             if !bill.is_final && !self.has_accepted(UNFINISHED_PROOF, bill.version()) {
-                causes.push(Cause::UnfinishedProof { file: bill.file.clone() });
+                causes.push(Cause::UnfinishedProof {
+                    file: bill.file.clone(),
+                });
             }
         }
         for bill in chain::orphans(&self.bills) {
             if !self.has_accepted(MISSING_PROOF, bill.version()) {
-                causes.push(Cause::MissingProof { file: bill.file.clone() });
+                causes.push(Cause::MissingProof {
+                    file: bill.file.clone(),
+                });
             }
         }
 
@@ -224,16 +233,25 @@ impl Sent {
         let is_named = !matches!(self.source, Source::OutFolder(_));
 
         // A period that was billed before stays open to corrections, even if it overlaps another.
-        let same = self.bills.iter().filter(|bill| bill.charges.iter().any(|charge| charge.epochs == epochs));
+        let same = self
+            .bills
+            .iter()
+            .filter(|bill| bill.charges.iter().any(|charge| charge.epochs == epochs));
         if let Some(bill) = same.max_by_key(|bill| bill.version()) {
             if is_named {
                 return Ok(None);
             }
-            return Ok(Some(Cause::RepeatedPeriod { file: bill.file.clone() }));
+            return Ok(Some(Cause::RepeatedPeriod {
+                file: bill.file.clone(),
+            }));
         }
 
-        let overlapping = self.bills.iter().filter_map(|bill| Some((bill, bill.overlapping(&epochs)?)));
-        let last = overlapping.max_by_key(|(bill, charge)| (charge.epochs.end, *bill.epochs() == charge.epochs));
+        let overlapping = self
+            .bills
+            .iter()
+            .filter_map(|bill| Some((bill, bill.overlapping(&epochs)?)));
+        let last =
+            overlapping.max_by_key(|(bill, charge)| (charge.epochs.end, *bill.epochs() == charge.epochs));
         let Some((bill, charge)) = last else {
             return Ok(None);
         };

@@ -85,7 +85,11 @@ pub(super) fn other_recipient(invoice: &Invoice, pages: &[Page]) -> Option<Cause
 /// Finds another page that charges one of the invoice's periods at another VAT rate.
 pub(super) fn other_vat_rate(new: &Page, pages: &[Page]) -> Option<Cause> {
     // A page whose rate was accepted as an exception is no precedent.
-    let regular = || pages.iter().filter(|page| !page.invoice.accepted.contains(OTHER_VAT_RATE));
+    let regular = || {
+        pages
+            .iter()
+            .filter(|page| !page.invoice.accepted.contains(OTHER_VAT_RATE))
+    };
 
     // Any other correction has the rate of the page that it amends.
     let mut own = Charge::all_of(new).filter(Charge::is_first);

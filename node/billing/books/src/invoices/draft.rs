@@ -101,7 +101,10 @@ impl Order<'_> {
             let own =
                 History::of(std::slice::from_ref(page), &self.plain.supply.buyer).outstanding(self.claim);
             let is_amendable = own.is_ok_and(|own| own.amended.is_some() && own.has_energy());
-            let conflict = Conflict { page: page.clone(), reason: Reason::Number { is_amendable } };
+            let conflict = Conflict {
+                page: page.clone(),
+                reason: Reason::Number { is_amendable },
+            };
             draft.conflicts.insert(0, conflict);
         }
         Ok(draft)
@@ -136,9 +139,9 @@ impl Order<'_> {
             Ok(outstanding) => outstanding,
             Err(clash) => {
                 draft.conflicts.push(match clash {
-Clash::Overlap(charge) => Conflict::of(charge, Reason::Overlap),
-Clash::Unfounded(charge) => Conflict::of(charge, Reason::Unfounded),
-});
+                    Clash::Overlap(charge) => Conflict::of(charge, Reason::Overlap),
+                    Clash::Unfounded(charge) => Conflict::of(charge, Reason::Unfounded),
+                });
                 return Ok(draft);
             }
         };
@@ -152,7 +155,13 @@ Clash::Unfounded(charge) => Conflict::of(charge, Reason::Unfounded),
         let has_difference = outstanding.billed.is_some() || outstanding.has_energy();
         let outdated = Outdated::find(&self.plain, charge, history);
         if !self.amend {
-            draft.conflicts.push(Conflict::of(charge, |period| Reason::Charged { period, has_difference, outdated }));
+            draft
+                .conflicts
+                .push(Conflict::of(charge, |period| Reason::Charged {
+                    period,
+                    has_difference,
+                    outdated,
+                }));
             return Ok(draft);
         }
         if !has_difference {

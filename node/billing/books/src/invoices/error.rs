@@ -24,15 +24,23 @@ pub enum Error {
     Draft,
     #[error("no quorum of voters has confirmed the bill")]
     Unconfirmed,
-    #[error("no quorum of voters has confirmed the earlier bill that it continues, so that one can't have been invoiced")]
+    #[error(
+        "no quorum of voters has confirmed the earlier bill that it continues, so that one can't have been invoiced"
+    )]
     EarlierUnconfirmed,
 
     #[error("this is a bill of {0}, which the letterhead lists as a customer")]
     SellerIsCustomer(String),
     #[error("this bill of {0} has no sale under a PPA, no correction of one, and no fee to charge")]
     NoSale(String),
-    #[error("this bill has nothing to charge {buyer}; these need an invoice: {}", list(customers))]
-    NothingToCharge { buyer: String, customers: BTreeSet<String> },
+    #[error(
+        "this bill has nothing to charge {buyer}; these need an invoice: {}",
+        list(customers)
+    )]
+    NothingToCharge {
+        buyer: String,
+        customers: BTreeSet<String>,
+    },
     #[error("this proof continues a bill that wasn't final, and leaves out what that one charged")]
     NothingBeyondDraft,
     #[error("several buyers need an invoice")]

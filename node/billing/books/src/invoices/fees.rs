@@ -21,7 +21,11 @@ pub(super) struct Ppas<'a> {
 }
 
 impl<'a> Ppas<'a> {
-    pub(super) fn of(proof: &'a Proof, pages: &'a [Page], letterheads: &'a BTreeMap<String, Letterhead>) -> Self {
+    pub(super) fn of(
+        proof: &'a Proof,
+        pages: &'a [Page],
+        letterheads: &'a BTreeMap<String, Letterhead>,
+    ) -> Self {
         let mut counterparties = BTreeMap::new();
         for Page { invoice, .. } in pages {
             let lines = invoice.supply.parts().flat_map(|part| &part.lines);

@@ -26,5 +26,8 @@ pub(super) fn check(proof: &Proof) -> Result<(), Error> {
 
 /// Whether a fit proof continues a bill that was unfit. It has confirmed that bill, so only finality is open.
 pub(super) fn continues_unfinished(proof: &Proof) -> bool {
-    proof.since.as_ref().is_some_and(|since| !since.earlier.is_final())
+    proof
+        .since
+        .as_ref()
+        .is_some_and(|since| !since.earlier.is_final())
 }

@@ -70,7 +70,10 @@ impl NewInvoice<'_> {
         let mut is_gap_explained = continues_unfinished;
         for mut omission in omissions {
             let is_own = omission.buyers.remove(buyer);
-            let explains_gap = is_own && gap.as_ref().is_some_and(|gap| omission.has_period(&gap.part.period));
+            let explains_gap = is_own
+                && gap
+                    .as_ref()
+                    .is_some_and(|gap| omission.has_period(&gap.part.period));
             is_gap_explained |= explains_gap;
 
             let proof = omission.file;
@@ -203,7 +206,8 @@ impl NewInvoice<'_> {
         let folder = folder_of(self.proof_file)?;
 
         let mut candidates = bills::proofs_up_to(baseline, Version::of(baseline), folder, self.limit);
-        let is_baseline = |other: &Proof| other.baseline(&baseline.period).reference() == baseline.reference();
+        let is_baseline =
+            |other: &Proof| other.baseline(&baseline.period).reference() == baseline.reference();
         let (file, _) = candidates.find(|(_, other)| is_baseline(other))?;
         Some(file)
     }

@@ -16,7 +16,10 @@ const START_BYTES: u64 = 16 << 10;
 
 /// The pages of a proof's asset and cluster that lie beside these files, and an error for each page or folder
 /// that can't be read.
-pub(super) fn beside<'a>(files: impl IntoIterator<Item = &'a Path>, proof: &Proof) -> Vec<Result<Page, FileError>> {
+pub(super) fn beside<'a>(
+    files: impl IntoIterator<Item = &'a Path>,
+    proof: &Proof,
+) -> Vec<Result<Page, FileError>> {
     let mut visited = BTreeSet::new();
     let mut pages = Vec::new();
     for folder in files.into_iter().filter_map(folder_of) {

@@ -173,7 +173,10 @@ impl Request<'_> {
 
     fn order<'a>(&self, claim: &'a Claim) -> Result<Order<'a>, Error> {
         let buyer = &claim.supply.buyer;
-        let letterhead = self.letterheads.get(buyer).ok_or_else(|| Error::NoLetterhead(buyer.clone()))?;
+        let letterhead = self
+            .letterheads
+            .get(buyer)
+            .ok_or_else(|| Error::NoLetterhead(buyer.clone()))?;
         let supply = Supply::sold(self.proof, buyer)?;
 
         let zone = TimeZone::get(&self.proof.period.zone).unwrap_or(TimeZone::UTC);
@@ -206,15 +209,21 @@ impl Request<'_> {
         let last_start_ms = proof.period.last.get().saturating_mul(proof.genesis.epoch_ms);
         let goes_on = last_start_ms > self.now.as_millisecond().unsigned_abs();
         if goes_on && !proof.accepted().contains(Kind::PeriodNotEnded.name()) {
-            causes.push(Cause::PeriodNotEnded { period: proof.period.clone() });
+            causes.push(Cause::PeriodNotEnded {
+                period: proof.period.clone(),
+            });
         }
 
         let rate = draft.invoice.letterhead.vat_rate;
         if rate > MAX_PLAUSIBLE_VAT {
             causes.push(Cause::ImplausibleVatRate { rate });
         }
-        if let (Some(VatSource::PageMissing), Some(part)) = (draft.vat_source, &draft.invoice.supply.corrected) {
-            causes.push(Cause::UnknownVatRate { period: part.period.clone() });
+        if let (Some(VatSource::PageMissing), Some(part)) =
+            (draft.vat_source, &draft.invoice.supply.corrected)
+        {
+            causes.push(Cause::UnknownVatRate {
+                period: part.period.clone(),
+            });
         }
         causes
     }
@@ -251,7 +260,9 @@ impl Request<'_> {
             file: self.out.map(Path::to_owned).unwrap_or_default(),
             invoice: prepared.invoice.clone(),
         };
-        prepared.causes.extend(differences::other_recipient(&new.invoice, earlier));
+        prepared
+            .causes
+            .extend(differences::other_recipient(&new.invoice, earlier));
         prepared.causes.extend(differences::other_vat_rate(&new, earlier));
 
         let new_invoice = NewInvoice {

@@ -49,7 +49,9 @@ pub fn check(json: &str, trusted: &TrustedKeys) -> Result<Cleared, Error> {
     let verified = trusted.verify(&proof.header, &proof.voters, additions, |keys| {
         verify_clearing(&proof, keys)
     })?;
-    trusted.recoveries().check_block(&verified.lineage, proof.header.index)?;
+    trusted
+        .recoveries()
+        .check_block(&verified.lineage, proof.header.index)?;
 
     let clearing = &proof.clearing;
     // No signature covers the figures beside the proof, so compare them with it.
@@ -67,9 +69,14 @@ pub fn check(json: &str, trusted: &TrustedKeys) -> Result<Cleared, Error> {
         certified: claimed.certified,
     };
     if claimed != proved {
-        return Err(Error::invalid("the figures beside `proof` differ from the certified ones in it",
+        return Err(Error::invalid(
+            "the figures beside `proof` differ from the certified ones in it",
         ));
     }
 
-    Ok(Cleared { proof, summary: proved, verified })
+    Ok(Cleared {
+        proof,
+        summary: proved,
+        verified,
+    })
 }

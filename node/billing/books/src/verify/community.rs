@@ -133,8 +133,7 @@ fn check_page(page: &str, verified: &mut Invoices) -> Result<(), Error> {
     let proved = invoice::number_of_page(page)
         .and_then(|number| verified.get_mut(number))
         .ok_or(Error::PageWithoutProof)?;
-    let letterhead = Letterhead::of_page(page, &proved.proof)
-        .ok_or(Error::OtherPage)?;
+    let letterhead = Letterhead::of_page(page, &proved.proof).ok_or(Error::OtherPage)?;
     proved.letterhead = Some(letterhead);
     Ok(())
 }

@@ -26,7 +26,9 @@ pub enum Error {
     NoClearing(serde_json::Error),
     #[error("not the proof of a bill: {0}")]
     NoBillProof(serde_json::Error),
-    #[error("found no proof of an invoice: name the page together with its NAME.proof.json. Drafts have no proofs")]
+    #[error(
+        "found no proof of an invoice: name the page together with its NAME.proof.json. Drafts have no proofs"
+    )]
     NoInvoiceProof,
 
     #[error("the proof is invalid: {0}")]
@@ -40,7 +42,9 @@ pub enum Error {
          generation.json beside the genesis shows"
     )]
     Abandoned { last_kept: u64 },
-    #[error("the cluster was recovered several times since this proof was made, and may have abandoned its run")]
+    #[error(
+        "the cluster was recovered several times since this proof was made, and may have abandoned its run"
+    )]
     MayBeAbandoned,
 
     #[error("the bill is not final: {0}")]

@@ -23,7 +23,9 @@ impl Recoveries {
         // The first recovery that the proof doesn't have is where the two histories part.
         let mut known = self.lineage.0.iter().enumerate();
         match known.find(|(place, link)| own.0.get(*place) != Some(link)) {
-            Some((_, link)) if block > link.block => Err(Error::Abandoned { last_kept: link.block }),
+            Some((_, link)) if block > link.block => Err(Error::Abandoned {
+                last_kept: link.block,
+            }),
             _ => Ok(()),
         }
     }
@@ -42,7 +44,9 @@ impl Recoveries {
             return Err(Error::MayBeAbandoned);
         }
         if index >= self.last_cut {
-            return Err(Error::Abandoned { last_kept: link.block });
+            return Err(Error::Abandoned {
+                last_kept: link.block,
+            });
         }
         Ok(())
     }
@@ -82,7 +86,11 @@ mod tests {
             // It comes from another recovery of the first generation.
             (&[9], second, false),
         ] {
-            assert_eq!(recoveries.check_block(&lineage(own), block).is_ok(), is_kept, "{own:?} {block}");
+            assert_eq!(
+                recoveries.check_block(&lineage(own), block).is_ok(),
+                is_kept,
+                "{own:?} {block}"
+            );
         }
 
         for (generation, index, is_kept) in [
@@ -92,7 +100,11 @@ mod tests {
             (1, second + 5, false),
             (2, 3 * INDEX_GAP, true),
         ] {
-            assert_eq!(recoveries.check_run(generation, index).is_ok(), is_kept, "{generation} {index}");
+            assert_eq!(
+                recoveries.check_run(generation, index).is_ok(),
+                is_kept,
+                "{generation} {index}"
+            );
         }
     }
 }

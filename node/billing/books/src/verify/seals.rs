@@ -87,7 +87,9 @@ fn split(text: &str) -> Vec<(usize, &str)> {
 /// The part that fails.
 pub fn check(text: &str, trusted: &TrustedKeys) -> Result<(Proof, Verified), Error> {
     let (proof, verified) = check_signatures(text, trusted)?;
-    trusted.recoveries().check_block(&verified.lineage, proof.header.index)?;
+    trusted
+        .recoveries()
+        .check_block(&verified.lineage, proof.header.index)?;
     Ok((proof, verified))
 }
 
@@ -101,7 +103,10 @@ pub fn check_all(proofs: &[Source<'_>], trusted: &TrustedKeys) -> Result<Several
     let mut first_abandoned = None;
     for Source { place, text } in proofs {
         let (proof, verified) = check_signatures(text, trusted).map_err(|error| error.at(place))?;
-        if let Err(error) = trusted.recoveries().check_block(&verified.lineage, proof.header.index) {
+        if let Err(error) = trusted
+            .recoveries()
+            .check_block(&verified.lineage, proof.header.index)
+        {
             first_abandoned.get_or_insert(error.at(place));
         }
 

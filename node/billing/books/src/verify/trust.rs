@@ -95,7 +95,10 @@ impl TrustedKeys {
         if let Some(own) = self.genesis.as_ref().map(Genesis::cluster)
             && own != header.cluster
         {
-            return Err(Error::OtherCluster { named: header.cluster, own });
+            return Err(Error::OtherCluster {
+                named: header.cluster,
+                own,
+            });
         }
 
         // One list that fits is enough. Otherwise, a fault of the proof says more than a wrong list.
@@ -117,7 +120,8 @@ impl TrustedKeys {
         let lineage = match generation {
             Some(generation) if generation.opens(header) => generation.lineage,
             Some(_) => {
-                return Err(Error::invalid("its `generation` is not the one that the block's header commits to",
+                return Err(Error::invalid(
+                    "its `generation` is not the one that the block's header commits to",
                 ));
             }
             None => Lineage::default(),
@@ -139,7 +143,9 @@ impl TrustedKeys {
         let trust = match self.followed.take() {
             Some((followed, trust)) if followed == links => trust,
             _ => {
-                let decoded = links.decode().ok_or_else(|| Error::invalid("its `links` are damaged"))?;
+                let decoded = links
+                    .decode()
+                    .ok_or_else(|| Error::invalid("its `links` are damaged"))?;
                 Trust::of(genesis, &decoded).map_err(Error::invalid)?
             }
         };
@@ -157,4 +163,3 @@ fn keys_of(config: &[Voter]) -> KeyList {
 fn is_wrong_list(error: &VerifyError) -> bool {
     matches!(error, VerifyError::Untrusted { .. } | VerifyError::Listed { .. })
 }
-

@@ -2,7 +2,7 @@
 //!
 //! Everything in it is the sender's claim until [`Bill::verify`](super::Bill::verify) has checked it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::base::canonical::{Canonical, Encoder};
 use ledger::crypto::digest::digest;

@@ -92,13 +92,22 @@ impl Invoice {
 
             notices.extend(part.causes.iter().map(|cause| {
                 let name = cause.kind.name();
-                format!("ACCEPTED by the seller ({name}), for {when}: {}.", cause.describe(&clock))
+                format!(
+                    "ACCEPTED by the seller ({name}), for {when}: {}.",
+                    cause.describe(&clock)
+                )
             }));
             let estimates = part.estimates.iter();
-            notices.extend(estimates.map(|estimate| format!("ESTIMATED, for {when}: {}.", estimate.describe(&clock))));
+            notices.extend(
+                estimates.map(|estimate| format!("ESTIMATED, for {when}: {}.", estimate.describe(&clock))),
+            );
         }
 
-        notices.extend(self.accepted.iter().map(|name| format!("ACCEPTED by the seller: {name}.")));
+        notices.extend(
+            self.accepted
+                .iter()
+                .map(|name| format!("ACCEPTED by the seller: {name}.")),
+        );
         notices
     }
 

@@ -193,7 +193,8 @@ impl Supply {
 
     /// Whether the zone of a period is a fixed offset.
     pub fn has_offsets(&self) -> bool {
-        self.parts().any(|part| times::offset_name(&part.period.zone).is_some())
+        self.parts()
+            .any(|part| times::offset_name(&part.period.zone).is_some())
     }
 
     /// Refuses what no proof can give, and what would charge a delivery twice.
@@ -258,7 +259,10 @@ impl Part {
         if current.accepted().contains(Kind::Unchecked.name()) && causes.is_empty() {
             causes.insert(Cause::new(Kind::Unchecked));
         }
-        let estimates = current.estimates().iter().map(|estimate| estimate.between(parties));
+        let estimates = current
+            .estimates()
+            .iter()
+            .map(|estimate| estimate.between(parties));
 
         Ok(Part {
             period: current.period.clone(),

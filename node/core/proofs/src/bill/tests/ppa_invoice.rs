@@ -252,7 +252,10 @@ fn the_comparison_says_what_it_leaves_open() {
     let mut supply = invoice(&house).supply;
     let refund = supply.corrected.take();
     let other = supply.compare(&ann).expect("no fault").other_correction;
-    assert_eq!(other.map(|other| (other.charged, other.changed)), Some((0, -200_000)));
+    assert_eq!(
+        other.map(|other| (other.charged, other.changed)),
+        Some((0, -200_000))
+    );
 
     supply.corrected = refund;
     let since = ann.since.take().expect("corrections");
@@ -288,7 +291,13 @@ fn the_next_periods_proof_warns_of_an_invoice_only_after_a_change() {
         earlier,
         current: None,
     }));
-    assert!(supply.compare(&again).expect("no fault").other_correction.is_some());
+    assert!(
+        supply
+            .compare(&again)
+            .expect("no fault")
+            .other_correction
+            .is_some()
+    );
 }
 
 #[test]
