@@ -1,5 +1,5 @@
-//! With `--since FOLDER`, the bills that were sent add up to one of the whole time, or the command says by
-//! how much they don't.
+//! The bills in one folder add up to one of the whole time, or the command stops and says by how much they
+//! don't.
 
 use std::fs;
 
@@ -53,39 +53,68 @@ impl<'a> Buyer<'a> {
         )
     }
 
-    /// Sends a bill, and returns its warnings.
+    /// Sends a bill, which must need no warning.
     #[track_caller]
-    fn pay(&mut self, command: &str) -> Vec<String> {
-        let Output { code, stdout, stderr } = run(self.cluster, &format!("{command} --format json"));
-        assert_eq!(code, 0, "{command}: {stderr}");
+    fn pay(&mut self, command: &str) {
+        let Output { code, stdout, stderr } = run(self.cluster, &format!("{command} --json"));
+        assert!(code == 0 && !stderr.contains("warning"), "{command}: {stderr}");
 
         let bill: Value = stdout.parse().expect("JSON");
         let cents = bill["dueRounded"].as_str().expect("an amount").replace('.', "");
         self.paid += cents.parse::<i64>().expect("a number");
-        stderr
-            .lines()
-            .filter(|line| line.starts_with("warning"))
-            .map(str::to_owned)
-            .collect()
+    }
+
+    /// The usual command, which saves the bill in the folder.
+    fn saving(&self, first: u64, last: u64) -> String {
+        format!("{} --out sent/{}{first}", self.command(first, last), self.name)
     }
 
     #[track_caller]
-    fn send(&mut self, first: u64, last: u64) -> Vec<String> {
-        self.pay(&format!(
-            "{} --since sent --out sent/{}{first}",
-            self.command(first, last),
-            self.name
-        ))
+    fn send(&mut self, first: u64, last: u64) {
+        self.pay(&self.saving(first, last));
     }
 
-    /// Runs the command in each warning. The last must leave none.
     #[track_caller]
-    fn obey(&mut self, warnings: &[String]) {
-        for (place, warning) in warnings.iter().enumerate() {
-            let command = &warning[warning.rfind("bill ").expect(warning)..];
-            assert_eq!(self.pay(command.trim_end_matches('`')), warnings[place + 1..]);
+    fn stops(&self, command: &str, names: &[&str]) -> Vec<Value> {
+        stops(self.cluster, &format!("{command} --json"), names)
+    }
+
+    /// Runs the first remedy of each cause.
+    #[track_caller]
+    fn obey(&mut self, causes: &[Value]) {
+        for cause in causes {
+            self.pay(&remedy(cause, 0));
         }
     }
+}
+
+/// Runs a command with `--json` that must stop for exactly these causes, and returns them.
+#[track_caller]
+pub(super) fn stops(cluster: &Cluster, line: &str, names: &[&str]) -> Vec<Value> {
+    let Output { code, stdout, stderr } = run(cluster, line);
+    assert_eq!(code, 1, "{line}: {stderr}");
+
+    let json: Value = stdout.parse().expect(&stderr);
+    let causes = json["causes"].as_array().expect(&stderr);
+    assert_eq!(
+        Vec::from_iter(causes.iter().map(|cause| &cause["name"])),
+        names,
+        "{line}: {stderr}"
+    );
+    causes.clone()
+}
+
+/// The command of one of a cause's remedies.
+#[track_caller]
+pub(super) fn remedy(cause: &Value, place: usize) -> String {
+    let arguments = cause["remedies"][place]["commands"][0]
+        .as_array()
+        .expect("a command");
+    Vec::from_iter(arguments.iter().filter_map(Value::as_str)).join(" ")
+}
+
+fn amounts(causes: &[Value]) -> Vec<&Value> {
+    causes.iter().map(|cause| &cause["amount"]).collect()
 }
 
 fn seal(cluster: &Cluster) {
@@ -96,44 +125,91 @@ fn seal(cluster: &Cluster) {
     );
 }
 
-#[track_caller]
-fn assert_warns(warnings: &[String], parts: &[&str]) {
-    let all_fit = warnings
-        .iter()
-        .zip(parts)
-        .all(|(warning, part)| warning.contains(part));
-    assert!(warnings.len() == parts.len() && all_fit, "{warnings:#?}");
-}
-
 #[test]
 fn the_advised_bills_settle_old_corrections_and_gaps() {
     let cluster = &Plan::nodes(1).start();
     let mut ann = Buyer::new(cluster, "ann");
     for epoch in 0..3 {
-        assert_warns(&ann.send(epoch, epoch), &[]);
+        ann.send(epoch, epoch);
     }
 
     for (epoch, drawn) in [(0, 500), (1, 3000), (2, 2000)] {
         ann.correct(epoch, drawn);
     }
-    let warnings = ann.send(4, 4);
-    assert_warns(
-        &warnings,
-        &["changed by -0.50", "changed by 2.00", "amounts to 1.00"],
+    let causes = ann.stops(
+        &ann.saving(4, 4),
+        &["unbilled-change", "unbilled-change", "unbilled-gap"],
     );
-    ann.obey(&warnings);
+    assert_eq!(amounts(&causes), ["-0.500000", "2.000000", "1.000000"]);
+    assert!(!cluster.path("sent/ann4.proof.json").exists());
+    ann.obey(&causes[..2]);
+
+    // The gap's bill has carried the previous period's correction.
+    ann.obey(&causes[2..]);
+    ann.send(4, 4);
     assert_eq!(ann.paid, 750);
-    let verify = "verify sent/ann4.proof.json --since sent/ann2.proof.json --genesis data/genesis.json";
-    assert!(!says(cluster, verify, 0, "Not compared").contains("Warning"));
 
     // Until they are sealed again, the old periods still have their old amounts.
     says(cluster, "ppa change ann --price 200ct --from start", 0, "");
-    let draft = ann.command(5, 5).replace("--wait", "--since sent");
+    let draft = ann.command(5, 5).replace("--wait", "--since sent --draft");
     says(cluster, &draft, 0, "00:15+00:00 is not final");
     seal(cluster);
-    let warnings = ann.send(5, 5);
-    ann.obey(&warnings);
+    ann.obey(&ann.stops(&ann.saving(5, 5), &["unbilled-change"; 4]));
+    ann.send(5, 5);
     assert_eq!(ann.paid, 1700);
+}
+
+#[test]
+fn an_accepted_difference_stops_no_later_bill_until_it_changes() {
+    let cluster = &Plan::nodes(1).start();
+    let mut ann = Buyer::new(cluster, "ann");
+    ann.send(0, 0);
+    ann.pay(&format!("{} --accept unbilled-gap", ann.saving(2, 2)));
+    let page = fs::read_to_string(cluster.path("sent/ann2.invoice.html")).expect("the page");
+    assert!(page.contains("ACCEPTED by the sender: unbilled-gap"), "{page}");
+    ann.send(3, 3);
+
+    // Neither another gap nor a change of this one was accepted.
+    assert_eq!(
+        amounts(&ann.stops(&ann.saving(6, 6), &["unbilled-gap"])),
+        ["2.000000"]
+    );
+    ann.correct(1, 5000);
+    assert_eq!(
+        amounts(&ann.stops(&ann.saving(4, 4), &["unbilled-gap"])),
+        ["5.000000"]
+    );
+}
+
+#[test]
+fn a_billed_period_under_another_name_stops_with_both_remedies() {
+    let cluster = &Plan::nodes(1).start();
+    for (name, last, cause, place, total) in [
+        ("sent", 1, "repeated-period", 0, 800),
+        ("unsent", 1, "repeated-period", 1, 1000),
+        ("longer", 3, "overlapping-period", 0, 800),
+        ("wrong", 3, "overlapping-period", 1, 1000),
+    ] {
+        let mut buyer = Buyer::new(cluster, name);
+        buyer.send(0, 1);
+
+        let again = format!("{}-again", buyer.saving(0, last));
+        let causes = buyer.stops(&again, &[cause]);
+        buyer.pay(&remedy(&causes[0], place));
+        buyer.send(last + 1, 7);
+        // The total includes a replaced bill, which was never sent.
+        assert_eq!(buyer.paid, total, "{name}");
+
+        let causes = buyer.stops(
+            &format!("{again}2"),
+            &[if last == 3 && place == 0 {
+                cause
+            } else {
+                "repeated-period"
+            }],
+        );
+        assert_eq!(causes[0]["isReplaceable"], false, "{name}");
+    }
 }
 
 #[test]
@@ -151,17 +227,16 @@ fn energy_that_moves_between_sellers_of_equal_price_is_a_difference() {
 
     book(cluster, "weir", FIRST, -500);
     seal(cluster);
-    let warnings = ann.send(2, 2);
-    assert_warns(
-        &warnings,
-        &["changed by 0.00 (0.50 for purchases from `roof`, -0.50 for purchases from `weir`)"],
-    );
-    ann.obey(&warnings);
+    let causes = ann.stops(&ann.saving(2, 2), &["unbilled-change"]);
+    let parts = "changed by 0.00 (0.50 for purchases from `roof`, -0.50 for purchases from `weir`)";
+    says(cluster, &ann.saving(2, 2), 1, parts);
+    ann.obey(&causes);
+    ann.send(2, 2);
     assert_eq!(ann.paid, 300);
 }
 
 #[test]
-fn a_complete_bill_refunds_no_cleared_values_of_the_previous_period() {
+fn a_bill_refunds_no_cleared_values_of_the_previous_period() {
     let cluster = &Plan::nodes(1).start();
     let mut ann = Buyer::new(cluster, "ann");
     ann.send(0, 1);
@@ -172,26 +247,25 @@ fn a_complete_bill_refunds_no_cleared_values_of_the_previous_period() {
         "",
     );
 
-    let next = format!("{} --complete --since sent --out sent/next", ann.command(2, 3));
     says(
         cluster,
-        &next,
+        &ann.saving(2, 3),
         1,
-        "in the corrected period, the PPA `ann` rests on cleared",
+        "cleared-values: in the corrected period",
     );
 
     ann.correct(0, 2000);
-    assert_warns(&ann.pay(&next), &[]);
+    ann.send(2, 3);
     assert_eq!(ann.paid, 500);
 }
 
 #[test]
-fn a_double_charge_is_named_with_its_amount() {
+fn a_double_charge_stops_one_bill_with_its_amount() {
     let cluster = &Plan::nodes(1).start();
     // A wrong bill after a correction of 2.00 has been billed, and how much it charges again.
     for (name, first, last, since, excess) in [
-        ("twice", 0, 1, "", 4),
-        ("overlap", 1, 2, "", 1),
+        ("twice", 0, 1, " --since none", 4),
+        ("overlap", 1, 2, " --since none", 1),
         ("outdated", 2, 2, " --since sent/outdated0.proof.json", 2),
     ] {
         let mut buyer = Buyer::new(cluster, name);
@@ -206,7 +280,13 @@ fn a_double_charge_is_named_with_its_amount() {
             buyer.command(first, last)
         ));
 
-        assert_warns(&buyer.send(last + 1, 7), &[&format!("off by {excess}.00")]);
+        let next = buyer.saving(last + 1, 6);
+        assert_eq!(
+            amounts(&buyer.stops(&next, &["billed-twice"])),
+            [&format!("{excess}.000000")]
+        );
+        buyer.pay(&format!("{next} --accept billed-twice"));
+        buyer.send(7, 7);
         assert_eq!(buyer.paid, 1000 + 100 * excess);
     }
 }
@@ -218,8 +298,8 @@ fn the_folder_survives_repetitions_copies_and_mistakes() {
     let mut ann = Buyer::new(cluster, "ann");
     ann.send(0, 1);
     fs::copy(file("ann0.proof"), file("copy")).expect("a copy");
-    fs::write(file("unrelated"), "[1]").expect("a file");
-    assert_warns(&ann.send(2, 3), &[]);
+    fs::write(file("unrelated"), [0xff, 0]).expect("a file");
+    ann.send(2, 3);
 
     for (first, last, options, code, expected) in [
         (2, 3, "sent --out ./sent/ann2", 0, "with corrections: 2.00"),
@@ -245,7 +325,8 @@ fn the_folder_survives_repetitions_copies_and_mistakes() {
         "ann2.proof.json",
     );
     fs::remove_file(file("ann2.proof")).expect("a file");
-    assert_warns(&ann.send(6, 7), &["ann4.proof.json continues a bill that isn't"]);
+    ann.stops(&ann.saving(6, 7), &["missing-proof"]);
+    ann.pay(&format!("{} --accept missing-proof", ann.saving(6, 7)));
     assert_eq!(ann.paid, 800);
 }
 
@@ -253,7 +334,7 @@ fn the_folder_survives_repetitions_copies_and_mistakes() {
 fn a_proof_and_its_packed_copy_are_one_bill() {
     let cluster = &Plan::nodes(1).start();
     let mut ann = Buyer::new(cluster, "ann");
-    let first = format!("{} --since sent --out sent/ann0", ann.command(0, 1));
+    let first = ann.saving(0, 1);
     says(cluster, &format!("{first} --gzip"), 0, "ann0.proof.json.gz");
     assert!(!cluster.path("sent/ann0.proof.json").exists());
     let verify = "verify sent/ann0.proof.json.gz sent/ann0.invoice.html --genesis data/genesis.json";
@@ -263,12 +344,12 @@ fn a_proof_and_its_packed_copy_are_one_bill() {
     says(cluster, &first, 0, "Amount due: 2.00");
     ann.correct(0, 3000);
     says(cluster, &first, 2, "--force");
-    assert_warns(&ann.pay(&format!("{first} --force")), &[]);
+    ann.pay(&format!("{first} --force"));
     says(cluster, verify, 0, "Amount due: 4.00");
 
-    assert_warns(&ann.send(2, 3), &[]);
+    ann.send(2, 3);
     fs::remove_file(cluster.path("sent/ann0.proof.json")).expect("a file");
-    assert_warns(&ann.send(4, 7), &[]);
+    ann.send(4, 7);
     assert_eq!(ann.paid, 1000);
 }
 

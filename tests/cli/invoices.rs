@@ -456,3 +456,17 @@ fn of_two_signed_runs_for_one_month_only_the_first_is_billed() {
     assert_says(slower.join().expect("it ends"), 1, &["already billed, in run 1"]);
     assert_eq!((runs(&cluster), files(&cluster, "slower")), (1, 0));
 }
+
+#[test]
+fn only_a_run_that_a_recovery_has_kept_stays_valid() {
+    let mut cluster = street(1, "12:15");
+    NOON.iter().for_each(|epoch| book(&cluster, *epoch, &SUNNY));
+    assert_says(bill(&cluster, "2016-01 --final"), 0, &[]);
+    assert_says(run(&cluster, "backup backup"), 0, &[]);
+    assert_says(bill(&cluster, "2016-02 --final"), 0, &[]);
+
+    cluster.kill9(1);
+    assert_says(run(&cluster, "recover --from backup --yes"), 0, &[]);
+    assert_says(verify(&cluster, "invoices/2016-01"), 0, &["VALID"]);
+    assert_says(verify(&cluster, "invoices/2016-02"), 1, &["ABANDONED"]);
+}

@@ -53,7 +53,7 @@ fn all_commands_read_an_offset_as_a_zone() {
 }
 
 #[test]
-fn a_forgotten_zone_is_named_and_a_refusal_gives_times() {
+fn a_bill_continues_in_the_earlier_zone_and_a_refusal_gives_times() {
     let cluster = &Plan::nodes(1).start();
     fs::create_dir(cluster.path("sent")).expect("a folder");
     says(
@@ -72,17 +72,18 @@ fn a_forgotten_zone_is_named_and_a_refusal_gives_times() {
         cluster,
         &bill("06", ""),
         0,
-        "To continue it, bill with --zone Europe/Berlin",
+        "2025-06-01 00:00+02:00 to 2025-07-01 00:00+02:00",
     );
+    says(cluster, &bill("07", " --zone UTC"), 0, "");
     says(
         cluster,
-        &bill("07", berlin),
+        &bill("08", berlin),
         2,
-        "to 2025-07-01 00:00+00:00, and this one from 2025-07-01 00:00+02:00",
+        "to 2025-08-01 00:00+00:00, and this one from 2025-08-01 00:00+02:00",
     );
 
-    for line in [bill("06", &format!("{berlin} --force")), bill("07", berlin)] {
-        let said = says(cluster, &line, 0, "");
+    for line in [bill("07", " --force"), bill("08", berlin)] {
+        let said = says(cluster, &line, 0, "+02:00 (Europe/Berlin)");
         assert!(!said.contains("warning"), "{said}");
     }
 }

@@ -14,7 +14,7 @@ mod late_signatures;
 mod market;
 mod own_files;
 mod own_node;
-mod ppa_invoices;
+pub mod ppa_invoices;
 mod reads;
 mod refusals;
 mod renewal;

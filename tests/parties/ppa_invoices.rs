@@ -38,12 +38,12 @@ pub(super) fn json(party: &Party, command: &str) -> Value {
 }
 
 #[track_caller]
-pub(super) fn signed(party: &Party, command: &str) {
+pub fn signed(party: &Party, command: &str) {
     says(party, &format!("{command} --key own.key"), 0, "");
 }
 
 /// Approves whatever waits for these parties.
-pub(super) fn approve_all(parties: &[&Party]) {
+pub fn approve_all(parties: &[&Party]) {
     for party in parties {
         let pending = json(party, "pending --json --key own.key");
         for action in pending["actions"].as_array().expect("a list") {

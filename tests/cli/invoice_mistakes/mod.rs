@@ -1,7 +1,9 @@
-//! A seller's invoices add up despite its mistakes. [`slips`] has single cases, and [`year`] generates
-//! whole years.
+//! A seller's invoices add up despite its mistakes. [`slips`] has single cases, [`year`] generates whole
+//! years on a [`street`], and [`buyer`] verifies what a seller has sent.
 
+mod buyer;
 mod slips;
+mod street;
 mod year;
 
 use std::fs;
@@ -9,7 +11,9 @@ use std::ops::Range;
 
 use serde_json::{Value, json};
 
+use super::bill_chain::stops;
 use super::invoices::run;
+use super::ppa::says;
 use crate::common::{Cluster, Output, Plan};
 
 const DAY_MS: u64 = 86_400_000;
@@ -95,9 +99,65 @@ impl Fixture {
 }
 
 fn bill_command(month: usize, name: &str) -> String {
-    format!("bill roof --month 2021-{month:02} --wait --complete --since sent --out sent/{name}")
+    format!("bill roof --month 2021-{month:02} --wait --json --out sent/{name}")
 }
 
 fn warnings(said: &str) -> Vec<&str> {
     said.lines().filter(|line| line.starts_with("warning")).collect()
+}
+
+/// Each month costs `ann` 100.00 and the fee, and `ben` 50.00.
+impl Fixture {
+    fn with_months(months: usize) -> Fixture {
+        let fixture = Fixture::new();
+        let term = MONTH_STARTS[0]..MONTH_STARTS[months];
+        fixture.write_letterhead("roof.toml", 19, "Standard rate.");
+        for buyer in ["ann", "ben"] {
+            fixture.add_ppa(buyer, 1_000_000, term.clone());
+        }
+
+        fixture.book(term, &[("roof", -900_000), ("ann", 0), ("ben", 0)]);
+        for month in 1..=months {
+            let day = days(month).start;
+            fixture.book(day..day + 1, &[("ann", 100_000), ("ben", 50_000)]);
+            fixture.seal(days(month));
+        }
+        fixture
+    }
+
+    #[track_caller]
+    fn says(&self, line: &str, code: i32, expected: &str) -> String {
+        says(&self.cluster, line, code, expected)
+    }
+
+    /// Runs a command that must succeed without a warning, and returns its JSON.
+    #[track_caller]
+    fn quietly(&self, line: &str) -> Value {
+        let Output { code, stdout, stderr } = self.run(line);
+        assert!(code == 0 && warnings(&stderr).is_empty(), "{line}: {stderr}");
+        stdout.parse().unwrap_or_default()
+    }
+
+    /// Runs a command that must stop for exactly these causes, and returns them.
+    #[track_caller]
+    fn stops(&self, line: &str, names: &[&str]) -> Vec<Value> {
+        stops(&self.cluster, line, names)
+    }
+
+    fn edit_letterhead(&self, old: &str, new: &str) {
+        let text = self.read("roof.toml").replace(old, new);
+        fs::write(self.cluster.path("roof.toml"), text).expect("a file");
+    }
+
+    fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.cluster.path(file)).expect("the file exists")
+    }
+}
+
+fn preview(proof: &str, buyer: &str, number: u32) -> String {
+    format!("invoice sent/{proof}.proof.json --to {buyer} --letterhead roof.toml --number N{number} --json")
+}
+
+fn invoice(proof: &str, buyer: &str, number: u32) -> String {
+    format!("{} --out sent/{number}.html", preview(proof, buyer, number))
 }

@@ -2,64 +2,16 @@
 
 use std::fs;
 
-use serde_json::Value;
+use serde_json::json;
+use server::bill::Proof;
 
-use super::{Fixture, MONTH_STARTS, bill_command, days, warnings};
-use crate::cli::ppa::says;
-use crate::common::Output;
-
-impl Fixture {
-    fn with_months(months: usize) -> Fixture {
-        let fixture = Fixture::new();
-        let term = MONTH_STARTS[0]..MONTH_STARTS[months];
-        fixture.write_letterhead("roof.toml", 19, "Standard rate.");
-        for buyer in ["ann", "ben"] {
-            fixture.add_ppa(buyer, 1_000_000, term.clone());
-        }
-
-        fixture.book(term, &[("roof", -900_000), ("ann", 0), ("ben", 0)]);
-        for month in 1..=months {
-            let day = days(month).start;
-            fixture.book(day..day + 1, &[("ann", 100_000), ("ben", 50_000)]);
-            fixture.seal(days(month));
-        }
-        fixture
-    }
-
-    #[track_caller]
-    fn says(&self, line: &str, code: i32, expected: &str) -> String {
-        says(&self.cluster, line, code, expected)
-    }
-
-    /// Runs a command that must succeed without a warning, and returns its JSON.
-    #[track_caller]
-    fn quietly(&self, line: &str) -> Value {
-        let Output { code, stdout, stderr } = self.run(line);
-        assert!(code == 0 && warnings(&stderr).is_empty(), "{line}: {stderr}");
-        stdout.parse().unwrap_or_default()
-    }
-
-    fn read(&self, file: &str) -> String {
-        fs::read_to_string(self.cluster.path(file)).expect("the file exists")
-    }
-}
-
-fn preview(proof: &str, buyer: &str, number: u32) -> String {
-    format!("invoice sent/{proof}.proof.json --to {buyer} --letterhead roof.toml --number N{number} --json")
-}
-
-fn invoice(proof: &str, buyer: &str, number: u32) -> String {
-    format!("{} --out sent/{number}.html", preview(proof, buyer, number))
-}
+use super::{Fixture, bill_command, days, invoice, preview};
+use crate::cli::bill_chain::remedy;
 
 #[test]
 fn no_number_and_no_epoch_is_used_twice_but_a_command_can_be_repeated() {
     let fixture = Fixture::with_months(1);
-    fixture.says(
-        &bill_command(1, "jan"),
-        0,
-        "nothing before this period is charged",
-    );
+    fixture.quietly(&bill_command(1, "jan"));
     let first = invoice("jan", "ann", 1);
     fixture.quietly(&format!("{first} --date 2021-02-03"));
     let page = fixture.read("sent/1.html");
@@ -94,27 +46,25 @@ fn no_number_and_no_epoch_is_used_twice_but_a_command_can_be_repeated() {
         "no difference",
     );
     fixture.says(&format!("{} --amend", invoice("jan", "ben", 2)), 1, "no page");
-    fixture.says(&preview("jan", "ann", 2), 0, "warning: sent/1.html");
+    fixture.says(&preview("jan", "ann", 2), 0, "\"draft\": true");
     fixture.says(
-        "bill roof --from 2021-01-01 --to 2021-01-09 --wait --out sent/part",
+        "bill roof --from 2021-01-01 --to 2021-01-09 --wait --since none --out sent/part",
         0,
         "",
     );
     fixture.says(&invoice("part", "ann", 2), 1, "overlaps");
     assert!(!fixture.cluster.path("sent/2.html").exists());
+    fixture.remove("sent/part.proof.json");
 
-    // A page that is replaced or damaged doesn't count.
+    // A page that is replaced doesn't count, and a damaged one may have charged anything.
     fixture.quietly(&format!("{} --out sent/1.html --force", preview("jan", "ann", 2)));
     fs::write(
         fixture.cluster.path("sent/1.html"),
         page.replace("110.00", "11.00"),
     )
     .expect("a file");
-    fixture.says(
-        &invoice("jan", "ann", 3),
-        0,
-        "warning: sent/1.html: it was changed",
-    );
+    fixture.stops(&invoice("jan", "ann", 3), &["unreadable-invoice"]);
+    fixture.quietly(&format!("{first} --force"));
 }
 
 #[test]
@@ -160,57 +110,70 @@ fn a_replaced_proof_is_amended_period_by_period() {
 }
 
 #[test]
-fn a_draft_that_counts_as_sent_is_named() {
+fn a_draft_is_never_invoiced_and_never_counts_as_sent() {
     let fixture = Fixture::with_months(1);
     let day = days(1).start;
     fixture.book(day..day + 1, &[("ann", 101_000)]);
-    fixture.says(
-        "bill roof --month 2021-01 --since sent --out sent/draft",
-        0,
-        "not final",
-    );
-    fixture.says(&invoice("draft", "ann", 1), 1, "the same --out and --force");
+    for name in ["first", "jan"] {
+        fixture.says(
+            &format!("bill roof --month 2021-01 --draft --out sent/{name}"),
+            0,
+            "DRAFT",
+        );
+    }
+    fixture.says(&invoice("first", "ann", 1), 1, "is a draft");
 
     fixture.seal(day..day + 1);
-    fixture.says(
-        &bill_command(1, "jan"),
-        0,
-        "warning: sent/draft.proof.json wasn't final",
-    );
-    fixture.says(
-        &invoice("jan", "ann", 1),
-        0,
-        "warning: this proof continues sent/draft.proof.json",
-    );
-    fixture.says(&invoice("jan", "ben", 2), 1, "delete that draft");
-
-    fixture.remove("sent/draft.proof.json");
-    fixture.quietly(&format!("{} --force", bill_command(1, "jan")));
-    fixture.says(&invoice("jan", "ann", 2), 1, "which this bill charges in full");
-    assert_eq!(
-        fixture.quietly(&format!("{} --force", invoice("jan", "ann", 1)))["net"],
-        "111.00"
-    );
+    fixture.quietly(&bill_command(1, "jan"));
+    assert_eq!(fixture.quietly(&invoice("jan", "ann", 1))["net"], "111.00");
 }
 
 #[test]
-fn a_missing_invoice_is_named_unless_the_pages_are_kept_elsewhere() {
+fn an_earlier_releases_unfinished_proof_stops_the_bill_and_its_invoice() {
+    let fixture = Fixture::with_months(1);
+    let day = days(1).start;
+    fixture.book(day..day + 1, &[("ann", 101_000)]);
+    fixture.says("bill roof --month 2021-01 --draft --out sent/old", 0, "");
+    let mut unmarked = Proof::parse(&fixture.read("sent/old.proof.json")).expect("a proof");
+    unmarked.set_draft(false);
+    fs::write(fixture.cluster.path("sent/old.proof.json"), unmarked.to_json()).expect("a file");
+    fixture.says(&invoice("old", "ann", 1), 1, "the same --out and --force");
+
+    fixture.seal(day..day + 1);
+    let again = format!("{} --since sent", bill_command(1, "jan"));
+    fixture.stops(&again, &["unfinished-proof"]);
+    fixture.quietly(&format!("{again} --accept unfinished-proof"));
+    let causes = fixture.stops(
+        &invoice("jan", "ann", 1),
+        &["unknown-vat-rate", "unfinished-proof"],
+    );
+    assert_eq!(causes[1]["proof"], "sent/old.proof.json");
+    fixture.says(&invoice("jan", "ben", 2), 1, "delete that draft");
+
+    fixture.remove("sent/old.proof.json");
+    fixture.quietly(&format!("{} --force", bill_command(1, "jan")));
+    assert_eq!(fixture.quietly(&invoice("jan", "ann", 1))["net"], "111.00");
+}
+
+#[test]
+fn a_missing_invoice_stops_the_buyers_next_one() {
     let fixture = Fixture::with_months(2);
     fixture.quietly(&bill_command(1, "jan"));
     fixture.correct("ann", 1, 90_000);
     fixture.quietly(&bill_command(2, "feb"));
-    let said = fixture.says(
-        &invoice("feb", "ann", 2),
-        0,
-        "note: the correction has today's VAT rate",
-    );
-    assert_eq!(warnings(&said), [""; 0]);
+    // January's pages may be kept elsewhere, but its VAT rate is needed.
+    fixture.stops(&invoice("feb", "ann", 2), &["unknown-vat-rate"]);
 
     fixture.quietly(&invoice("jan", "ben", 1));
-    let said = fixture.says(&invoice("feb", "ann", 2), 0, "takes 100.00 as invoiced to ann");
-    assert!(said.contains("no invoice from sent/jan.proof.json"), "{said}");
+    let causes = fixture.stops(
+        &invoice("feb", "ann", 2),
+        &["unknown-vat-rate", "missing-invoice"],
+    );
+    assert_eq!(causes[1]["proof"], "sent/jan.proof.json");
+    fixture.quietly(&invoice("feb", "ben", 4));
+
     fixture.quietly(&invoice("jan", "ann", 3));
-    fixture.quietly(&format!("{} --force", invoice("feb", "ann", 2)));
+    fixture.quietly(&invoice("feb", "ann", 2));
     assert!(fixture.read("sent/2.html").contains("amends invoice N3"));
 }
 
@@ -224,15 +187,17 @@ fn no_invoice_is_missed_from_before_the_folders_first_page() {
     }
 
     // The first page corrects January, whose pages are kept elsewhere.
-    fixture.quietly(&invoice("feb", "ann", 1));
+    let first = fixture.quietly(&format!("{} --accept unknown-vat-rate", invoice("feb", "ann", 1)));
+    assert_eq!(first["accepted"], json!(["unknown-vat-rate"]));
+    assert!(
+        fixture
+            .read("sent/1.html")
+            .contains("ACCEPTED by the seller: unknown-vat-rate")
+    );
     fixture.quietly(&invoice("feb", "ben", 2));
 
-    let said = fixture.says(
-        &invoice("apr", "ann", 3),
-        0,
-        "no invoice from sent/mar.proof.json",
-    );
-    assert!(!said.contains("sent/jan"), "{said}");
+    let causes = fixture.stops(&invoice("apr", "ann", 3), &["missing-invoice"]);
+    assert_eq!(causes[0]["proof"], "sent/mar.proof.json");
 }
 
 #[test]
@@ -261,7 +226,7 @@ fn a_correction_has_the_vat_of_its_first_invoice() {
     // February's correction inherits only February's own note, and one rate needs only the first format.
     fixture.write_letterhead("roof.toml", 20, "New rate.");
     fixture.correct("ann", 2, 90_000);
-    fixture.quietly(&bill_command(2, "again"));
+    fixture.quietly(&format!("{} --since sent", bill_command(2, "again")));
     assert_eq!(fixture.quietly(&invoice("again", "ann", 3))["total"], "-10.70");
     let page = fixture.read("sent/3.html");
     for words in ["invoice/1", "<p>Reduced rate.", "amends invoice N2"] {
@@ -273,29 +238,36 @@ fn a_correction_has_the_vat_of_its_first_invoice() {
 }
 
 #[test]
-fn a_fee_without_a_delivery_is_due_with_a_warning() {
-    let fixture = Fixture::with_months(1);
-    fixture.correct("ann", 1, 0);
-    fixture.quietly(&bill_command(1, "jan"));
-
-    fixture.says(&invoice("jan", "ben", 1), 0, "warning: ann owes the fee");
-    let said = fixture.says(&invoice("jan", "ann", 2), 0, "remove its `monthly_fee`");
-    assert!(
-        said.contains("11.90 EUR") && !said.contains("from it too"),
-        "{said}"
-    );
-    fixture.says(&invoice("jan", "ann", 3), 1, "has already charged");
-}
-
-impl Fixture {
-    fn edit_letterhead(&self, old: &str, new: &str) {
-        let text = self.read("roof.toml").replace(old, new);
-        fs::write(self.cluster.path("roof.toml"), text).expect("a file");
+fn an_idle_customer_owes_the_fee_and_a_former_one_does_not() {
+    let fixture = Fixture::with_months(3);
+    fixture.says("ppa end ann --from 2021-03-01", 0, "");
+    fixture.correct("ann", 2, 0);
+    fixture.seal(days(3));
+    for (month, name) in [(1, "jan"), (2, "feb"), (3, "mar")] {
+        fixture.quietly(&bill_command(month, name));
     }
+
+    fixture.quietly(&invoice("jan", "ann", 1));
+    assert_eq!(fixture.quietly(&invoice("feb", "ann", 2))["net"], "10.00");
+    let causes = fixture.stops(&invoice("mar", "ann", 3), &["fee-without-ppa"]);
+    assert_eq!(causes[0]["months"], json!(["2021-03"]));
+    assert_eq!(
+        fixture.quietly(&preview("mar", "ben", 3))["otherBuyers"],
+        json!([])
+    );
+
+    // Nor is the fee due for the last month of a longer bill.
+    fixture.quietly("bill roof --from 2021-01-01 --to 2021-03-31 --wait --out quarter");
+    let quarter =
+        "invoice quarter.proof.json --to ann --letterhead roof.toml --number Q1 --json --out q1.html";
+    assert_eq!(
+        fixture.stops(quarter, &["fee-without-ppa"])[0]["months"],
+        json!(["2021-03"])
+    );
 }
 
 #[test]
-fn a_former_tenants_correction_gets_a_warning_whose_advice_keeps_it_apart() {
+fn a_former_tenants_correction_stops_the_invoice_and_the_remedy_keeps_it_apart() {
     let fixture = Fixture::with_months(2);
     fixture.quietly(&bill_command(1, "jan"));
     fixture.quietly(&invoice("jan", "ann", 1));
@@ -303,19 +275,18 @@ fn a_former_tenants_correction_gets_a_warning_whose_advice_keeps_it_apart() {
     fixture.quietly(&bill_command(2, "feb"));
 
     fixture.edit_letterhead("Mill Road", "Mill Lane");
-    fixture.quietly(&preview("feb", "ann", 2));
+    assert_eq!(fixture.quietly(&preview("feb", "ann", 2)).get("draft"), None);
     fixture.edit_letterhead("'Ann'", "'Dora'");
-    fixture.says(
-        &invoice("feb", "ann", 2),
-        0,
-        "which sent/1.html charged to \"Ann\"",
-    );
+    let causes = fixture.stops(&invoice("feb", "ann", 2), &["other-recipient"]);
+    assert!(!fixture.cluster.path("sent/2.html").exists());
 
-    fixture.remove("sent/2.html");
     fixture.remove("sent/feb.proof.json");
-    fixture.says(&bill_command(1, "again"), 0, "");
+    fixture.quietly(&remedy(&causes[0], 0));
     fixture.edit_letterhead("'Dora'", "'Ann'");
-    assert_eq!(fixture.quietly(&invoice("again", "ann", 2))["net"], "30.00");
+    assert_eq!(
+        fixture.quietly(&invoice("roof-2021-01-correction1", "ann", 2))["net"],
+        "30.00"
+    );
     fixture.edit_letterhead("'Ann'", "'Dora'");
     fixture.quietly(&format!("{} --force", bill_command(2, "feb")));
     assert_eq!(fixture.quietly(&invoice("feb", "ann", 3))["net"], "110.00");
@@ -344,9 +315,15 @@ fn a_changed_letterhead_is_named_beside_a_page_of_the_same_period() {
     }
 
     fixture.edit_letterhead("19 %", "7 %");
-    fixture.says(&invoice("jan", "ben", 2), 0, "but sent/1.html has 19 %");
-    fixture.edit_letterhead("7 %", "19 %");
-    fixture.quietly(&format!("{} --force", invoice("jan", "ben", 2)));
+    let causes = fixture.stops(&invoice("jan", "ben", 2), &["other-vat-rate"]);
+    assert_eq!([&causes[0]["rate"], &causes[0]["otherRate"]], [70_000, 190_000]);
+    fixture.edit_letterhead("7 %", "70 %");
+    fixture.stops(
+        &invoice("jan", "ben", 2),
+        &["implausible-vat-rate", "other-vat-rate"],
+    );
+    fixture.edit_letterhead("70 %", "19 %");
+    fixture.quietly(&invoice("jan", "ben", 2));
 }
 
 #[test]

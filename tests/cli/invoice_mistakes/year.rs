@@ -1,8 +1,8 @@
 //! A seller bills three buyers for a year. It repeats, skips and reorders commands, and does whatever a
 //! message tells it to.
 //!
-//! `ann` pays a fee and is sometimes idle, `ben` has an odd price, and `cyd` is a customer from March to
-//! September.
+//! `ann` pays a fee and is sometimes idle, `ben` has an odd price, and `cyd` is a customer with a fee from March
+//! to September. In some years the buyers form a pool, and in some the roof's files leave out the nights.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -11,10 +11,12 @@ use rand_xoshiro::Xoshiro256PlusPlus;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::Value;
 
-use super::{Fixture, MONTH_STARTS, bill_command, days, warnings};
+use super::street::{ANN, BEN, CYD, ROOF, Street, epochs, is_night};
+use super::warnings;
+use crate::cli::bill_chain::remedy;
 use crate::common::Output;
 
-const BUYERS: [&str; 3] = ["ann", "ben", "cyd"];
+const BUYERS: [&str; 3] = [ANN, BEN, CYD];
 
 /// How often one piece of advice may lead to another.
 const MAX_DEPTH: u32 = 30;
@@ -29,7 +31,7 @@ fn vat_percent(month: usize) -> u32 {
 }
 
 fn is_customer(buyer: &str, month: usize) -> bool {
-    buyer != "cyd" || (3..=9).contains(&month)
+    buyer != CYD || (3..=9).contains(&month)
 }
 
 /// One call of `gridseal invoice`.
@@ -69,7 +71,8 @@ struct Written {
 }
 
 struct Seller {
-    fixture: Fixture,
+    street: Street,
+    omits_nights: bool,
     random: Xoshiro256PlusPlus,
     is_careless: bool,
     month: usize,
@@ -79,6 +82,8 @@ struct Seller {
     months: BTreeMap<String, usize>,
     /// The pages that exist, oldest first.
     pages: Vec<Written>,
+    /// Whether a month before the previous one has been corrected since the last bill.
+    has_old_correction: bool,
     /// The proofs that are still to be invoiced this month.
     proofs: Vec<String>,
     depth: u32,
@@ -87,19 +92,30 @@ struct Seller {
 }
 
 impl Seller {
-    fn new(seed: u64, is_careless: bool) -> Seller {
-        let fixture = Fixture::new();
-        fixture.add_ppa("ann", 140_000, MONTH_STARTS[0]..MONTH_STARTS[12]);
-        fixture.add_ppa("ben", 173_333, MONTH_STARTS[0]..MONTH_STARTS[12]);
-        fixture.add_ppa("cyd", 200_000, days(3).start..days(9).end);
+    fn new(street: Street, seed: u64, is_careless: bool) -> Seller {
+        // Four seeds in a row have each combination.
+        let delivery = if seed & 1 == 0 { "shared" } else { "matched" };
+        let omits_nights = seed & 2 == 0;
+
+        for (buyer, terms) in [
+            (ANN, "--price 14ct --from 2021-01-01 --to 2021-12-31"),
+            (BEN, "--price 17.3333ct --from 2021-01-01 --to 2021-12-31"),
+            (CYD, "--price 20ct --from 2021-03-01 --to 2021-09-30"),
+        ] {
+            street.sell(buyer, &format!("--delivery {delivery} {terms}"));
+        }
+        fs::create_dir(street.path(ROOF, "sent")).expect("a folder");
+
         Seller {
-            fixture,
+            street,
+            omits_nights,
             random: Xoshiro256PlusPlus::seed_from_u64(seed),
             is_careless,
             month: 0,
             serial: 0,
             months: BTreeMap::new(),
             pages: Vec::new(),
+            has_old_correction: false,
             proofs: Vec::new(),
             depth: 0,
             followed: BTreeSet::new(),
@@ -129,41 +145,71 @@ impl Seller {
 
     /// The test's output has all commands, and is shown if it fails.
     fn run(&self, line: &str) -> Output {
-        let output = self.fixture.run(line);
+        let output = self.street.run(ROOF, line);
         println!("$ {line}\n{}", output.stderr);
 
-        let is_expected =
-            |warning: &&str| warning.contains("ann owes the fee") || warning.contains("has changed by");
-        assert!(self.is_careless || warnings(&output.stderr).iter().all(is_expected));
+        assert!(self.is_careless || warnings(&output.stderr).is_empty());
         output
+    }
+
+    /// A careless seller may leave `cyd`'s fee in it all year.
+    fn write_letterhead(&self, month: usize, has_stray_fee: bool) {
+        let percent = vat_percent(month);
+        let mut text = format!(
+            "currency = 'EUR'\nvat = '{percent} %'\n\
+             issuer = {{ name = 'Roof', address = 'Weir Lane', tax_id = 'XX1', vat_note = 'Rate of {percent}' }}\n\
+             customer.'{ANN}' = {{ name = 'Ann', address = 'Mill Road', monthly_fee = '10.00' }}\n\
+             customer.'{BEN}' = {{ name = 'Ben', address = 'Rail Road' }}\n"
+        );
+
+        let fee = if has_stray_fee || is_customer(CYD, month) {
+            3
+        } else {
+            0
+        };
+        if fee != 0 || month > 9 {
+            text += &format!(
+                "customer.'{CYD}' = {{ name = 'Cyd', address = 'High Street', monthly_fee = '{fee}' }}\n"
+            );
+        }
+        fs::write(self.street.path(ROOF, &format!("{month}.toml")), text).expect("a file");
+    }
+
+    fn book_month(&mut self, month: usize) {
+        // A pool's shares matter only while the roof has too little.
+        let fed_in_wh = if self.one_in(2) { 900_000 } else { 100_000 };
+        let reported = epochs(month).filter(|epoch| !(self.omits_nights && is_night(*epoch)));
+        self.street.book(
+            ROOF,
+            reported,
+            |epoch| if is_night(epoch) { 0 } else { -fed_in_wh },
+        );
+
+        for buyer in BUYERS.into_iter().filter(|buyer| is_customer(buyer, month)) {
+            let is_idle = buyer == ANN && self.one_in(4);
+            let drawn_wh = if is_idle { 0 } else { self.some_wh() };
+            self.street.book(buyer, epochs(month), |_| drawn_wh);
+        }
+        self.street.seal(month);
     }
 
     fn play_month(&mut self, month: usize) {
         self.month = month;
-        let note = format!("Rate of {}", vat_percent(month));
-        self.fixture
-            .write_letterhead(&format!("{month}.toml"), vat_percent(month), &note);
+        let has_stray_fee = self.slips(2);
+        self.write_letterhead(month, has_stray_fee);
 
-        let ann_wh = if self.one_in(4) { 0 } else { self.some_wh() };
-        let values = [
-            ("roof", -900_000),
-            ("ann", ann_wh),
-            ("ben", self.some_wh()),
-            ("cyd", self.some_wh()),
-        ];
-        self.fixture.book(days(month), &values);
-        self.fixture.seal(days(month));
+        self.book_month(month);
         for earlier in [month - 1, self.below(month)] {
             if earlier > 0 && self.one_in(2) {
                 self.correct(earlier);
             }
         }
 
-        let name = format!("m{month}");
+        let mut name = format!("m{month}");
         if self.slips(4) {
             self.leave_draft(&name);
         }
-        let name = self.bill(&name);
+        name = self.bill(&name);
         self.invoice_all();
 
         if self.slips(3) {
@@ -177,71 +223,87 @@ impl Seller {
     }
 
     fn correct(&mut self, month: usize) {
+        let first_day = epochs(month).start + 1;
         for buyer in BUYERS {
             if is_customer(buyer, month) && self.one_in(2) {
                 let drawn_wh = self.some_wh();
-                self.fixture.correct(buyer, month, drawn_wh);
+                self.street.book(buyer, first_day..first_day + 1, |_| drawn_wh);
+                self.has_old_correction |= month + 1 < self.month;
             }
         }
+        self.street.seal(month);
     }
 
-    /// Bills before a late value is sealed.
-    fn leave_draft(&mut self, name: &str) {
-        let day = days(self.month).start;
-        let drawn_wh = self.some_wh();
-        self.fixture.book(day..day + 1, &[("ben", drawn_wh)]);
-        self.run(&bill_command(self.month, name).replace(" --wait --complete", ""));
+    fn bill_command(&self, name: &str) -> String {
+        format!(
+            "bill {ROOF} --month 2021-{:02} --wait --out sent/{name}",
+            self.month
+        )
+    }
 
-        let call = self.call(&format!("sent/{name}.proof.json"), "ben");
+    /// Saves a draft under the bill's name or another, before a late value arrives.
+    fn leave_draft(&mut self, name: &str) {
+        let name = format!("{name}{}", if self.one_in(2) { "" } else { "-draft" });
+        assert_eq!(self.run(&format!("{} --draft", self.bill_command(&name))).code, 0);
+
+        let call = self.call(&format!("sent/{name}.proof.json"), BEN);
         assert_eq!(self.run(&call.line()).code, 1);
-        self.fixture.seal(day..day + 1);
+        self.correct(self.month);
     }
 
     /// Bills this month, and the corrections that the command asks for. Returns the name that the bill got.
     fn bill(&mut self, name: &str) -> String {
-        let mut name = name.to_owned();
-        let mut force = "";
-        loop {
-            let Output { code, stderr, .. } =
-                self.run(&format!("{}{force}", bill_command(self.month, &name)));
-            if code != 0 {
-                assert!(stderr.contains("nother --out"));
+        let mut line = self.bill_command(name);
+        for _ in 0..MAX_DEPTH {
+            let Output { code, stdout, stderr } = self.run(&format!("{line} --json"));
+            if code == 0 {
+                self.has_old_correction = false;
+                let proof = proof_of(&line);
+                self.months.insert(proof.clone(), self.month);
+                self.proofs.push(proof.clone());
+                return between(&proof, "sent/", ".proof").expect("a name").to_owned();
+            }
+
+            if code == 2 {
+                assert!(self.is_careless && stderr.contains("nother --out"));
                 if stderr.contains("add --force") && self.one_in(2) {
                     self.followed.insert("bill --force");
-                    force = " --force";
+                    line += " --force";
                 } else {
                     self.followed.insert("another name for a bill");
-                    name = format!("other{}", self.next_serial());
+                    let name = format!("other{}", self.next_serial());
+                    line = self.bill_command(&name);
                 }
                 continue;
             }
-            if let Some(draft) = between(&stderr, "warning: ", " wasn't final") {
-                self.followed.insert("delete a draft");
-                self.fixture.remove(draft);
-                force = " --force";
-                continue;
-            }
 
-            let proof = format!("sent/{name}.proof.json");
-            self.months.insert(proof.clone(), self.month);
-            self.proofs.push(proof);
-            for warning in warnings(&stderr) {
-                let command = &warning[warning.rfind("bill ").expect("a command")..];
-                let command = command.trim_end_matches('`');
-                assert_eq!(self.run(command).code, 0);
-
-                let name = command.rsplit([' ', '=']).next().expect("its --out");
-                self.proofs.push(format!("{name}.proof.json"));
+            for cause in causes_in(&stdout) {
+                if cause["name"] == "repeated-period" {
+                    assert!(self.is_careless);
+                    self.followed.insert("repeated-period");
+                    let remedies = cause["remedies"].as_array().expect("a list");
+                    line = remedy(&cause, self.below(remedies.len()));
+                } else {
+                    assert!(
+                        cause["name"] == "unbilled-change" && (self.is_careless || self.has_old_correction)
+                    );
+                    self.followed.insert("unbilled-change");
+                    let correction = remedy(&cause, 0);
+                    assert_eq!(self.run(&correction).code, 0);
+                    self.proofs.push(proof_of(&correction));
+                }
             }
-            return name;
         }
+        panic!("the advice goes in circles");
     }
 
+    /// A careful seller invoices the proofs in the order in which it made them.
     fn invoice_all(&mut self) {
         let mut calls = Vec::new();
         for proof in std::mem::take(&mut self.proofs) {
+            let first = if self.is_careless { 0 } else { calls.len() };
             for buyer in BUYERS {
-                let place = self.below(calls.len() + 1);
+                let place = first + self.below(calls.len() - first + 1);
                 calls.insert(place, self.call(&proof, buyer));
             }
         }
@@ -297,9 +359,10 @@ impl Seller {
         let Output { code, stdout, stderr } = self.run(&call.line());
         if code == 0 {
             self.record(&call, stdout.parse().expect("JSON"));
-            for warning in warnings(&stderr) {
-                self.obey_warning(&call, warning);
-            }
+            self.obey_notes(&call, &stderr);
+        } else if !stdout.is_empty() {
+            assert!(self.is_careless);
+            self.remedy_causes(call, &causes_in(&stdout));
         } else if !stderr.contains("nothing to charge")
             && !stderr.contains("has no sale")
             && !stderr.contains("--amend: there is no difference")
@@ -321,31 +384,55 @@ impl Seller {
         }
     }
 
-    fn obey_warning(&mut self, call: &Call, warning: &str) {
-        if let Some(proofs) = between(warning, "There is no invoice from ", ". Unless") {
-            self.followed.insert("invoice the baseline");
-            for proof in proofs.split(" and ") {
-                let missing = self.call(proof, &call.buyer);
-                self.invoice(missing);
+    fn obey_notes(&mut self, call: &Call, said: &str) {
+        for line in said.lines() {
+            if let Some(proof) = between(line, "have no invoice from ", " yet") {
+                self.followed.insert("invoice other buyers");
+                let (_, buyers) = line.rsplit_once(": ").expect("the buyers");
+                for buyer in buyers.split(", ") {
+                    self.invoice_late(proof, buyer);
+                }
+            } else if line.contains("corrects only one period") {
+                self.followed.insert("amend a second period");
+                let second = self.renamed(call);
+                self.invoice(second);
             }
-            self.invoice(Call {
-                force: true,
-                ..call.clone()
-            });
-        } else if let Some(proof) = between(warning, "there is no invoice from ", ", although") {
-            self.followed.insert("invoice another proof");
-            let (_, buyers) = warning.rsplit_once(": ").expect("the buyers");
-            for buyer in buyers.split(", ") {
-                let missing = self.call(proof, buyer);
-                self.invoice(missing);
-            }
-        } else if warning.contains("corrects only one period") {
-            self.followed.insert("amend a second period");
-            let second = self.renamed(call);
-            self.invoice(second);
-        } else {
-            assert!(warning.contains("ann owes the fee"), "{warning}");
         }
+    }
+
+    /// It may take today's letterhead, if another buyer's page can show that the rate was another.
+    fn invoice_late(&mut self, proof: &str, buyer: &str) {
+        let mut call = self.call(proof, buyer);
+        let has_precedent = self.pages.iter().any(|page| {
+            page.call.proof == proof && page.call.buyer != buyer && page.json["lines"][0]["kind"] == "energy"
+        });
+        if has_precedent && vat_percent(call.month) != vat_percent(self.month) {
+            call.month = self.month;
+        }
+        self.invoice(call);
+    }
+
+    fn remedy_causes(&mut self, mut call: Call, causes: &[Value]) {
+        let has = |name: &str| causes.iter().any(|cause| cause["name"] == name);
+        for cause in causes {
+            match cause["name"].as_str().expect("a name") {
+                "missing-invoice" => {
+                    self.followed.insert("missing-invoice");
+                    self.invoice_late(cause["proof"].as_str().expect("a proof"), &call.buyer);
+                }
+                "other-vat-rate" => {
+                    self.followed.insert("other-vat-rate");
+                    call.month = self.months[&call.proof];
+                }
+                "fee-without-ppa" => {
+                    self.followed.insert("fee-without-ppa");
+                    self.write_letterhead(call.month, false);
+                }
+                "unknown-vat-rate" => assert!(has("missing-invoice")),
+                other => panic!("no slip explains {other}"),
+            }
+        }
+        self.invoice(call);
     }
 
     fn obey_refusal(&mut self, mut call: Call, said: &str) {
@@ -365,7 +452,7 @@ impl Seller {
         {
             if said.contains("delete it") && self.one_in(2) {
                 self.followed.insert("delete a page");
-                self.fixture.remove(&file);
+                fs::remove_file(self.street.path(ROOF, &file)).expect("the page");
                 self.pages.remove(place);
             } else {
                 self.followed.insert("replace a page");
@@ -391,7 +478,7 @@ impl Seller {
     }
 
     fn check_sums(&self) {
-        let entries = fs::read_dir(self.fixture.cluster.path("sent")).expect("the folder");
+        let entries = fs::read_dir(self.street.path(ROOF, "sent")).expect("the folder");
         let files = entries.map(|entry| entry.expect("an entry").path());
         let is_page = |name: &str| {
             name.strip_suffix(".html")
@@ -442,18 +529,29 @@ impl Seller {
             }
 
             let own = format!("bill {buyer} --from 2021-01-01 --to 2021-12-31 --wait --format json");
-            let own: Value = self.fixture.run(&own).stdout.parse().expect("JSON");
+            let Output { code, stdout, stderr } = self.street.run(buyer, &own);
+            assert_eq!(code, 0, "{stderr}");
+            let own: Value = stdout.parse().expect("JSON");
             assert_eq!(energy_millionths, units(&own["due"]), "{buyer}");
 
             fee_months.sort_unstable();
-            let due = if buyer == "ann" {
-                Vec::from_iter(1..=12)
-            } else {
-                Vec::new()
-            };
+            let due = Vec::from_iter((1..=12).filter(|month| buyer != BEN && is_customer(buyer, *month)));
             assert_eq!(fee_months, due, "{buyer}");
         }
     }
+}
+
+fn causes_in(json: &str) -> Vec<Value> {
+    let json: Value = json.parse().expect("JSON");
+    let causes = json["causes"].as_array().expect("causes");
+    assert!(!causes.is_empty());
+    causes.clone()
+}
+
+/// The proof that a call of `gridseal bill` writes.
+fn proof_of(line: &str) -> String {
+    let name = line.split(' ').skip_while(|word| *word != "--out").nth(1);
+    format!("{}.proof.json", name.expect("its --out"))
 }
 
 /// The text before `end` in its line, from `start` on.
@@ -469,9 +567,9 @@ fn units(amount: &Value) -> i64 {
 }
 
 /// Returns the kinds of advice that the seller followed.
-fn play_year(seed: u64, is_careless: bool) -> BTreeSet<&'static str> {
+fn play_year(street: Street, seed: u64, is_careless: bool) -> BTreeSet<&'static str> {
     println!("seed {seed}");
-    let mut seller = Seller::new(seed, is_careless);
+    let mut seller = Seller::new(street, seed, is_careless);
     for month in 1..=12 {
         seller.play_month(month);
     }
@@ -481,21 +579,28 @@ fn play_year(seed: u64, is_careless: bool) -> BTreeSet<&'static str> {
 }
 
 #[test]
-fn a_careless_sellers_pages_add_up_to_each_buyers_bill() {
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_careless_sellers_pages_add_up_to_each_buyers_bill() {
     let mut followed = BTreeSet::new();
     for seed in test_size::quick_or_full(0..1, 0..12) {
-        followed.extend(play_year(seed, true));
+        followed.extend(play_year(Street::with_one_key(), seed, true));
     }
 
     // Otherwise the generator no longer reaches what it should.
-    assert!(followed.len() >= test_size::quick_or_full(8, 11), "{followed:?}");
+    assert!(followed.len() >= test_size::quick_or_full(8, 14), "{followed:?}");
 }
 
-/// It does see `bill` ask for the correction of an older month, which is no slip of its own.
 #[test]
 #[ignore = "long: run by `.ci/run`"]
-fn gate_a_careful_seller_is_warned_only_of_an_idle_customers_fee() {
-    for seed in test_size::quick_or_full(0..1, 0..3) {
-        play_year(seed, false);
+fn gate_a_careful_seller_is_stopped_only_to_bill_an_older_months_correction() {
+    for seed in test_size::quick_or_full(0..1, 0..4) {
+        play_year(Street::with_one_key(), seed, false);
     }
+}
+
+#[test]
+#[ignore = "slow: run by `.ci/release sim`"]
+fn the_pages_add_up_if_each_party_has_its_own_key() {
+    play_year(Street::with_own_keys(), 4, true);
+    play_year(Street::with_own_keys(), 5, false);
 }

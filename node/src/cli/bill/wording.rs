@@ -29,16 +29,30 @@ pub(super) struct Wording<'a> {
 impl Wording<'_> {
     pub(super) fn report(&self, cause: &Cause) -> Report {
         let (message, remedies) = match cause {
-            Cause::RepeatedPeriod { file } => (
-                format!(
-                    "{} has already billed {}",
-                    file.display(),
-                    self.describe(self.period)
-                ),
-                vec![self.bill_the_change(), self.replace(file)],
-            ),
-            Cause::OverlappingPeriod { file, period, rest } => {
-                let mut remedies = vec![self.bill_the_rest(rest.as_ref()), self.replace(file)];
+            Cause::RepeatedPeriod { file, is_replaceable } => {
+                let mut remedies = vec![self.bill_the_change()];
+                if *is_replaceable {
+                    remedies.push(self.replace(file));
+                }
+                (
+                    format!(
+                        "{} has already billed {}",
+                        file.display(),
+                        self.describe(self.period)
+                    ),
+                    remedies,
+                )
+            }
+            Cause::OverlappingPeriod {
+                file,
+                period,
+                rest,
+                is_replaceable,
+            } => {
+                let mut remedies = vec![self.bill_the_rest(rest.as_ref())];
+                if *is_replaceable {
+                    remedies.push(self.replace(file));
+                }
                 remedies.extend(self.continue_in(&period.zone));
                 (format!("{}: {}", file.display(), self.overlap(period)), remedies)
             }
@@ -156,7 +170,8 @@ impl Wording<'_> {
             .of(self.period)
             .option("out", name.display())
             .flag("force");
-        Remedy::new("If it wasn't sent, replace it").run(command)
+        Remedy::new("If it wasn't sent, replace it")
+            .run(command.option("since", self.source.path().display()))
     }
 
     /// `None` if the new bill has that zone.

@@ -16,18 +16,20 @@ const UNBILLED_CHANGE: &str = "unbilled-change";
 const UNBILLED_GAP: &str = "unbilled-gap";
 const UNCOMPARED_PERIOD: &str = "uncompared-period";
 
-/// A finding about the folder of sent bills. A `file` is a proof in it.
+/// A finding about the folder of sent bills. A `file` is a proof in it, which `is_replaceable` unless
+/// another bill shows that it was sent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(untagged)]
+#[serde(untagged, rename_all_fields = "camelCase")]
 #[expect(missing_docs, reason = "each variant's comment describes its fields")]
 pub enum Cause {
     /// The file bills the same period, and the user hasn't said that it was sent.
-    RepeatedPeriod { file: PathBuf },
+    RepeatedPeriod { file: PathBuf, is_replaceable: bool },
     /// The file's period overlaps the new one, whose `rest` follows all bills.
     OverlappingPeriod {
         file: PathBuf,
         period: Period,
         rest: Option<Period>,
+        is_replaceable: bool,
     },
     /// An earlier release has saved this proof although it wasn't final, so it may be a draft.
     UnfinishedProof { file: PathBuf },

@@ -231,18 +231,21 @@ impl Sent {
     fn clash(&self, new: &Period) -> Result<Option<Cause>, SentError> {
         let epochs = new.range();
         let is_named = !matches!(self.source, Source::OutFolder(_));
+        let is_last = |bill: &SentBill| !self.bills.iter().any(|later| later.builds_on(bill));
 
         // A period that was billed before stays open to corrections, even if it overlaps another.
         let same = self
             .bills
             .iter()
             .filter(|bill| bill.charges.iter().any(|charge| charge.epochs == epochs));
-        if let Some(bill) = same.max_by_key(|bill| bill.version()) {
+        if let Some(bill) = same.max_by_key(|bill| (*bill.epochs() == epochs, is_last(bill), bill.version()))
+        {
             if is_named {
                 return Ok(None);
             }
             return Ok(Some(Cause::RepeatedPeriod {
                 file: bill.file.clone(),
+                is_replaceable: *bill.epochs() == epochs && is_last(bill),
             }));
         }
 
@@ -263,7 +266,13 @@ impl Sent {
         }
         let rest = charge.epochs.end..epochs.end;
         let rest = (!rest.is_empty()).then(|| chain::period(&rest, &new.zone));
-        Ok(Some(Cause::OverlappingPeriod { file, period, rest }))
+        let is_replaceable = *bill.epochs() == charge.epochs && is_last(bill);
+        Ok(Some(Cause::OverlappingPeriod {
+            file,
+            period,
+            rest,
+            is_replaceable,
+        }))
     }
 
     /// Whether a bill of this or a later version has accepted a cause.
