@@ -1,10 +1,11 @@
 """Downloads a bill in a headless Chromium before and after its last epoch is sealed: only the first is called not final.
-Then a seller without values gets the warning that the command prints, and a slow bill is awaited while its node is alive.
+Then a seller without values makes the page offer a draft or an acceptance, and a slow bill is awaited while its node is alive.
 
 usage: browser_bill.py URL
 The node is a development cluster's, and seals nothing by itself.
 """
 
+import json
 import re
 import shutil
 import sys
@@ -28,17 +29,29 @@ def downloads(page: Page, is_final: bool) -> None:
         assert ("0.750" in download.value.path().read_text()) == is_final
 
 
-def diagnosis(page: Page, url: str) -> None:
+def causes(page: Page, url: str) -> None:
     offer = page.get_by_role("region", name="Bill")
     expect(offer.get_by_role("listitem")).to_have_count(0)
     terms = {"direction": "to", "delivery": "matched", "energy": 900, "valid_from": NOON + 1, "valid_until": NOON + 1}
     call(url, "contract/add", contractId="brook", assetId="<b>weir", partnerId=METER, **terms)
-    [found] = call(url, "balancing/diagnosis", assetId=METER, zone=ZONE, to=NOON + 1, **{"from": NOON})
-    missing, dates = (cause["message"].replace("`", "") for cause in found["causes"])
-    assert "<b>weir" in missing, missing
+    call(url, "balancing/sealEpoch", epoch=NOON + 1, brief=True)
 
-    offer.get_by_role("button", name="html").click()
-    expect(offer.get_by_role("listitem")).to_have_text([f"Warning: {missing}", f"Note: {dates}"])
+    bills = {}
+    for way in ("Download a draft", "Accept these causes"):
+        offer.get_by_role("button", name="json").click()
+        expect(offer.get_by_role("status")).to_contain_text("wasn’t made")
+        expect(offer.get_by_role("listitem")).to_contain_text(['missing-values: values of "<b>weir"', "gridseal ppa end brook"])
+        with page.expect_download() as download:
+            offer.get_by_role("button", name=way).click()
+        bill = json.loads(download.value.path().read_text())["bill"]
+        bills[download.value.suggested_filename.split("-")[0]] = (bill.get("draft"), bill.get("accepted"))
+    assert bills == {"draft": (True, None), "bill": (None, ["before-first-ppa", "missing-values"])}, bills
+
+    # With an earlier PPA and the seller's values, only notes are left.
+    call(url, "contract/add", contractId="spring", assetId="<b>weir", partnerId=METER, **terms | {"valid_from": NOON, "valid_until": NOON})
+    for epoch in (NOON, NOON + 1):
+        call(url, "balancing/setSettlement", meterId="<b>weir", epoch=epoch, drawn=0, label="meter")
+        call(url, "balancing/sealEpoch", epoch=epoch, brief=True)
 
 
 def slow_bill(page: Page) -> None:
@@ -61,7 +74,7 @@ def slow_bill(page: Page) -> None:
     expect(status).to_contain_text("Downloaded")
     expect(offer.get_by_role("listitem")).to_contain_text("still being checked")
     held.pop().continue_()
-    expect(offer.get_by_role("listitem").first).to_contain_text("Warning")
+    expect(offer.get_by_role("listitem").first).to_contain_text("are all 0")
 
     page.route("**/healthz", lambda route: route.abort())
     offer.get_by_role("button", name="csv").click()
@@ -83,7 +96,7 @@ def main(url: str) -> None:
         call(url, "balancing/sealEpoch", epoch=NOON + 1, brief=True)
         page.reload()
         downloads(page, is_final=True)
-        diagnosis(page, url)
+        causes(page, url)
         slow_bill(page)
         browser.close()
 

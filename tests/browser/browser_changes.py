@@ -69,9 +69,9 @@ def pools(page, cluster):
     sentence = "roof has a pool, which divides its surplus by fixed shares: a, b, c."
     assert sentence in listed, listed
     expect(page.get_by_text(sentence)).to_be_visible()
-    expect(page.get_by_text("lacks meter values of carl in 1 epoch between")).to_be_visible()
+    expect(page.get_by_text('values of "carl" are missing in 1 metering interval')).to_be_visible()
     page.get_by_role("button", name="Table (CSV)").click()
-    expect(page.locator("#bill-diagnosis")).to_contain_text("lacks meter values of carl")
+    expect(page.locator("#bill-diagnosis")).to_contain_text('missing-values: values of "carl" are missing')
     cluster.look(page, "pool")
 
     page.goto(f"{cluster.url}/#/asset/barn/{NOON}")

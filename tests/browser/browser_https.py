@@ -4,6 +4,7 @@ usage: browser_https.py URL SELLER_TOKEN BUYER_TOKEN FOLDER
 The asset coop/roof has sold 2, 3 and 5 kWh by fixed shares. The buyer's invoice, its proof and pictures are saved in the folder.
 """
 
+import re
 import shutil
 import sys
 from pathlib import Path
@@ -31,7 +32,14 @@ def buyer(page, url, token, folder):
     page.get_by_role("link", name="coop/ann").click()
     shows(page, ("1a", "shared 20 %", "roof2 kWh", "40 ct"), ("the grid3 kWh",), side="Purchases")
     expect(page.get_by_role("main")).not_to_contain_text("carl")
-    for button, name in [("Invoice (HTML)", "ann.invoice.html"), ("Proof of this invoice", "ann.proof.json")]:
+
+    # The trade was two days ago, so its month has seldom ended.
+    page.get_by_role("button", name="Invoice (HTML)").click()
+    expect(page.locator("#bill-status")).to_have_text(re.compile("Downloaded|wasn’t made"))
+    accept = page.get_by_role("button", name="Accept these causes")
+    first = "Accept these causes" if accept.count() else "Invoice (HTML)"
+    expect(page.locator("#bill-diagnosis")).not_to_contain_text("missing")
+    for button, name in [(first, "ann.invoice.html"), ("Proof of this invoice", "ann.proof.json")]:
         with page.expect_download() as download:
             page.get_by_role("button", name=button).click()
         download.value.save_as(folder / name)

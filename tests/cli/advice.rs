@@ -31,6 +31,12 @@ fn in_backticks(message: &str) -> Vec<&str> {
     quotations.filter(|part| part.starts_with("gridseal ")).collect()
 }
 
+/// The commands among the remedies of a refusal.
+fn remedies(message: &str) -> Vec<&str> {
+    let indented = message.lines().filter_map(|line| line.strip_prefix("    "));
+    indented.filter(|line| line.starts_with("gridseal ")).collect()
+}
+
 /// A user whose directory has no cluster file.
 struct Laptop {
     directory: tempfile::TempDir,
@@ -50,6 +56,12 @@ impl Laptop {
         self.paste(&format!("gridseal {subcommand} {} {rest}", self.connection))
     }
 
+    /// Runs a command that must exit with 1.
+    #[track_caller]
+    fn refused(&self, subcommand: &str, rest: &str) -> String {
+        self.run(subcommand, &format!("{rest}; test $? = 1"))
+    }
+
     /// Pastes a command, unless it would go to the default ports, where another cluster may run.
     #[track_caller]
     fn paste(&self, line: &str) -> String {
@@ -63,14 +75,18 @@ fn the_advice_of_a_zero_bill_mends_it() {
     let cluster = Plan::nodes(1).start();
     let laptop = Laptop::of(&cluster);
     let cases: [(&[&str], &str, &str); 4] = [
-        (&["--drawn 2kWh"], "--drawn 0.8kWh", "had no surplus"),
+        (&["--drawn 2kWh"], "--drawn 0.8kWh", "was really fed in"),
         (
             &["--drawn 2kWh", "--fed-in 2kWh"],
             "--drawn 0.8kWh",
-            "had no surplus",
+            "was really fed in",
         ),
-        (&["--drawn 2kWh --label=-day"], "--drawn 0.8kWh", "had no surplus"),
-        (&["--fed-in 2kWh"], "--fed-in 0.8kWh", "had no need"),
+        (
+            &["--drawn 2kWh --label=-day"],
+            "--drawn 0.8kWh",
+            "was really fed in",
+        ),
+        (&["--fed-in 2kWh"], "--fed-in 0.8kWh", "was really drawn"),
     ];
 
     for (case, (seller_values, buyer_value, finding)) in cases.into_iter().enumerate() {
@@ -87,9 +103,9 @@ fn the_advice_of_a_zero_bill_mends_it() {
         laptop.run("book", &format!("{buyer} {buyer_value} {NOON} --seal"));
 
         let bill = format!("{buyer} {NOON} --wait");
-        let zero = laptop.run("bill", &bill);
+        let zero = laptop.refused("bill", &bill);
         assert!(zero.contains(finding), "{zero}");
-        for command in in_backticks(&zero) {
+        for command in remedies(&zero) {
             laptop.paste(command);
         }
 
@@ -104,9 +120,9 @@ fn the_advice_of_a_zero_bill_mends_it() {
 /// Pastes the advice of a bill whose PPAs have swapped parties, and returns the next bill.
 #[track_caller]
 fn bill_after_replacing(laptop: &Laptop, bill: &str) -> String {
-    let zero = laptop.run("bill", bill);
+    let zero = laptop.refused("bill", bill);
     assert!(zero.contains("probably swapped"), "{zero}");
-    for command in in_backticks(&zero) {
+    for command in remedies(&zero) {
         assert!(
             !command.contains(" book ") && !command.contains(" import "),
             "{zero}"
@@ -218,13 +234,13 @@ fn only_a_key_that_may_seal_is_told_to() {
     }
     let bill = format!("mill/roof {NOON}");
 
-    let advice = laptop.run("bill", &format!("{bill} --key 'mill key'"));
+    let advice = laptop.refused("bill", &format!("{bill} --key 'mill key'"));
     assert!(
         advice.contains("ask a party") && !advice.contains("gridseal seal"),
         "{advice}"
     );
 
-    let advice = laptop.run("bill", &format!("{bill} --key 'all key' --token secret"));
+    let advice = laptop.refused("bill", &format!("{bill} --key 'all key' --token secret"));
     let [seal] = in_backticks(&advice)[..] else {
         panic!("{advice}");
     };
@@ -323,8 +339,8 @@ fn a_dark_day_gets_no_command_for_a_right_ppa_or_meter() {
 
     let said = laptop.run("bill", &format!("house {dark} --wait --complete"));
     assert!(
-        said.contains("note: an active contract delivered nothing in this period: old,")
-            && said.contains("warning: an active contract delivered nothing in this period: new,"),
+        said.contains("note: the PPA `old` delivered nothing")
+            && said.contains("note: the PPA `new` delivered nothing"),
         "{said}"
     );
     assert!(in_backticks(&said).is_empty() && !said.contains("swap"), "{said}");
@@ -340,7 +356,7 @@ fn the_advised_seal_covers_the_epochs_that_wait_in_both_periods() {
     laptop.run("book", "ann --drawn 2kWh --at 2025-07-09T08:00");
 
     let july = "ann --month 2025-07 --since june.proof.json";
-    let said = laptop.run("bill", july);
+    let said = laptop.refused("bill", july);
     let [older, newer] = in_backticks(&said)[..] else {
         panic!("{said}");
     };

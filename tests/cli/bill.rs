@@ -1,5 +1,7 @@
 //! `gridseal bill`, and `gridseal verify` of its proof with nothing but the genesis.
 
+use std::ops::RangeInclusive;
+
 use serde_json::{Value, json};
 
 use crate::common::cluster::SOON;
@@ -55,10 +57,10 @@ pub(super) fn verify(cluster: &Cluster, names: &[&str]) -> Output {
     )
 }
 
-/// The house sells to Ann at 0.25 per kWh.
-fn add_contract(cluster: &Cluster) {
+/// The house sells to Ann at 0.25 per kWh, in these epochs.
+fn add_contract(cluster: &Cluster, epochs: RangeInclusive<u64>) {
     let terms = json!({"contractId": "sun", "assetId": "house", "partnerId": "ann", "direction": "to", "delivery": "matched",
-        "energy": 5000, "price": 250_000});
+        "energy": 5000, "price": 250_000, "valid_from": epochs.start(), "valid_until": epochs.end()});
     cluster.persist(&[1], "contract.add", &terms, "sun").ok();
 }
 
@@ -126,7 +128,13 @@ pub(super) fn wait_archived(cluster: &Cluster, node: u64, name: &str) {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
     let mut cluster = Plan::nodes(3).options("[archive]\nafter_epochs = 0\n").start();
-    add_contract(&cluster);
+    add_contract(&cluster, NOVEMBER - 1..=NOVEMBER + 2880);
+    for (change, epoch) in [("suspend", NOVEMBER + 20), ("activate", NOVEMBER + 2879)] {
+        let request = json!({"contractId": "sun", "valid_from": epoch});
+        cluster
+            .persist(&[1], &format!("contract.{change}"), &request, change)
+            .ok();
+    }
     // The first of these is in October.
     trade(
         &cluster,
@@ -235,7 +243,8 @@ fn gate_a_bill_verifies_with_the_genesis_after_members_and_keys_have_changed() {
 #[test]
 fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
     let mut cluster = Plan::nodes(1).start();
-    add_contract(&cluster);
+    add_contract(&cluster, NOVEMBER..=NOVEMBER + 2);
+    trade(&cluster, &[1], &[NOVEMBER + 1, NOVEMBER + 2], 0);
     trade(&cluster, &[1], &[NOVEMBER], 400);
     let both = cluster.ok(
         1,
@@ -261,15 +270,11 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
 
     renew_key(&mut cluster, 1);
     assert_says(
-        bill(&cluster, "2026-11", "unbound", &[]),
+        bill(&cluster, "2026-11", "unbound", &["--accept", "unconfirmed"]),
         0,
-        &["warning: the signers", "gridseal member endorse"],
+        &["accepted unconfirmed: the signers"],
     );
-    assert_says(
-        bill(&cluster, "2026-11", "strict", &["--strict"]),
-        1,
-        &["member endorse"],
-    );
+    assert_says(bill(&cluster, "2026-11", "strict", &[]), 1, &["member endorse"]);
     assert_says(
         verify(&cluster, &["unbound.proof.json"]),
         1,
@@ -283,15 +288,11 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
     );
     trade(&cluster, &[1], &[NOVEMBER + 1], 400);
     assert_says(
-        bill(&cluster, "2026-11", "unlinked", &[]),
+        bill(&cluster, "2026-11", "unlinked", &["--accept", "unconfirmed"]),
         0,
-        &["warning: the signers"],
+        &["accepted unconfirmed: the signers"],
     );
-    assert_says(
-        bill(&cluster, "2026-11", "strict", &["--strict"]),
-        1,
-        &["member endorse"],
-    );
+    assert_says(bill(&cluster, "2026-11", "strict", &[]), 1, &["member endorse"]);
     assert_says(verify(&cluster, &["unlinked.proof.json"]), 1, &["member endorse"]);
     assert_says(
         admin(&cluster, &["member", "endorse"]),
@@ -334,7 +335,7 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
 #[test]
 fn a_second_correction_is_pointed_out_and_can_be_billed_once() {
     let cluster = Plan::nodes(1).start();
-    add_contract(&cluster);
+    add_contract(&cluster, NOVEMBER..=NOVEMBER);
     let [nov, dec, rest, genesis] = [
         "nov.proof.json",
         "dec.proof.json",
@@ -357,7 +358,11 @@ fn a_second_correction_is_pointed_out_and_can_be_billed_once() {
         "bill ann --month 2026-11 --zone Europe/Berlin",
         "compared back to 2026-11-01",
     ];
-    assert_says(bill(&cluster, "2027-01", "jan", &["--since", &dec]), 0, &warning);
+    assert_says(
+        bill(&cluster, "2027-01", "jan", &["--since", &dec, "--draft"]),
+        0,
+        &warning,
+    );
     // 1 kWh costs 0.25, of which 0.10 are billed.
     let due = ["beyond the earlier bill: 0.15"];
     assert_says(bill(&cluster, "2026-11", "rest", &["--since", &dec]), 0, &due);
@@ -383,7 +388,8 @@ fn a_meter_with_a_gap_is_named_and_a_value_of_zero_is_no_gap() {
     trade(&cluster, &[1], &[NOVEMBER, NOVEMBER + 1, NOVEMBER + 2], 400);
     let warning =
         ["arning: meter pump has no value in 1 of 3 sealed epochs, first at 2026-11-01 00:15+01:00."];
-    assert_says(bill(&cluster, "2026-11", "nov", &[]), 0, &warning);
+    // Without a PPA, no gap can change the amount.
+    assert_says(bill(&cluster, "2026-11", "nov", &[]), 0, &["due: 0.00"]);
     assert_says(verify(&cluster, &["nov.proof.json"]), 0, &warning);
 }
 
@@ -391,7 +397,7 @@ fn a_meter_with_a_gap_is_named_and_a_value_of_zero_is_no_gap() {
 #[ignore = "long: run by `.ci/run`"]
 fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
     let mut cluster = Plan::nodes(5).start();
-    add_contract(&cluster);
+    add_contract(&cluster, NOVEMBER..=NOVEMBER);
     trade(&cluster, &[1, 2, 3, 4, 5], &[NOVEMBER], 400);
     // Each node asks other voters to sign, which makes no other bill.
     for node in [1, 3] {
@@ -430,16 +436,21 @@ fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
     cluster.kill9(4);
     cluster.kill9(5);
     let down = "nodes 4 and 5, which are down";
-    for demand in [&["--strict"][..], &["--wait", "--timeout", "1"]] {
+    for demand in [&[][..], &["--wait", "--timeout", "1"]] {
         assert_says(bill(&cluster, "2026-11", "strict", demand), 1, &[down]);
         assert!(!cluster.path("strict.proof.json").exists());
     }
-    let lax = bill(&cluster, "2026-11", "lax", &["--format", "invoice"]);
+    let lax = bill(
+        &cluster,
+        "2026-11",
+        "lax",
+        &["--format", "invoice", "--accept", "unconfirmed"],
+    );
     assert!(
         !lax.stdout.contains("this release") && !lax.stderr.contains("this release"),
         "{lax:?}"
     );
-    assert_says(lax, 0, &[down, "NOT CONFIRMED"]);
+    assert_says(lax, 0, &["accepted unconfirmed", "NOT CONFIRMED"]);
 
     cluster.restart(4);
     assert_says(
@@ -456,6 +467,6 @@ fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
     assert_says(
         bill(&cluster, "2026-12", "dec", &since),
         1,
-        &["waiting won't change that"],
+        &["Waiting won't change that"],
     );
 }

@@ -1,10 +1,10 @@
-//! `gridseal bill` says why a PPA fell short, its remedies give the right amount, and it keeps meter files.
+//! `gridseal bill` names the causes that can make an amount wrong, its remedies give the right amount, and it keeps meter files.
 
 use std::fs;
 
 use serde_json::{Value, json};
 
-use super::bill::{assert_says, path, wait_archived};
+use super::bill::{assert_says, path, verify, wait_archived};
 use crate::common::{Cluster, Output, Plan};
 
 /// 2020-01-01 00:00 UTC, which is over a year before any test cluster's founding.
@@ -56,23 +56,55 @@ fn codes(cluster: &Cluster, asset: &str) -> String {
     Vec::from_iter(causes.map(|cause| cause["code"].as_str().expect("a code"))).join(" ")
 }
 
-/// Checks the amount of the mill's final bill, and returns its warnings and notes.
+/// The mill's final bill, which may be a refused draft, and its notes.
 #[track_caller]
-fn bill(cluster: &Cluster, due: &str) -> String {
-    let Output { code, stdout, stderr } = run(cluster, &format!("bill mill {PERIOD} --wait --format json"));
-    assert_eq!(code, 0, "{stderr}");
-    let bill: Value = stdout.parse().expect("JSON");
-    assert_eq!(bill["due"], format!("{due}0000"), "{stderr}");
-    stderr
-        .lines()
-        .filter(|line| !line.starts_with("Waiting"))
-        .collect()
+fn final_bill(cluster: &Cluster, period: &str) -> (Value, String) {
+    let Output { code, stdout, stderr } = run(cluster, &format!("bill mill {period} --wait --json"));
+    let bill: Value = stdout.parse().expect(&stderr);
+    assert_eq!(
+        (code, &bill["final"]),
+        (i32::from(bill["draft"] == true), &json!(true)),
+        "{stderr}"
+    );
+    (
+        bill,
+        stderr
+            .lines()
+            .filter(|line| !line.starts_with("Waiting"))
+            .collect(),
+    )
 }
 
+/// Checks the amount of the mill's payable bill, and returns its notes.
 #[track_caller]
-fn obey(cluster: &Cluster, advice: &str) {
-    let (_, rest) = advice.split_once("Run `gridseal ").expect(advice);
-    assert_says(run(cluster, rest.split_once('`').expect(advice).0), 0, &[]);
+fn bill(cluster: &Cluster, due: &str) -> String {
+    let (bill, notes) = final_bill(cluster, PERIOD);
+    assert!(
+        bill["draft"].is_null() && bill["due"] == format!("{due}0000"),
+        "{bill}"
+    );
+    notes
+}
+
+/// Checks that the mill's bill is refused for just these causes, and returns the first.
+#[track_caller]
+fn refused(cluster: &Cluster, period: &str, names: &[&str]) -> Value {
+    let (bill, notes) = final_bill(cluster, period);
+    let causes = bill["causes"].as_array().expect(&notes);
+    assert_eq!(
+        Vec::from_iter(causes.iter().map(|cause| &cause["name"])),
+        names,
+        "{notes}"
+    );
+    causes[0].clone()
+}
+
+/// Runs the first command of a cause's remedy.
+#[track_caller]
+fn obey(cluster: &Cluster, cause: &Value) {
+    let command = cause["remedies"][0]["commands"][0].as_array().expect("a command");
+    let arguments = Vec::from_iter(command.iter().filter_map(Value::as_str));
+    assert_says(cluster.cli(&arguments), 0, &[]);
 }
 
 fn seal(cluster: &Cluster) {
@@ -100,8 +132,8 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
         book(cluster, &partner, 1..3, 1);
         for billed in [&owner, &partner] {
             let found = diagnosis(cluster, billed).to_string();
-            let mentions =
-                [&owner, &partner].map(|meter| found.matches(&format!("of `{meter}` in 2 ")).count());
+            let mentions = [&owner, &partner]
+                .map(|meter| found.matches(&format!(r#"{meter}\" are missing in 2 "#)).count());
             assert_eq!(mentions, deciding.map(usize::from), "{found}");
         }
     }
@@ -113,7 +145,7 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
     book(cluster, "weir", 0..4, -2);
     assert_eq!(
         [codes(cluster, "first"), codes(cluster, "third")],
-        ["missing_values"; 2]
+        ["", "missing_values"]
     );
 
     // A seller without any value is a forgotten meter, unless it resells.
@@ -124,7 +156,7 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
     assert!(
         diagnosis(cluster, "shop")
             .to_string()
-            .contains("values of `second`, which")
+            .contains(r#"values of \"second\""#)
     );
     book(cluster, "second", 2..4, 0);
     assert_eq!(codes(cluster, "shop"), "");
@@ -136,75 +168,125 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
         &json!({"assetId": "pump", "balancerule": {"from": "shop"}, "valid_from": FIRST + 3}),
     );
     assert!(
-        diagnosis(cluster, "first")
+        diagnosis(cluster, "shop")
             .to_string()
-            .contains("values of `pump` below `shop`")
+            .contains(r#"values of \"pump\""#)
     );
     book(cluster, "pump", [3], 1);
-    assert_eq!(codes(cluster, "first"), "");
+    assert_eq!(codes(cluster, "shop"), "");
 
     // The second day shows that the export leaves out the nights.
     add(cluster, "roof", "home", json!({}));
     book(cluster, "home", 0..96, 1);
     book(cluster, "roof", 2..40, -1);
     assert_eq!(codes(cluster, "home"), "missing_values");
-    book(cluster, "roof", 97..140, -1);
+    book(cluster, "roof", 98..140, -1);
     assert_eq!(codes(cluster, "home"), "");
 }
 
 #[test]
-fn a_complete_bill_may_have_estimates_but_nothing_missing_cleared_or_waiting() {
+fn a_bill_may_have_short_estimates_but_nothing_missing_cleared_or_waiting() {
     let cluster = &Plan::nodes(1).start();
-    let complete = |code, expected| {
-        seal(cluster);
-        let name = path(cluster, "mill");
-        let line = format!("bill mill {PERIOD} --wait --complete --out");
-        let output = cluster.cli(&Vec::from_iter(line.split(' ').chain([name.as_str()])));
-
-        let is_written = fs::exists(format!("{name}.proof.json")).expect("a folder");
-        assert_eq!(
-            [is_written, !output.stdout.is_empty()],
-            [code == 0; 2],
-            "{output:?}"
-        );
-        assert_says(output, code, &[expected]);
-    };
     add(cluster, "weir", "mill", json!({}));
     book(cluster, "weir", 0..4, -3);
     book(cluster, "mill", 0..3, 2);
     assert_says(
-        run(cluster, &format!("bill mill {PERIOD} --complete")),
+        run(cluster, &format!("bill mill {PERIOD}")),
         1,
-        &["not final"],
+        &["DRAFT", "not final"],
     );
-    complete(1, "lacks meter values of `mill` in 1 epoch");
-    assert_says(
-        run(cluster, &format!("bill mill {PERIOD} --strict")),
-        0,
-        &["6.00"],
+
+    seal(cluster);
+    let cause = refused(cluster, PERIOD, &["missing-values"]);
+    assert_eq!(cause["meter"], "mill");
+    assert_eq!(
+        cause["epochs"],
+        json!({"count": 1, "first": FIRST + 3, "last": FIRST + 3})
     );
 
     book(cluster, "mill", [3], 2);
-    assert_says(run(cluster, &format!("import --clear weir {PERIOD}")), 0, &[]);
-    complete(1, "cleared meter values of `weir` (labelled `meter`) in 4 epoch");
+    assert_says(
+        run(cluster, &format!("import --clear weir {PERIOD} --seal")),
+        0,
+        &[],
+    );
+    let cause = refused(cluster, PERIOD, &["cleared-values"]);
+    assert_eq!(
+        (&cause["meter"], &cause["labels"]),
+        (&json!("weir"), &json!(["meter"]))
+    );
 
     book(cluster, "weir", 0..4, -3);
+    seal(cluster);
     add(
         cluster,
         "roof",
         "mill",
         json!({"contractId": "sun", "status": "proposed"}),
     );
-    complete(1, "the PPA `sun` awaits approval");
+    assert_eq!(refused(cluster, PERIOD, &["awaits-approval"])["contract"], "sun");
 
     assert_says(run(cluster, "ppa end sun --from start"), 0, &[]);
     let mark = json!({"meterId": "weir", "epoch": FIRST, "drawn": 0, "label": "estimated#2 meter"});
     cluster.ok(1, "balancing.setSettlement", &mark);
-    complete(0, "estimated meter values of `weir` in 1 epoch");
+    seal(cluster);
+    let page = run(
+        cluster,
+        &format!("bill mill {PERIOD} --wait --complete --format invoice"),
+    );
+    assert_says(
+        page,
+        0,
+        &[r#"values of "weir" were estimated in 1 metering interval"#],
+    );
 
-    let future = run(cluster, "bill mill --month 2090-01 --complete");
-    assert!(!future.stderr.contains("lacks"), "{future:?}");
-    assert_says(future, 1, &["its period hasn't ended"]);
+    refused(cluster, "--month 2090-01", &["period-not-ended"]);
+}
+
+#[test]
+fn the_voters_confirm_a_gap_which_is_written_only_as_a_draft_or_if_it_is_accepted() {
+    let cluster = &Plan::nodes(3).start();
+    add(cluster, "weir", "mill", json!({}));
+    book(cluster, "weir", 0..4, -3);
+    book(cluster, "mill", 0..3, 2);
+    seal(cluster);
+    let save = |name: &str, options: &[&str]| {
+        let line = format!("bill mill {PERIOD} --wait --out");
+        let out = path(cluster, &format!("{name}/mill"));
+        fs::create_dir_all(cluster.path(name)).expect("a folder");
+        cluster.cli(&Vec::from_iter(
+            line.split(' ').chain([&*out]).chain(options.iter().copied()),
+        ))
+    };
+    let saved = |name: &str| fs::read_to_string(cluster.path(&format!("{name}/mill.proof.json")));
+
+    for options in [&[][..], &["--force"], &["--accept", "unchecked"]] {
+        assert_says(
+            save("none", options),
+            1,
+            &["DRAFT", "6.00", "--accept missing-values"],
+        );
+        assert!(saved("none").is_err());
+    }
+    assert_says(save("none", &["--accept", "all"]), 2, &["missing-values"]);
+
+    assert_says(save("draft", &["--draft"]), 0, &["DRAFT"]);
+    assert!(saved("draft").expect("a proof").contains(r#""draft":true"#));
+
+    let gap = r#"ACCEPTED by the sender (missing-values): values of "mill" are missing"#;
+    assert_says(save("sent", &["--accept", "missing-values"]), 0, &[gap]);
+    let files = ["sent/mill.proof.json", "sent/mill.invoice.html"];
+    assert_says(verify(cluster, &files), 0, &[gap, "VALID: "]);
+
+    // Once nothing is missing, the option leaves no trace.
+    book(cluster, "mill", [3], 2);
+    seal(cluster);
+    assert_says(save("whole", &["--accept", "missing-values"]), 0, &["8.00"]);
+    assert!(
+        saved("whole")
+            .expect("a proof")
+            .starts_with(r#"{"format":"gridseal-bill/1""#)
+    );
 }
 
 #[test]
@@ -215,12 +297,10 @@ fn of_too_many_meters_the_nearest_are_checked() {
     cluster.ok(1, "asset.upsertMany", &(0..500).map(panel).collect());
     assert_eq!(codes(cluster, "mill"), "missing_values");
 
-    let year = run(cluster, "bill mill --from 2020-01-01 --to 2020-12-31");
-    assert_says(
-        year,
-        0,
-        &["values of `mill` in 35136 epoch", "only the nearest were checked"],
-    );
+    let (year, _) = final_bill(cluster, "--from 2020-01-01 --to 2020-12-31");
+    let causes = year["causes"].as_array().expect("a list");
+    assert_eq!(causes[0]["epochs"]["count"], 35_136);
+    assert_eq!(causes[causes.len() - 1]["name"], "unchecked");
 }
 
 #[test]
@@ -235,16 +315,22 @@ fn wrong_dates_and_missing_values_are_named_until_they_are_corrected() {
     book(cluster, "weir", 0..2, -3);
     book(cluster, "mill", 0..4, 2);
     seal(cluster);
-    let said = bill(cluster, "2.00");
-    for part in [
-        "warning: the PPA `mill` lacks meter values of `weir` in 1 epoch between 2020-01-01 00:30+00:00 and 2020-01-01 00:45",
-        "note: the PPA `mill` starts at 2020-01-01 00:15+00:00, so it doesn't cover 1 earlier epoch in",
-        "note: the PPA `mill` ends at 2020-01-01 00:45+00:00, so it doesn't cover 1 later epoch in",
-    ] {
-        assert!(said.contains(part), "{said}");
-    }
+    let (draft, notes) = final_bill(cluster, PERIOD);
+    let [missing, early] = &draft["causes"].as_array().expect("a list")[..] else {
+        panic!("{notes}");
+    };
+    assert_eq!(
+        (&missing["meter"], &missing["epochs"]["first"]),
+        (&json!("weir"), &json!(FIRST + 2))
+    );
+    assert_eq!(
+        (&early["name"], &early["epochs"]["last"]),
+        (&json!("before-first-ppa"), &json!(FIRST))
+    );
+    let end = "note: the PPA `mill` ends at 2020-01-01 00:45+00:00, so it doesn't cover 1 later epoch in";
+    assert!(notes.contains(end), "{notes}");
 
-    assert_says(run(cluster, "ppa end mill --from start"), 0, &[]);
+    obey(cluster, early);
     add(
         cluster,
         "weir",
@@ -288,7 +374,7 @@ fn energy_that_returns_to_a_cap_is_delivered_by_the_advised_seal() {
 
         book(cluster, "weir", [0], -2);
         cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": FIRST}));
-        obey(cluster, &bill(cluster, "2.00"));
+        obey(cluster, &refused(cluster, PERIOD, &["cap-has-room"]));
         assert_eq!(bill(cluster, "6.00"), "");
     }
 }
@@ -319,10 +405,9 @@ fn a_cap_that_went_to_a_later_epoch_is_refused_until_the_ppa_is_added_again() {
         if is_wrong {
             // Both the epoch that lost energy and the one that got it are billed wrongly.
             for epoch in [FIRST + order[2], FIRST + 3] {
-                let line = format!("bill mill --at {epoch} --wait --complete");
-                assert_says(run(cluster, &line), 1, &["later epochs got energy"]);
+                refused(cluster, &format!("--at {epoch}"), &["cap-out-of-order"]);
             }
-            obey(cluster, &bill(cluster, "5.00"));
+            obey(cluster, &refused(cluster, PERIOD, &["cap-out-of-order"]));
             add(cluster, "weir", "mill", terms("anew"));
             seal(cluster);
         }
@@ -348,20 +433,18 @@ fn a_rivals_cap_that_went_to_a_later_epoch_is_refused_until_it_is_mended() {
         }
 
         // The mill got the first epoch's energy, which was the inn's.
-        let first = format!("bill mill --at {FIRST} --wait --complete --format json");
-        let refusal = run(cluster, &first);
-        let advice = refusal.stderr.clone();
-        assert_says(
-            refusal,
-            1,
-            &["`beer`, which can affect `mill`", "later epochs got energy"],
-        );
+        let first = format!("--at {FIRST}");
+        let cause = refused(cluster, &first, &["cap-out-of-order"]);
+        assert_eq!(cause["contract"], "beer");
 
-        obey(cluster, &advice);
+        obey(cluster, &cause);
         add(cluster, "weir", "inn", capped("anew"));
         seal(cluster);
-        let Output { code, stdout, stderr } = run(cluster, &first);
-        assert!(code == 0 && stdout.contains(r#""0.000000""#), "{stdout}{stderr}");
+        let (mended, notes) = final_bill(cluster, &first);
+        assert!(
+            mended["draft"].is_null() && mended["due"] == "0.000000",
+            "{notes}"
+        );
         assert_eq!(codes(cluster, "mill"), "");
     }
 }
@@ -385,7 +468,7 @@ fn a_buyers_correction_that_a_used_up_cap_ignored_concerns_no_later_period() {
 }
 
 #[test]
-fn a_side_with_only_zeros_gets_a_note_and_a_wrong_sign_a_warning() {
+fn a_side_with_only_zeros_gets_a_note_and_a_wrong_sign_is_refused() {
     let cluster = &Plan::nodes(1).start();
     add(cluster, "park", "mill", json!({}));
     cluster.ok(
@@ -400,18 +483,14 @@ fn a_side_with_only_zeros_gets_a_note_and_a_wrong_sign_a_warning() {
         book(cluster, "mill", 0..4, mill);
         seal(cluster);
 
-        let said = bill(cluster, "0.00");
         match idle {
             Some(side) => assert_eq!(
-                said,
+                bill(cluster, "0.00"),
                 format!(
                     "note: the PPA `mill` depends on `{side}`, whose meter values in this period are all 0"
                 )
             ),
-            None => assert!(
-                said.starts_with("warning: an active contract delivered nothing"),
-                "{said}"
-            ),
+            None => assert_eq!(refused(cluster, PERIOD, &["wrong-direction"])["meter"], "park"),
         }
     }
 }
@@ -438,7 +517,7 @@ fn a_register_that_has_ended_is_named_until_it_has_zeros() {
     assert!(
         diagnosis(cluster, "weir")
             .to_string()
-            .contains("`mill` (labelled `night`) in 4 epoch")
+            .contains(r#"(labelled \"night\") are missing in 4 "#)
     );
 
     book_night(FIRST..FIRST + 4, 0);
@@ -467,9 +546,9 @@ fn beside_a_capped_pool_the_advice_is_to_seal_one_epoch() {
     // The cap has only reduced the second delivery, so no seal says `fulfilled`.
     book(cluster, "mill", [0], 1);
     cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": FIRST}));
-    let advice = bill(cluster, "3.00");
-    assert!(advice.contains("balancing.sealEpoch"), "{advice}");
-    obey(cluster, &advice);
+    let cause = refused(cluster, PERIOD, &["cap-has-room"]);
+    assert_eq!(cause["remedies"][0]["commands"][0][1], "balancing.sealEpoch");
+    obey(cluster, &cause);
     assert_eq!(bill(cluster, "4.00"), "");
 }
 
@@ -482,7 +561,7 @@ fn an_old_firm_ppa_is_billed_after_the_advised_seal() {
         "mill",
         json!({"delivery": "firm", "energy": 2000}),
     );
-    obey(cluster, &bill(cluster, "0.00"));
+    obey(cluster, &refused(cluster, PERIOD, &["unsealed-firm-ppa"]));
     assert_eq!(bill(cluster, "8.00"), "");
 }
 
@@ -495,7 +574,7 @@ fn a_year_is_questioned_unless_its_epoch_has_values() {
             "balancing.setSettlement",
             &json!({"meterId": "mill", "epoch": epoch, "drawn": 1, "label": "meter"}),
         );
-        let Output { code, stderr, .. } = run(cluster, "bill mill --from 2026 --to 2027");
+        let Output { code, stderr, .. } = run(cluster, "bill mill --from 2026 --to 2027 --draft");
         assert_eq!(
             (code, stderr.contains("begins at 1970-01-22")),
             (0, is_questioned),
@@ -516,7 +595,17 @@ fn force_replaces_earlier_bills_and_no_meter_file() {
         let save = |to: &str, options: &[&str]| {
             cluster.cli(
                 &[
-                    &["bill", "mill", "--from", "2020-01-01", "--to", to, "--out", &name],
+                    &[
+                        "bill",
+                        "mill",
+                        "--from",
+                        "2020-01-01",
+                        "--to",
+                        to,
+                        "--wait",
+                        "--out",
+                        &name,
+                    ],
                     options,
                 ]
                 .concat(),

@@ -57,14 +57,11 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
         let (from, to) = (FIRST.to_string(), (FIRST + 3).to_string());
         for (buyer, is_told) in [("bakery", true), ("mill", false), ("cafe", false)] {
             let Output { code, stdout, stderr } = cluster.cli(&["bill", buyer, "--from", &from, "--to", &to]);
-            assert!(
-                code == 0 && stdout.contains("bought") && !stdout.contains("estimat"),
-                "{stdout}{stderr}"
-            );
+            assert!(code == 0 && stdout.contains("bought"), "{stdout}{stderr}");
             assert_eq!(
-                stderr.contains("estimated meter values of `roof` below `farm` in 2 epochs"),
+                stdout.contains(r#"ESTIMATED: values of "farm" were estimated in 2 metering intervals"#),
                 is_told,
-                "{buyer}: {stderr}"
+                "{buyer}: {stdout}"
             );
         }
         let response = cluster.ok(

@@ -1,8 +1,8 @@
 //! A bill of an asset whose active contract delivered nothing.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::bill::{assert_says, path, verify};
+use super::bill::assert_says;
 use crate::common::{Output, Plan};
 
 const EPOCH: u64 = 1_992_764;
@@ -27,7 +27,7 @@ fn both_sides_are_told_of_a_contract_that_delivered_nothing() {
     );
 
     // The minus sign is forgotten, added, and forgotten again, which takes the delivery back.
-    let (epoch, name) = (EPOCH.to_string(), path(&cluster, "bill"));
+    let epoch = EPOCH.to_string();
     for roof in [1500, -1500, 1400] {
         let values = [("roof", roof), ("ann", 600)].map(
             |(meter, drawn)| json!({"meterId": meter, "epoch": EPOCH, "drawn": drawn, "label": "meter"}),
@@ -37,25 +37,24 @@ fn both_sides_are_told_of_a_contract_that_delivered_nothing() {
             .cli(&["bill", "roof", "--from", &epoch, "--to", &epoch])
             .stderr;
         assert!(
-            unsealed.contains("not final") && !unsealed.contains("delivered nothing"),
+            unsealed.contains("not final") && !unsealed.contains("wrong-direction"),
             "{unsealed}"
         );
         cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": EPOCH}));
         for asset in ["ann", "roof"] {
-            let Output { code, stdout, stderr } = cluster.cli(&[
-                "bill", asset, "--from", &epoch, "--to", &epoch, "--wait", "--out", &name, "--force",
-            ]);
-            assert!(
-                code == 0 && !stdout.contains("delivered nothing"),
-                "{stdout}{stderr}"
+            let Output { code, stdout, stderr } =
+                cluster.cli(&["bill", asset, "--at", &epoch, "--wait", "--json"]);
+            let bill: Value = stdout.parse().expect(&stderr);
+            let causes = bill["causes"].as_array().into_iter().flatten();
+            let found =
+                Vec::from_iter(causes.map(|cause| json!([cause["name"], cause["contract"], cause["meter"]])));
+
+            let expected = Vec::from_iter((roof > 0).then(|| json!(["wrong-direction", "sun", "roof"])));
+            assert_eq!(
+                (code, found),
+                (i32::from(roof > 0), expected),
+                "{asset}, {roof}: {stderr}"
             );
-            let says = [
-                "delivered nothing",
-                "period: sun, from roof to ann. The meter `roof` had no surplus",
-            ]
-            .map(|words| stderr.contains(words));
-            assert_eq!(says, [roof > 0; 2], "{asset}, {roof}: {stderr}");
-            assert_says(verify(&cluster, &["bill.proof.json", "bill.txt"]), 0, &["VALID"]);
         }
     }
 
@@ -69,5 +68,20 @@ fn both_sides_are_told_of_a_contract_that_delivered_nothing() {
         &epoch,
         "--wait",
     ]);
-    assert_says(longer, 0, &["lacks meter values", "delivered nothing"]);
+    assert_says(longer, 1, &["--accept missing-values --accept wrong-direction"]);
+}
+
+#[test]
+fn a_new_plant_that_draws_only_its_standby_power_has_a_dark_period() {
+    let cluster = Plan::nodes(1).start();
+    let terms = json!({"assetId": "roof", "partnerId": "ann", "direction": "to", "delivery": "matched", "energy": 5000,
+        "price": 200_000, "valid_from": EPOCH});
+    cluster.ok(1, "contract.add", &terms);
+    let values = [("roof", 4), ("ann", 600)]
+        .map(|(meter, drawn)| json!({"meterId": meter, "epoch": EPOCH, "drawn": drawn, "label": "meter"}));
+    cluster.ok(1, "balancing.setSettlements", &json!(values));
+    cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": EPOCH}));
+
+    let bill = cluster.cli(&["bill", "ann", "--at", &EPOCH.to_string(), "--wait"]);
+    assert_says(bill, 0, &["delivered nothing", "due: 0.00"]);
 }

@@ -87,7 +87,7 @@ fn book_and_seal(party: &Party, key: &SigningKey, pair: &str, epoch: Epoch, fed_
 }
 
 #[test]
-fn only_its_two_parties_learn_the_order_of_a_cap() {
+fn its_two_parties_learn_the_order_of_a_cap_and_a_rival_only_whom_to_ask() {
     let parties = Parties::start("");
     let coop = &parties.all[0];
     let [all, seller, buyer, neighbour] = ["all", "seller", "buyer", "neighbour"].map(|name| coop.key(name));
@@ -144,11 +144,11 @@ fn only_its_two_parties_learn_the_order_of_a_cap() {
         }
     }
 
-    // The capped PPA is a rival of the neighbour's, and a secret from it.
+    // The capped PPA can change the neighbour's bill, but its terms and its buyer are a secret from it.
     assert!(diagnosis(&all, "grid/barn").contains("cap_out_of_order"));
     let found = diagnosis(&neighbour, "grid/barn");
     assert!(
-        found.contains("partners_unchecked") && !found.contains("cap_") && !found.contains("`lost`"),
+        found.contains("cap_out_of_order") && found.contains("another PPA") && !found.contains("factory/"),
         "{found}"
     );
 }

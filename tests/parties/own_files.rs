@@ -146,6 +146,13 @@ impl Street {
         format!("--from {} --to {last_day}", self.first_day)
     }
 
+    /// Waits until the files so far are sealed. The others' may still be missing, so it takes a draft.
+    fn await_seals(&self, name: &str) {
+        let line = format!("bill {name}/meter {} --wait --timeout 120 --draft", self.period());
+        let draft = work(self.party(name), &line);
+        assert!(!draft.contains("NOT FINAL"), "{draft}");
+    }
+
     /// Waits for a party's final bill.
     fn bill(&self, name: &str) -> String {
         work(
@@ -172,7 +179,7 @@ fn gate_the_bills_are_right_although_the_leader_is_killed_in_every_step() {
     for place in [0, 2, 1] {
         street.import(place, "");
         street.kill_leader_while_sealing(street.applied());
-        street.bill(NAMES[place]);
+        street.await_seals(NAMES[place]);
     }
     let Delivered { factory_wh, grid_wh } = delivered();
     assert_eq!(factory_wh, CAP_WH);
@@ -198,7 +205,7 @@ fn gate_later_files_and_a_signing_client_take_few_entries_and_no_archive_files()
     for (place, flags) in [(0, " --seal"), (1, ""), (2, "")] {
         let before = street.applied();
         street.import(place, flags);
-        street.bill(NAMES[place]);
+        street.await_seals(NAMES[place]);
         let entries = street.applied() - before;
         assert!(
             entries < EPOCHS / 3,

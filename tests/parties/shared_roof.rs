@@ -277,8 +277,8 @@ fn gate_a_seller_mends_a_cap_with_room_by_sealing_its_own_asset() {
         "has room under its lifetime cap",
     );
     let seal = said
-        .split('`')
-        .find_map(|part| part.strip_prefix("gridseal seal "))
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("gridseal seal "))
         .expect(&said);
 
     says(coop, &format!("seal {seal}"), 0, "");

@@ -31,6 +31,11 @@ class Refused(ClientError):
         self.details = dict(details or {})
         self.code: str = self.details.get("code", "")
 
+    @property
+    def causes(self) -> list[dict[str, Any]]:
+        """Why a bill was refused: each has its `name`, its facts, a `message` and `remedies`. Empty for other refusals."""
+        return list(self.details.get("causes", []))
+
 
 class Forbidden(Refused):
     """The key or token is missing or unknown, or lacks a role."""

@@ -112,6 +112,11 @@ impl MeterShape {
         }
     }
 
+    /// The number of epochs from its first feed-in to its last.
+    pub(crate) fn feed_in_span(&self) -> u64 {
+        self.feed_ins.last().map_or(0, |last| last.offset.into())
+    }
+
     /// Those of these epochs in which it fed in, each with its watt-hours.
     pub(crate) fn feed_ins(&self, epochs: Range<u64>) -> impl Iterator<Item = (u64, u64)> {
         let epoch_of = |feed_in: &FeedIn| self.first_feed_in + u64::from(feed_in.offset);

@@ -16,7 +16,7 @@ const DOWNLOADS = {
   json: { label: 'Data (JSON)', format: 'json', notFinal: /[{,]"final":false/, unconfirmed: /[{,]"(?:confirmed":false|unlinkedBlock":)/ },
 }
 
-/** The last download: its asset and month as `key`, its status message, its diagnosis, and the proof of an invoice. It outlasts redraws. */
+/** The last attempt: its asset and month as `key`, its status message, its `findings`, the `ways` past its causes, and the proof of an invoice. It outlasts redraws. */
 let last = {}
 
 function warning({ notFinal, unconfirmed }, text) {
@@ -24,32 +24,58 @@ function warning({ notFinal, unconfirmed }, text) {
   return unconfirmed.test(text) ? ' Too few nodes have confirmed this bill, so it won’t verify. The invoice says what to do.' : ''
 }
 
-async function download(assetId, period, ending, onProgress) {
-  const [kind, stem] = [DOWNLOADS[ending], `bill-${fileName(assetId)}-${Object.values(period).join('-')}`]
+/** What a download says of itself if the user has chosen a way past its causes. */
+function reservation({ draft, accept }) {
+  if (draft) return ' It is a draft, and not for payment.'
+  return accept ? ' It names the causes that you have accepted.' : ''
+}
+
+/** `choice` is empty, or has `draft`, or the names to `accept`. */
+async function download(assetId, period, ending, choice, onProgress) {
+  const kind = DOWNLOADS[ending]
+  const stem = `${choice.draft ? 'draft' : 'bill'}-${fileName(assetId)}-${Object.values(period).join('-')}`
+  const accepted = Object.fromEntries((choice.accept ?? []).map((name, at) => [`accept[${at}]`, name]))
+  const parameters = { assetId, ...period, zone: ZONE, format: kind.format, ...choice.draft && { draft: true }, ...accepted }
   // Not a link: a cluster with private reads needs the reader's token in a header.
-  const response = await readFile('balancing.bill', { assetId, ...period, zone: ZONE, format: kind.format }, onProgress)
+  const response = await readFile('balancing.bill', parameters, onProgress)
   const { invoice, proof } = ending === 'invoice.html' ? JSON.parse(await response.text()) : {}
   const file = invoice ? new Blob([invoice], { type: 'text/html' }) : response
   save(file, `${stem}.${ending}`)
-  const warned = warning(kind, await file.text())
+  const warned = reservation(choice) + warning(kind, await file.text())
   // Browsers block a second file from the same click, so the proof gets a button.
   const saveProof = () => save(new Blob([proof], { type: 'application/json' }), `${stem}.proof.json`)
   return { text: `Downloaded ${stem}.${ending}.${warned}`, style: warned ? 'bad' : 'soft', ...proof && { saveProof } }
 }
 
-/** Why the bill's PPAs may have delivered another amount than expected, warnings first. */
+/** What explains the amount of a bill that has no causes, warnings first. */
 async function diagnose(assetId, period, onProgress) {
   try {
     const response = await readFile('balancing.diagnosis', { assetId, ...period, zone: ZONE }, onProgress)
-    const causes = JSON.parse(await response.text()).flatMap(diagnosis => diagnosis.causes)
-    return causes.sort((one, other) => other.warning - one.warning)
+    const found = JSON.parse(await response.text()).flatMap(diagnosis => diagnosis.causes)
+    found.sort((one, other) => other.warning - one.warning)
+    return found.map(({ warning, message }) => ({ isBad: warning, text: `${warning ? 'Warning' : 'Note'}: ${message}` }))
   } catch (error) {
-    return [{ warning: true, message: `the PPAs weren’t checked for missing or estimated meter values. ${error.message}` }]
+    return [{ text: `The notes on the PPAs couldn’t be read. ${error.message}` }]
   }
 }
 
-function causeItems(causes = []) {
-  return causes.map(cause => h('li', { class: cause.warning ? 'bad' : 'soft' }, cause.warning ? 'Warning: ' : 'Note: ', marked(cause.message)))
+const shellWord = word => /^[\w/.+:,@%=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+
+/** A cause of a refused bill, with its remedies. */
+function causeFinding({ name, message, remedies }) {
+  const remedy = ({ advice, commands }) => [
+    ' ', marked(advice), commands.length ? ':' : '.',
+    commands.map(words => [' ', h('code', {}, ['gridseal', ...words].map(shellWord).join(' '))]),
+  ]
+  return { isBad: true, text: `${name}: ${message}.`, remedies: () => remedies.map(remedy) }
+}
+
+function findingItems(findings = []) {
+  return findings.map(({ isBad, text, remedies }) => h('li', { class: isBad ? 'bad' : 'soft' }, marked(text), remedies?.()))
+}
+
+function wayButtons(ways = []) {
+  return ways.map(({ label, take }) => h('button', { onclick: take }, label))
 }
 
 /** The most epochs that a bill covers. */
@@ -78,27 +104,40 @@ export function billOffer(assetId, epoch, ms) {
     if (line?.dataset.bill !== key) return
     Object.assign(line, { textContent: last.text, className: last.style })
     document.getElementById('bill-proof').hidden = !last.saveProof
-    document.getElementById('bill-diagnosis').replaceChildren(...causeItems(last.causes))
+    document.getElementById('bill-diagnosis').replaceChildren(...findingItems(last.findings))
+    document.getElementById('bill-ways').replaceChildren(...wayButtons(last.ways))
   }
   const preparing = seconds => report({ text: `Preparing the bill (${seconds} s so far) …` })
-  const checking = seconds => report({ causes: [{ message: `the PPAs are still being checked (${seconds} s so far) …` }] })
-  const button = ([ending, { label }]) => h('button', {
-    id: `bill-${ending}`,
-    onclick: async () => {
-      report({ text: 'Preparing the bill …', style: 'soft', causes: [] })
-      try {
-        report(await download(assetId, period, ending, preparing))
-        report({ causes: await diagnose(assetId, period, checking) })
-      } catch (error) {
-        showError(error, (text, style) => report({ text, style }))
-      }
-    },
-  }, label)
-  const { text, style, saveProof, causes } = state()
+  const checking = seconds => report({ findings: [{ text: `The PPAs are still being checked (${seconds} s so far) …` }] })
+  const refuse = (ending, choice, causes) => {
+    const accept = [...new Set([...choice.accept ?? [], ...causes.map(cause => cause.name)])]
+    report({
+      text: 'The bill wasn’t made, because its amount may be wrong.', style: 'bad', findings: causes.map(causeFinding),
+      ways: [
+        { label: 'Download a draft', take: () => make(ending, { draft: true }) },
+        { label: 'Accept these causes', take: () => make(ending, { accept }) },
+      ],
+    })
+  }
+  const make = async (ending, choice) => {
+    // After a choice, the causes stay in view.
+    const hasChosen = Boolean(choice.draft || choice.accept)
+    report({ text: 'Preparing the bill …', style: 'soft', ways: [], ...!hasChosen && { findings: [] } })
+    try {
+      report(await download(assetId, period, ending, choice, preparing))
+      if (!hasChosen) report({ findings: await diagnose(assetId, period, checking) })
+    } catch (error) {
+      if (error.code === 'has_causes') refuse(ending, choice, error.causes)
+      else showError(error, (text, style) => report({ text, style }))
+    }
+  }
+  const button = ([ending, { label }]) => h('button', { id: `bill-${ending}`, onclick: () => make(ending, {}) }, label)
+  const { text, style, saveProof, findings, ways } = state()
   return section('Bill',
     h('p', {}, `What it bought and sold ${when} (${ZONE}). Send the invoice together with its proof.`),
     h('div', { class: 'steps' }, Object.entries(DOWNLOADS).map(button),
       h('button', { id: 'bill-proof', class: 'main', hidden: !saveProof, onclick: () => state().saveProof() }, 'Proof of this invoice')),
     h('p', { id: 'bill-status', role: 'status', class: style, 'data-bill': key }, text),
-    h('ul', { id: 'bill-diagnosis', 'aria-live': 'polite' }, causeItems(causes)))
+    h('ul', { id: 'bill-diagnosis', 'aria-live': 'polite' }, findingItems(findings)),
+    h('div', { id: 'bill-ways', class: 'steps' }, wayButtons(ways)))
 }

@@ -50,7 +50,7 @@ function fromNode(answer) {
 export async function accepted(answer) {
   if (answer.ok) return answer
   const { error } = await answer.json().catch(silent)
-  throw Object.assign(new Error(sentence(error.message)), { code: error.code })
+  throw Object.assign(new Error(sentence(error.message)), { code: error.code, causes: error.causes })
 }
 
 export const jsonOf = async answer => (await accepted(answer)).json().catch(silent)

@@ -286,9 +286,25 @@ fn bills_await_a_meter_that_has_sent_only_its_first_reading() {
 }
 
 #[test]
+fn bills_await_a_downstream_meter_that_has_never_reported_but_no_group() {
+    let mut cluster = ordered();
+    for (asset, above) in [("attic", "seller"), ("east", "attic"), ("west", "attic")] {
+        cluster.upsert(asset, None, Some(above));
+    }
+    cluster.pass_gate(TWO);
+
+    cluster.deliver(&[("east", -500), ("buyer", 1_000)]);
+    for asset in ["seller", "market"] {
+        assert_eq!(cluster.bill(asset, EPOCHS).missing_meters, ["west"]);
+    }
+    cluster.deliver(&[("west", -500)]);
+    cluster.assert_due([("-0.150000", true), ("0.150000", true), ("0.000000", true)]);
+}
+
+#[test]
 fn bills_await_a_meter_that_last_reported_under_rules_4() {
     let mut cluster = ordered_under(4);
-    for (asset, above) in [("attic", "seller"), ("roof", "attic"), ("shed", "seller")] {
+    for (asset, above) in [("attic", "seller"), ("roof", "attic")] {
         cluster.upsert(asset, None, Some(above));
     }
     cluster.meter("roof", 0, -5);

@@ -1,5 +1,6 @@
 //! Bills out of a real ledger, and the small community that these tests share.
 
+mod causes;
 mod content;
 mod finality;
 mod invoice;

@@ -17,9 +17,9 @@ pub(super) fn check(path: &str, got: &Got) {
         .headers
         .get("content-type")
         .is_some_and(|media| media == "application/json");
-    // With `format=proof`, these two actions return a proof file instead of their response type.
+    // With `format=proof` or `proof_with_causes`, these two actions return a proof file instead of their response type.
     let is_proof = [balancing::Bill::NAME, community::Invoice::NAME].contains(&&*name)
-        && got.body.get("format").is_some();
+        && (got.body.get("format").is_some() || got.body.get("notes").is_some());
     let is_head = got.body == "";
     if request::find(&name).is_none() || !is_json || is_proof || is_head {
         return;

@@ -2,7 +2,7 @@
 //!
 //! A gap is a night if the same hours held almost none of the plant's energy on the days around it. On a dark
 //! day the plant starts late and stops early, so those hours count only as much as the plant was still
-//! running at the gap's edge. The bounds pass whole years of real roofs in California and Brittany.
+//! running at the gap's edge. The bounds were chosen with years of measured roofs.
 
 use std::ops::Range;
 
@@ -19,6 +19,9 @@ const MAX_SHARE: f64 = 0.2;
 /// The greatest mean power that a night is expected to have lost, as a share of the plant's mean power.
 const MAX_POWER: f64 = 0.03;
 
+/// How far dawn and dusk can move from one day to the next, even for a plant that starts abruptly.
+const MAX_DRIFT_MS: u64 = 15 * 60_000;
+
 /// What a plant fed in on the days around a gap.
 #[derive(Default)]
 struct Around {
@@ -32,13 +35,27 @@ struct Around {
 }
 
 pub(super) fn is_night(shape: &MeterShape, gap: &Range<u64>, time: Time) -> bool {
-    let length = gap.end - gap.start;
-    if length * time.epoch_ms >= MAX_NIGHT_MS {
+    // A single day can't tell a night from a gap.
+    let day = time.epochs_per_day();
+    if (gap.end - gap.start) * time.epoch_ms >= MAX_NIGHT_MS || shape.feed_in_span() < day {
         return false;
     }
+    is_like_adjacent_nights(shape, gap, time) || is_nearly_dark(shape, gap, day)
+}
 
-    let day = time.epochs_per_day();
-    let around = around(shape, gap, day);
+/// Whether the day before and the day after had no energy in these hours, apart from their very edges.
+fn is_like_adjacent_nights(shape: &MeterShape, gap: &Range<u64>, time: Time) -> bool {
+    let drift = (MAX_DRIFT_MS / time.epoch_ms).min((gap.end - gap.start) / 4);
+    let core = gap.start + drift..gap.end - drift;
+
+    let around = around(shape, &core, time.epochs_per_day(), 1);
+    around.total_wh > 0 && around.early_wh + around.late_wh == 0
+}
+
+/// Whether the gap can have lost only a trace of energy, judging by the weeks before and after it.
+fn is_nearly_dark(shape: &MeterShape, gap: &Range<u64>, day: u64) -> bool {
+    let length = gap.end - gap.start;
+    let around = around(shape, gap, day, MAX_MARGIN_DAYS);
     if around.total_wh == 0 || (around.early_wh + around.late_wh) as f64 > MAX_SHARE * around.total_wh as f64
     {
         return false;
@@ -55,10 +72,10 @@ pub(super) fn is_night(shape: &MeterShape, gap: &Range<u64>, time: Time) -> bool
     lost_wh / length as f64 <= MAX_POWER * around.total_wh as f64 / day as f64
 }
 
-/// Sums the days before and after the one that begins with the gap.
-fn around(shape: &MeterShape, gap: &Range<u64>, day: u64) -> Around {
+/// Sums so many days before and after the one that begins with the gap.
+fn around(shape: &MeterShape, gap: &Range<u64>, day: u64, days: u64) -> Around {
     let length = gap.end - gap.start;
-    let reach = MAX_MARGIN_DAYS * day;
+    let reach = days * day;
     let before = shape.feed_ins(gap.start.saturating_sub(reach)..gap.start);
     let after = shape.feed_ins(gap.start + day..gap.start + day + reach);
 
@@ -153,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_steady_plant_needs_every_value() {
+    fn a_steady_plant_may_lose_no_more_than_the_drift_of_its_dawn() {
         let by_day = |epoch| i64::from((24..80).contains(&(epoch % DAY))) * 1000;
         assert_eq!(gaps(3, by_day), []);
         assert_eq!(

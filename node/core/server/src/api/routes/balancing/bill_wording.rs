@@ -283,7 +283,7 @@ fn listed(finding: &Finding, kind: Kind, message: String) -> Option<Listed> {
         Kind::ClearedValues => "cleared_values",
         Kind::SpreadValues => "estimated_values",
         Kind::AwaitsApproval => "awaits_approval",
-        Kind::BeforeFirstPpa => "dates",
+        Kind::BeforeFirstPpa => return Some(Listed::note("dates", message)),
         Kind::UnsealedFirmPpa => "firm_unsealed",
         Kind::CapHasRoom => "cap_has_room",
         Kind::CapOutOfOrder => "cap_out_of_order",

@@ -59,39 +59,45 @@ fn diagnosis(client: &Client, actor: Actor) -> String {
     got.body.to_string()
 }
 
+/// The words for a meter's missing value, as they are in JSON.
+fn lacks(meter: &str) -> String {
+    format!(r#"values of \"{meter}\" are missing in 1 metering interval"#)
+}
+
 #[test]
-fn a_buyers_diagnosis_is_the_same_whatever_a_rival_or_a_stranger_reports() {
+fn a_buyer_learns_that_a_rival_is_silent_but_not_who_and_nothing_of_a_stranger() {
     for rivals_upstream in [None, under(SELLER)] {
         let client = cluster(rivals_upstream);
         report(&client, SELLER, FUTURE + 1, -7, "l");
-        let expected = diagnosis(&client, Counterparty);
-        assert!(
-            expected.contains("brook") && expected.contains("the PPA `probe` awaits"),
-            "{expected}"
-        );
-        assert!(
-            expected.contains("any PPAs between `coop/weir` and"),
-            "{expected}"
-        );
-        for secret in ["far/", "creek", "_values"] {
-            assert!(!expected.contains(secret), "{expected}");
+        let found = diagnosis(&client, Counterparty);
+        for part in [
+            "brook",
+            r#"\"probe\", or a change of it, awaits"#,
+            "values of other meters are missing,",
+        ] {
+            assert!(found.contains(part), "{found}");
         }
-        assert!(diagnosis(&client, ReaderOfAll).contains("lacks meter values of `far/barn`"));
+        assert!(!found.contains("far/") && !found.contains("creek"), "{found}");
+        assert!(diagnosis(&client, ReaderOfAll).contains(&lacks(RIVAL)));
 
+        report(&client, RIVAL, FUTURE + 1, 2, "l");
+        let expected = diagnosis(&client, Counterparty);
+        assert!(!expected.contains("_values"), "{expected}");
         for (energy, label) in [(3, "l"), (0, "estimated#1 l")] {
-            for (meter, at) in [(RIVAL, FUTURE + 1), (STRANGER, FUTURE + 1), (SELLER, FUTURE)] {
-                report(&client, meter, at, energy, label);
-                assert_eq!(diagnosis(&client, Counterparty), expected, "{meter} {label}");
-            }
+            report(&client, STRANGER, FUTURE + 1, energy, label);
+            report(&client, SELLER, FUTURE, -energy, label);
+            assert_eq!(diagnosis(&client, Counterparty), expected, "{label}");
         }
-        assert!(diagnosis(&client, ReaderOfAll).contains("estimated meter values of `far/barn`"));
+
+        report(&client, RIVAL, FUTURE + 1, 0, "estimated#1 l");
+        assert!(diagnosis(&client, Counterparty).contains(r#""values of other meters were estimated""#));
     }
 }
 
 #[test]
 fn a_buyer_learns_of_its_sellers_gap_but_not_its_value() {
     let client = cluster(None);
-    assert!(diagnosis(&client, Counterparty).contains("lacks meter values of `coop/weir` in 1 epoch"));
+    assert!(diagnosis(&client, Counterparty).contains(&lacks(SELLER)));
 
     report(&client, SELLER, FUTURE + 1, 0, "l");
     let expected = diagnosis(&client, Counterparty);
@@ -100,32 +106,17 @@ fn a_buyer_learns_of_its_sellers_gap_but_not_its_value() {
 }
 
 #[test]
-fn a_partners_earlier_registers_stay_private_and_its_labels_are_never_named() {
+fn a_partners_labels_are_never_named() {
     let client = cluster(None);
     report(&client, SELLER, FUTURE + 1, -7, "l");
-    let expected = diagnosis(&client, Counterparty);
+    report(&client, SELLER, FUTURE, 3, "secret");
 
-    // The PPA wasn't active in these epochs.
-    for at in [FUTURE - 1, FUTURE] {
-        report(&client, SELLER, at, 3, "secret");
-        assert_eq!(diagnosis(&client, Counterparty), expected);
-    }
-    assert!(diagnosis(&client, ReaderOfAll).contains("`coop/weir` (labelled `secret`)"));
-
-    // In the next period, the earlier epoch with the PPA shows the register.
-    report(&client, SELLER, FUTURE + 1, 3, "secret");
-    client.solo.state.lock().index += EPOCH_MS / 1000;
-    report(&client, SELLER, FUTURE + 2, -7, "l");
-    report(&client, BUYER, FUTURE + 2, 5, "l");
-    let next = json!({"assetId": BUYER, "from": FUTURE + 2, "to": FUTURE + 2});
-    let found = client
-        .read_as(Counterparty, "balancing.diagnosis", &next)
-        .body
-        .to_string();
+    let found = diagnosis(&client, Counterparty);
     assert!(
-        found.contains("lacks meter values of `coop/weir` in 1 epoch") && !found.contains("secret"),
+        found.contains(&lacks(SELLER)) && !found.contains("secret"),
         "{found}"
     );
+    assert!(diagnosis(&client, ReaderOfAll).contains(r#"(labelled \"secret\")"#));
 }
 
 #[test]
@@ -143,20 +134,15 @@ fn a_seller_who_may_read_its_buyer_learns_what_its_own_bill_says_and_no_more() {
         report(&client, SELLER, FUTURE + 1, -7, "l");
 
         let found = diagnosis(&client, Operator);
-        for part in [
-            "lacks meter values of `far/barn`",
-            "any PPAs between `far/barn` and",
-        ] {
-            assert!(found.contains(part), "{found}");
-        }
+        assert!(
+            found.contains(&lacks(RIVAL)) && found.contains("of other meters"),
+            "{found}"
+        );
         assert!(
             !found.contains("stranger") && !found.contains("beyond"),
             "{found}"
         );
-
-        report(&client, STRANGER, FUTURE + 1, 0, "estimated#1 l");
-        assert_eq!(diagnosis(&client, Operator), found);
-        assert!(!diagnosis(&client, ReaderOfAll).contains("partners_unchecked"));
+        assert!(diagnosis(&client, ReaderOfAll).contains(&lacks(STRANGER)));
     }
 }
 
@@ -175,14 +161,14 @@ fn an_unreadable_meter_is_reported_under_the_partners_name() {
 
     let found = diagnosis(&client, Counterparty);
     assert!(
-        found.contains("of `coop/weir` in 1 epoch") && !found.contains("turbine"),
+        found.contains(&lacks(SELLER)) && !found.contains("turbine"),
         "{found}"
     );
-    assert!(diagnosis(&client, ReaderOfAll).contains("of `coop/turbine` below `coop/weir` in 1 epoch"));
+    assert!(diagnosis(&client, ReaderOfAll).contains(&lacks("coop/turbine")));
 }
 
 #[test]
-fn what_waits_is_reported_if_it_reaches_the_period_and_is_readable() {
+fn what_waits_is_reported_to_every_key_if_it_reaches_the_period() {
     let client = cluster(None);
     for (from, is_reported) in [(FUTURE + 2, false), (FUTURE + 1, true)] {
         let replacement = Replacement {
@@ -199,10 +185,10 @@ fn what_waits_is_reported_if_it_reaches_the_period_and_is_readable() {
             propose(terms(&format!("offer{from}"), STRANGER, BUYER, from)),
         );
 
-        let found = diagnosis(&client, Counterparty);
-        for part in ["a change of the PPA `brook`", r#""code":"proposed""#] {
-            assert_eq!(found.contains(part), is_reported, "{found}");
+        for found in [Counterparty, ReaderOfAll].map(|actor| diagnosis(&client, actor)) {
+            for part in [r#"\"brook\", or a change of it"#, r#""code":"proposed""#] {
+                assert_eq!(found.contains(part), is_reported, "{found}");
+            }
         }
-        assert!(!diagnosis(&client, ReaderOfAll).contains("a change of"));
     }
 }

@@ -8,6 +8,7 @@ mod community;
 mod diagnosis;
 mod events;
 mod market;
+mod mishaps;
 mod moves;
 mod reads;
 mod routes;
