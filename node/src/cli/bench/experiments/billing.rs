@@ -102,7 +102,7 @@ pub(super) async fn run(setup: &Setup, members: u64, options: &BillingOptions) -
     let mut all_s = 0.0;
     for member in 0..sample {
         let (one_s, _) = time(&format!(
-            "bill bench/member/H{member} --month {MONTH} --out H{member}"
+            "bill bench/member/H{member} --month {MONTH} --wait --out H{member}"
         ))
         .await?;
         all_s += one_s * members as f64 / sample as f64;

@@ -171,11 +171,19 @@ mod tests {
 
     #[test]
     fn a_steady_plant_may_lose_no_more_than_the_drift_of_its_dawn() {
-        let by_day = |epoch| i64::from((24..80).contains(&(epoch % DAY))) * 1000;
-        assert_eq!(gaps(3, by_day), []);
+        let fed_in_wh = |hours: Range<u64>, epoch: u64| i64::from(hours.contains(&(epoch % DAY))) * 1000;
+        assert_eq!(gaps(3, |epoch| fed_in_wh(24..80, epoch)), []);
         assert_eq!(
-            gaps(3, |epoch| by_day(epoch) * i64::from(epoch != DAY + 24)).len(),
-            1
+            gaps(6, |epoch| fed_in_wh(30 + epoch / DAY..66 - epoch / DAY, epoch)),
+            []
+        );
+
+        let dawn = |epoch| if epoch / DAY == 1 { 26 } else { 24 };
+        assert_eq!(gaps(3, |epoch| fed_in_wh(dawn(epoch)..80, epoch)).len(), 1);
+        assert_eq!(
+            gaps(1, |epoch| fed_in_wh(24..80, epoch)).len(),
+            2,
+            "one day shows no nights"
         );
 
         let weir = |epoch| i64::from(epoch != DAY) * 1000;
