@@ -31,6 +31,7 @@ fn clients_and_verifiers_do_not_depend_on_the_servers_libraries() {
     const NETWORKING: &[&str] = &["tokio", "hyper", "rustls"];
     for (package, banned) in [
         ("gridseal-proofs", [SERVER_ONLY, NETWORKING].concat()),
+        ("gridseal-books", [SERVER_ONLY, NETWORKING, &["clap"]].concat()),
         ("gridseal-protocol", SERVER_ONLY.to_vec()),
         ("gridseal-client", SERVER_ONLY.to_vec()),
     ] {

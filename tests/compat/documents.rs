@@ -100,7 +100,7 @@ fn invoices_and_bills_with_versions_verify() {
         verify(user, "repriced.proof.json printed.html --genesis genesis.json", 1);
         let unfinished =
             "unfinished/bill.proof.json unfinished/bill.invoice.html --genesis unfinished/genesis.json";
-        assert_eq!(verify(user, unfinished, 0)["final"], false);
+        assert_eq!(verify(user, unfinished, 1)["final"], false);
     });
 }
 
@@ -159,7 +159,7 @@ fn bills_verify_with_their_documents() {
 }
 
 #[test]
-fn a_bill_with_caveats_verifies_as_not_final() {
+fn a_bill_with_caveats_fails_only_because_it_is_not_final() {
     with_documents(|user| {
         // Release 0.2.0 had no caveats.
         if !user.dir.join("unfinished").exists() {
@@ -167,8 +167,7 @@ fn a_bill_with_caveats_verifies_as_not_final() {
         }
         let files = ["proof.json", "txt", "csv", "html"].map(|kind| format!("unfinished/bill.{kind}"));
         let arguments = format!("{} --genesis unfinished/genesis.json", files.join(" "));
-        assert_eq!(verify(user, &arguments, 0)["final"], false);
-        verify(user, &format!("{arguments} --strict"), 1);
+        assert_eq!(verify(user, &arguments, 1)["final"], false);
     });
 }
 

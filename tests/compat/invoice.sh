@@ -36,9 +36,9 @@ invoice $((may + 1)) 2
 at node ppa add part --seller carport --buyer shop --delivery shared --share 60% --energy 5kWh --price 10ct --from "$first"
 at node book carport --fed-in 1kWh --at "$first"
 book "$first" 4kWh
-at node bill carport --at "$first" --zone UTC+1 --wait --complete --out ../sent/3
+at node bill carport --at "$first" --zone UTC+1 --wait --complete --since none --out ../sent/3
 at node invoice ../sent/3.proof.json --letterhead ../roof.toml --number 2024-3 --out ../invoice/3.html
-at node bill shop --at "$first" --zone UTC+1 --wait --gzip --out ../received/own-3
+at node bill shop --at "$first" --zone UTC+1 --wait --since none --gzip --out ../received/own-3
 
 cp sent/*.proof.json received/*.proof.json.gz node/data/genesis.json invoice/
 pack invoice.tar.gz -C invoice .

@@ -142,7 +142,7 @@ fn bills_of_rules_4_keep_their_imbalance_in_corrections_under_rules_5() {
 }
 
 #[test]
-fn a_bill_with_a_missing_meter_verifies_and_is_corrected() {
+fn a_bill_with_a_missing_meter_is_read_and_corrected() {
     // Release 0.4.0 named no missing meters.
     let mut archives = fixtures("market.tar.gz");
     archives.retain(|archive| !archive.ends_with("0.4.0/market.tar.gz"));
@@ -150,10 +150,9 @@ fn a_bill_with_a_missing_meter_verifies_and_is_corrected() {
     for archive in archives {
         with_copy(&archive, |nodes| {
             let files = "unfinished.proof.json unfinished.txt unfinished.csv unfinished.html";
-            let verdict = run_json(
-                &nodes[0],
-                &format!("verify {files} --json --genesis data/genesis.json"),
-            );
+            let line = format!("verify {files} --json --genesis data/genesis.json");
+            let output = nodes[0].run(&Vec::from_iter(line.split(' ')));
+            let verdict: serde_json::Value = output.stdout.parse().expect("JSON");
             assert_eq!(verdict["final"], false, "{verdict}");
 
             start(nodes);

@@ -83,10 +83,11 @@ impl Buyer<'_> {
         let asset = self.asset;
         let page = self.party.dir.join(format!("{name}.html"));
         let command = format!(
-            "invoice sent/{name}.proof.json --to {asset} --letterhead roof.toml --number {name} --json"
+            "invoice sent/{name}.proof.json --to {asset} --letterhead roof.toml --number {name}-{asset} --json"
         );
-        let invoice = json(seller, &format!("{command} --out page.html"));
-        fs::rename(seller.dir.join("page.html"), page).expect("the page");
+        let kept = format!("sent/{name}-{}.html", self.party.id);
+        let invoice = json(seller, &format!("{command} --out {kept}"));
+        fs::copy(seller.dir.join(kept), page).expect("the page");
 
         bill(self.party, asset, month, name);
         let verify = format!("verify sent/{name}.proof.json {name}.html --genesis data/genesis.json");
@@ -157,15 +158,15 @@ fn gate_each_buyers_invoices_verify_and_add_up_to_its_own_bill() {
         |name: &str| format!("invoice sent/{name}.proof.json --letterhead roof.toml --number 1 --json");
 
     bill(coop, "coop/roof", 1, "january");
-    assert_eq!(mill.receive(coop, 1, "january"), "211.82");
-    assert_eq!(depot.receive(coop, 1, "january"), "16.04");
-    says(coop, &invoice("january"), 2, "--to: factory/plant, grid/depot");
     says(
         coop,
         &format!("{} --to grid/depot", invoice("january")),
         0,
         "from it too: factory/plant",
     );
+    assert_eq!(mill.receive(coop, 1, "january"), "211.82");
+    assert_eq!(depot.receive(coop, 1, "january"), "16.04");
+    says(coop, &invoice("january"), 2, "--to: factory/plant, grid/depot");
     check_privacy(factory, grid);
 
     // February has a new price from its start, and corrects January.
@@ -211,7 +212,6 @@ fn gate_each_buyers_invoices_verify_and_add_up_to_its_own_bill() {
 /// April's values arrive after its invoice, and the seller replaces the proof.
 fn check_amendment(parties: &Parties) {
     let [coop, factory, _] = &parties.all;
-    fs::copy(factory.dir.join("april.html"), coop.dir.join("sent/mill.html")).expect("the page");
     book(parties, "coop/roof", 4, "--fed-in 5000kWh");
     book(parties, "factory/plant", 4, "--drawn 100kWh");
     signed(

@@ -25,7 +25,7 @@ const LONGEST_ID: usize = 128;
 /// How many ids are tried if other contracts have taken those of the next versions.
 const IDS_TRIED: usize = 20;
 /// The next regular bill corrects only the last period.
-const SENT_BILLS: &str = "If you have sent bills for the changed epochs, give your next bill their folder as --since. It then says how to bill each difference.";
+const SENT_BILLS: &str = "If you have sent bills for the changed epochs, save your next bill in their folder. The command then says how to bill each difference.";
 
 /// Give a PPA a new price or energy from a date on, or correct them with --from start.
 ///

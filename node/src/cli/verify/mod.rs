@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use ::causes::{Accepted, Cause as _, Report};
 use books::InputLimit;
 use books::files::FileError;
-use books::verify::{Recoveries, TrustedKeys, bill, clearing, community, seals};
+use books::verify::{Error, Recoveries, TrustedKeys, bill, clearing, community, seals};
 use clap::Args;
 use ledger::query::certificate::Proof;
 use serde_json::json;
@@ -260,6 +260,7 @@ impl Verify {
         let earlier = self.since.as_ref().map(read_earlier).transpose()?;
         let verdict = match bill::check(proof, &documents, genesis, trusted.recoveries(), earlier.as_ref()) {
             Ok(verdict) => verdict,
+            Err(error @ Error::NotFinal(_)) => return self.print(Err(error.into()), &[("final", false)]),
             Err(error) => return self.print(Err(error.into()), &[]),
         };
 
@@ -288,23 +289,20 @@ impl Verify {
         Err(failure)
     }
 
-    /// Prints a verdict, and returns its failure, if any. `flags` are added to the JSON of a valid one.
+    /// Prints a verdict, and returns its failure, if any. `flags` are added to its JSON.
     fn print(&self, verdict: Result<String, Failure>, flags: &[(&str, bool)]) -> Result<(), Failure> {
         let verdict = verdict.map_err(text::printable_failure);
         let verdict = verdict.map(|words| Vec::from_iter(words.split('\n').map(text::printable)).join("\n"));
 
         if self.json {
-            let report = match &verdict {
-                Ok(words) => {
-                    let mut report = json!({"valid": true});
-                    for (name, is_set) in flags {
-                        report[*name] = json!(is_set);
-                    }
-                    report["verdict"] = json!(words);
-                    report
-                }
-                Err(failure) => json!({"valid": false, "error": failure.to_string()}),
-            };
+            let mut report = json!({"valid": verdict.is_ok()});
+            for (name, is_set) in flags {
+                report[*name] = json!(is_set);
+            }
+            match &verdict {
+                Ok(words) => report["verdict"] = json!(words),
+                Err(failure) => report["error"] = json!(failure.to_string()),
+            }
             client::print(&report, false)?;
         } else if let Ok(words) = &verdict {
             outln!("{words}");

@@ -138,7 +138,6 @@ pub fn check(
 ) -> Result<Verdict, Error> {
     let (proof, claimed) = parse_both(proof)?;
     let bill = Bill::verify(&proof, genesis).map_err(Error::invalid)?;
-    check_is_payable(&proof, &bill, recoveries)?;
 
     // Release 0.2.0 didn't say whether a bill is final.
     let legacy = bill.without_finality();
@@ -153,18 +152,24 @@ pub fn check(
         return Err(Error::OtherBaseline);
     }
 
+    let (pages, documents): (Vec<&(&Path, &str)>, Vec<_>) =
+        documents.iter().partition(|(_, text)| is_page(text));
     let mut shown_by = Vec::new();
-    let mut invoices = Vec::new();
     for &(file, document) in documents {
-        if is_page(document) {
-            let compared = ppa_invoice::check(file, document, &proof, &bill);
-            invoices.push(compared.map_err(|error| error.in_file(file))?);
-        } else if forms().any(|form| form.is_shown_by(document)) {
-            shown_by.push(file.to_owned());
-        } else {
+        if !forms().any(|form| form.is_shown_by(document)) {
             return Err(Error::OtherDocument(file.to_owned()));
         }
+        shown_by.push(file.to_owned());
     }
+
+    // An invoice must not be blamed for its difference from a draft.
+    check_is_payable(&proof, &bill, recoveries)?;
+    let mut invoices = Vec::new();
+    for &(file, page) in pages {
+        let compared = ppa_invoice::check(file, page, &proof, &bill);
+        invoices.push(compared.map_err(|error| error.in_file(file))?);
+    }
+
     Ok(Verdict {
         proof,
         bill,
