@@ -75,6 +75,7 @@ fn markup_in_names_is_escaped() {
         payment: vec![name()],
         vat_notes: vec![name()],
         partners: [("ben".to_owned(), name())].into(),
+        accepted: Default::default(),
     };
     for letterhead in [&letterhead, &Letterhead::default()] {
         let page = page(&invoice, MARKUP, letterhead, Some(&[name()]));
