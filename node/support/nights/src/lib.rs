@@ -2,7 +2,7 @@
 //!
 //! A gap is a night if the same hours held almost none of the plant's energy on the days around it. On a dark
 //! day the plant starts late and stops early, so those hours count only as much as the plant was still
-//! running at the gap's edge. The bounds pass whole years of real roofs in California and Brittany.
+//! running at the gap's edge. The bounds were chosen with years of measured roofs.
 //!
 //! This crate is internal to GridSeal, and its interface may change in any release.
 
@@ -22,10 +22,16 @@ const MAX_SHARE: f64 = 0.2;
 /// The greatest mean power that a night is expected to have lost, as a share of the plant's mean power.
 const MAX_POWER: f64 = 0.03;
 
+/// How far dawn and dusk can move from one day to the next, even for a plant that starts abruptly.
+const MAX_DRIFT_MS: u64 = 15 * 60_000;
+
 /// A meter that feeds in.
 pub trait Plant {
     /// Those of these epochs in which it fed in, in order, each with its watt-hours.
     fn feed_ins(&self, epochs: Range<u64>) -> impl Iterator<Item = (u64, u64)>;
+
+    /// The number of epochs from its first feed-in to its last.
+    fn feed_in_span(&self) -> u64;
 }
 
 /// The watt-hours that a plant fed in during consecutive epochs.
@@ -44,6 +50,12 @@ impl Plant for FeedIns {
         let values = known.map(|epoch| (epoch, self.energy_wh[(epoch - self.first) as usize]));
         values.filter(|(_, energy_wh)| *energy_wh > 0)
     }
+
+    fn feed_in_span(&self) -> u64 {
+        let first = self.energy_wh.iter().position(|energy_wh| *energy_wh > 0);
+        let last = self.energy_wh.iter().rposition(|energy_wh| *energy_wh > 0);
+        first.zip(last).map_or(0, |(first, last)| (last - first) as u64)
+    }
 }
 
 /// What a plant fed in on the days around a gap.
@@ -60,13 +72,27 @@ struct Around {
 
 /// Whether these epochs without values are a night.
 pub fn is_night(shape: &impl Plant, gap: &Range<u64>, epoch_ms: u64) -> bool {
-    let length = gap.end - gap.start;
-    if length * epoch_ms >= MAX_NIGHT_MS {
+    // A single day can't tell a night from a gap.
+    let day = (DAY_MS / epoch_ms).max(1);
+    if (gap.end - gap.start) * epoch_ms >= MAX_NIGHT_MS || shape.feed_in_span() < day {
         return false;
     }
+    is_like_adjacent_nights(shape, gap, day, epoch_ms) || is_nearly_dark(shape, gap, day)
+}
 
-    let day = (DAY_MS / epoch_ms).max(1);
-    let around = around(shape, gap, day);
+/// Whether the day before and the day after had no energy in these hours, apart from their very edges.
+fn is_like_adjacent_nights(shape: &impl Plant, gap: &Range<u64>, day: u64, epoch_ms: u64) -> bool {
+    let drift = (MAX_DRIFT_MS / epoch_ms).min((gap.end - gap.start) / 4);
+    let core = gap.start + drift..gap.end - drift;
+
+    let around = around(shape, &core, day, 1);
+    around.total_wh > 0 && around.early_wh + around.late_wh == 0
+}
+
+/// Whether the gap can have lost only a trace of energy, judging by the weeks before and after it.
+fn is_nearly_dark(shape: &impl Plant, gap: &Range<u64>, day: u64) -> bool {
+    let length = gap.end - gap.start;
+    let around = around(shape, gap, day, COMPARED_DAYS);
     if around.total_wh == 0 || (around.early_wh + around.late_wh) as f64 > MAX_SHARE * around.total_wh as f64
     {
         return false;
@@ -83,10 +109,10 @@ pub fn is_night(shape: &impl Plant, gap: &Range<u64>, epoch_ms: u64) -> bool {
     lost_wh / length as f64 <= MAX_POWER * around.total_wh as f64 / day as f64
 }
 
-/// Sums the days before and after the one that begins with the gap.
-fn around(shape: &impl Plant, gap: &Range<u64>, day: u64) -> Around {
+/// Sums so many days before and after the one that begins with the gap.
+fn around(shape: &impl Plant, gap: &Range<u64>, day: u64, days: u64) -> Around {
     let length = gap.end - gap.start;
-    let reach = COMPARED_DAYS * day;
+    let reach = days * day;
     let before = shape.feed_ins(gap.start.saturating_sub(reach)..gap.start);
     let after = shape.feed_ins(gap.start + day..gap.start + day + reach);
 
@@ -171,12 +197,20 @@ mod tests {
     }
 
     #[test]
-    fn a_steady_plant_needs_every_value() {
-        let by_day = |epoch| i64::from((24..80).contains(&(epoch % DAY))) * 1000;
-        assert_eq!(gaps(3, by_day), []);
+    fn a_steady_plant_may_lose_no_more_than_the_drift_of_its_dawn() {
+        let fed_in_wh = |hours: Range<u64>, epoch: u64| i64::from(hours.contains(&(epoch % DAY))) * 1000;
+        assert_eq!(gaps(3, |epoch| fed_in_wh(24..80, epoch)), []);
         assert_eq!(
-            gaps(3, |epoch| by_day(epoch) * i64::from(epoch != DAY + 24)).len(),
-            1
+            gaps(6, |epoch| fed_in_wh(30 + epoch / DAY..66 - epoch / DAY, epoch)),
+            []
+        );
+
+        let dawn = |epoch| if epoch / DAY == 1 { 26 } else { 24 };
+        assert_eq!(gaps(3, |epoch| fed_in_wh(dawn(epoch)..80, epoch)).len(), 1);
+        assert_eq!(
+            gaps(1, |epoch| fed_in_wh(24..80, epoch)).len(),
+            2,
+            "one day shows no nights"
         );
 
         let weir = |epoch| i64::from(epoch != DAY) * 1000;

@@ -71,6 +71,10 @@ impl nights::Plant for MeterShape {
     fn feed_ins(&self, epochs: Range<u64>) -> impl Iterator<Item = (u64, u64)> {
         MeterShape::feed_ins(self, epochs)
     }
+
+    fn feed_in_span(&self) -> u64 {
+        MeterShape::feed_in_span(self)
+    }
 }
 
 impl MeterShape {
@@ -116,6 +120,11 @@ impl MeterShape {
         if estimates.any() {
             self.add_estimate(epoch, estimated_wh);
         }
+    }
+
+    /// The number of epochs from its first feed-in to its last.
+    pub(crate) fn feed_in_span(&self) -> u64 {
+        self.feed_ins.last().map_or(0, |last| last.offset.into())
     }
 
     /// Those of these epochs in which it fed in, each with its watt-hours.
