@@ -22,10 +22,6 @@ pub(crate) mod served_meters;
 pub(crate) mod sources;
 mod sweep;
 pub(crate) mod tariff;
-<<<<<<< HEAD
-=======
-pub(crate) mod thousands;
->>>>>>> h-community
 pub(crate) mod timeline;
 pub(crate) mod trade_files;
 pub(crate) mod variant;

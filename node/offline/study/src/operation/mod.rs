@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::input::community::Community;
-use crate::input::thousands;
+use crate::input::quantity::spelling;
 use crate::input::variant::{self, AS_AGREED};
 use crate::{CommunityError, Error, Source};
 
@@ -126,7 +126,7 @@ impl Operation {
 
     /// Returns how each number is read whose point could separate thousands.
     pub fn ambiguous_numbers(&self) -> BTreeSet<String> {
-        thousands::check(&self.source.text).unwrap_or_default()
+        spelling::check(&self.source.text).unwrap_or_default()
     }
 
     fn located(&self, error: Error) -> Error {

@@ -5,7 +5,7 @@
 //! readable.
 
 pub(super) mod currency;
-pub(super) mod spelling;
+pub(crate) mod spelling;
 
 use formatting::quantity::{Figure, Quantity};
 use serde::de::Error as _;
