@@ -221,14 +221,6 @@ fn gate_a_declared_direction_does_not_hide_doubtful_values() {
         notes.contains("warning: energy of meter R is read as drawn"),
         "{notes}"
     );
-
-    let notes = import(&cluster, "m-load.csv m-sun.csv");
-    assert!(
-        notes
-            .lines()
-            .any(|line| line.starts_with("warning: ") && line.contains("later in the list")),
-        "{notes}"
-    );
 }
 
 #[test]

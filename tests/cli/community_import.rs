@@ -131,7 +131,7 @@ fn an_exchanged_meter_is_named_and_booked_once_the_file_has_it() {
 }
 
 #[test]
-fn only_a_named_file_undoes_a_correction() {
+fn no_file_undoes_a_correction_unless_that_is_accepted() {
     let lane = Lane(Plan::nodes(1).start());
     let values = lane.write("values.csv", VALUES);
     let layout = lane.0.path("layout.toml").display().to_string();
@@ -153,10 +153,11 @@ fn only_a_named_file_undoes_a_correction() {
         // Its name sorts before that of the file that it corrects.
         let correction = lane.write("values-corrected.csv", &VALUES.replace(old, new));
         import(&[&correction], " 1 changed");
-        let notes = lane.run("import", &[], 2).stderr;
+        let notes = lane.run("import", &[], 1).stderr;
         assert!(notes.contains(refusal), "{notes}");
         import(&[&correction], " 0 changed");
-        import(&[&values], " 1 changed");
+        lane.run("import", &[&values], 1);
+        import(&[&values, "--accept", "undone-correction"], " 1 changed");
     }
     lane.write("values2.csv", &VALUES.replace(",0.4\n", ",0.9\n"));
     import(&[], " 1 changed");

@@ -42,7 +42,8 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
         let notes = node.import(&options, &[&wrong]).notes;
         assert!(notes.contains(&format!("\"{heading}\" ({heading})")), "{notes}");
         assert!(!notes.contains("--clear"), "{notes}");
-        let notes = node.import(&options, &[&right]).notes;
+        let replacing = [&options[..], &["--replace-label", "Bezug"]].concat();
+        let notes = node.import(&replacing, &[&right]).notes;
         assert!(notes.contains(&format!("--clear {heading} ")), "{notes}");
 
         for _ in 0..2 {
@@ -55,10 +56,7 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
             );
 
             let notes = node.import(&options, &[&right]).notes;
-            assert!(
-                !notes.contains("--clear") && !notes.contains("set corrected"),
-                "{notes}"
-            );
+            assert!(!notes.contains("--clear"), "{notes}");
             if heading == "Einspeisung" {
                 // The other direction may have a file of its own, so it stays cleared until the user says
                 // otherwise.

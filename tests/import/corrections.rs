@@ -1,7 +1,7 @@
 //! Energy counts once, however often and under whichever heading it is imported.
 
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::quantities::{Counts, Metered};
 use super::{DAY, FIRST, Imported, Node, table, write};
@@ -102,7 +102,8 @@ fn another_heading_or_format_is_known_or_a_correction() {
     );
 
     let better = table("Bezug (kWh)", &["0,401", "0,300", "0,100"]);
-    let Imported { counts, notes } = node.import(&ha, &[&better]);
+    let replacing = [&ha[..], &["--replace-label", "Gemessener Verbrauch"]].concat();
+    let Imported { counts, notes } = node.import(&replacing, &[&better]);
     assert_eq!(
         counts,
         Counts {
@@ -123,8 +124,13 @@ fn another_heading_or_format_is_known_or_a_correction() {
         "{notes}"
     );
     assert_eq!(node.import(&ha, &[&better]).counts, Counts::only_known(3));
+    let reverting = [
+        &ha[..],
+        &["--replace-label", "Bezug", "--accept", "undone-correction"],
+    ]
+    .concat();
     assert_eq!(
-        node.import(&ha, &[&measured]).counts,
+        node.import(&reverting, &[&measured]).counts,
         Counts {
             new: 0,
             changed: 1,
@@ -189,7 +195,8 @@ fn a_total_and_its_registers_count_once_in_any_order() {
         node.set("twice", label, drawn);
     }
     assert_eq!(
-        node.import(&["--meter", "twice"], &[&total]).counts,
+        node.import(&["--meter", "twice", "--accept", "replaced-label"], &[&total])
+            .counts,
         Counts {
             new: 1,
             changed: 1,
@@ -200,32 +207,13 @@ fn a_total_and_its_registers_count_once_in_any_order() {
 }
 
 #[test]
-fn a_file_that_sets_a_correction_back_gets_a_warning_under_any_heading() {
-    let node = Node::start();
-    for (wrong, right) in [("0,900", "0,100"), ("0,000", "0,100"), ("0,900", "0,000")] {
-        for headings in [
-            ["Bezug"; 3],
-            ["Bezug", "Verbrauch", "Bezug"],
-            ["Bezug", "Bezug", "Verbrauch"],
-        ] {
-            let meter = format!("{wrong}-{right}-{}", headings.join("-"));
-            for (step, value) in [wrong, right, wrong].into_iter().enumerate() {
-                let file = table(&format!("{} (kWh)", headings[step]), &["0,500", value]);
-                let notes = node.import(&["--meter", &meter], &[&file]).notes;
-                let warning = format!("before, at 4 March 2025 00:15 (epoch {}).", FIRST + 1);
-                assert_eq!(notes.contains(&warning), step == 2, "{meter}: {notes}");
-            }
-        }
-    }
-}
-
-#[test]
 fn a_zero_under_another_label_is_booked_and_reported_as_new() {
     let node = Node::start();
     node.import(&["--meter", "m"], &[&table("Bezug (kWh)", &["0,000", "0,200"])]);
     let better = table("Verbrauch (kWh)", &["0,000", "0,300"]);
     assert_eq!(
-        node.import(&["--meter", "m"], &[&better]).counts,
+        node.import(&["--meter", "m", "--replace-label", "Bezug"], &[&better])
+            .counts,
         Counts {
             new: 1,
             changed: 1,
@@ -387,8 +375,11 @@ fn many_meters_are_known_in_whichever_group_they_are() {
         Counts::only_known(108)
     );
     assert_eq!(
-        node.import(&[], &[&file("Bezug", "Einspeisung", "0,4;0,2")])
-            .counts,
+        node.import(
+            &["--replace-label", "Erzeugung"],
+            &[&file("Bezug", "Einspeisung", "0,4;0,2")]
+        )
+        .counts,
         Counts {
             new: 0,
             changed: 54,
@@ -431,25 +422,5 @@ fn files_of_the_same_name_do_not_overwrite_each_other() {
     assert_eq!(
         ["anna", "ben"].map(|meter| node.metered(meter, 0)),
         [Metered::only_drawn(400), Metered::only_drawn(150)]
-    );
-
-    // Of files with different names the later one counts.
-    let revised = file("anna/revised.csv", "0,410");
-    let Output { code, stdout, stderr } = gridseal(&[
-        "import",
-        "--dry-run",
-        "--json",
-        "--meter",
-        "anna",
-        &anna,
-        &revised,
-    ]);
-    assert!(
-        code == 0 && stderr.contains(&format!("those of {revised} count")),
-        "{stderr}"
-    );
-    assert_eq!(
-        serde_json::from_str::<Value>(&stdout).expect("one value")["drawn"],
-        410
     );
 }

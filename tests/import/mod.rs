@@ -1,5 +1,6 @@
 //! `gridseal import`, without a cluster and with one.
 
+mod causes;
 mod clearing;
 mod corrections;
 mod estimates;

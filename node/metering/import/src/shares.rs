@@ -8,21 +8,21 @@
 //! doesn't keep its readings' times.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use ledger::model::estimate::gap_mark;
 
-use super::super::Failure;
-use super::lookup::{Lookup, Stored, Total};
-use super::plan::{Change, Conflicts};
-use super::registers::{flow_of, is_their_label};
-use super::window::{Entry, Files, Window};
+use crate::plan::{Change, Conflicts};
+use crate::registers::{flow_of, is_their_label};
+use crate::stored::{Stored, Total};
+use crate::window::{Entry, Window};
 
 /// The watt-hours by which rounding the files' values can change a sum.
 const ROUNDING: u128 = 1;
 
 /// The shares that an import replaces.
-pub(super) struct Shares<'a> {
+pub struct Shares<'a> {
     conflicts: &'a Conflicts,
     /// Whether the totals of `metering.updateReading` count.
     includes_readings: bool,
@@ -51,8 +51,32 @@ struct Part {
     is_changed: bool,
 }
 
+/// Consecutive shares that the files replace with another sum.
+pub struct PartialChange {
+    /// Their meter.
+    pub meter: Arc<str>,
+    /// Their epochs.
+    pub epochs: Range<u64>,
+    /// The watt-hours by which the files exceed them.
+    pub excess_wh: i128,
+    sign: i64,
+    energy_wh: i128,
+}
+
+/// What lies next to a [`PartialChange`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Adjoining {
+    /// No share.
+    Nothing,
+    /// A marked share.
+    Share,
+    /// A total under a label of readings, which other clients use too.
+    ShareIfMeterHasReadings,
+}
+
 impl<'a> Shares<'a> {
-    pub(super) fn new(conflicts: &'a Conflicts, includes_readings: bool) -> Self {
+    /// `includes_readings` says whether the totals of `metering.updateReading` count.
+    pub fn new(conflicts: &'a Conflicts, includes_readings: bool) -> Self {
         Shares {
             conflicts,
             includes_readings,
@@ -61,7 +85,7 @@ impl<'a> Shares<'a> {
     }
 
     /// Records the planned changes of one meter and epoch. Epochs must come in order.
-    pub(super) fn add(&mut self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) {
+    pub fn add(&mut self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) {
         let Entry { meter, epoch, .. } = cell[0];
         for sign in [1, -1] {
             let Some(share) = self.share(stored, sign) else {
@@ -102,51 +126,32 @@ impl<'a> Shares<'a> {
         }
     }
 
-    /// Whether the changes so far affect any share.
-    pub(super) fn are_changed(&self) -> bool {
-        self.parts.values().flatten().any(|part| part.is_changed)
+    /// The parts whose sum the import changes. It must not if one [adjoins](Self::adjoining) another share.
+    pub fn partial_changes(&self) -> Vec<PartialChange> {
+        let mut changes = Vec::new();
+        for ((meter, sign), parts) in &self.parts {
+            let changed = parts
+                .iter()
+                .filter(|part| part.is_changed && part.excess.unsigned_abs() > ROUNDING);
+            changes.extend(changed.map(|part| PartialChange {
+                meter: Arc::clone(meter),
+                epochs: part.first..part.last + 1,
+                excess_wh: part.excess,
+                sign: *sign,
+                energy_wh: part.energy,
+            }));
+        }
+        changes
     }
 
-    /// Refuses the import if it changes the sum of a part that adjoins another share. `undone` says what is
-    /// then left unbooked.
-    pub(super) async fn check(
-        &self,
-        lookup: &Lookup<'_>,
-        files: &Files<'_>,
-        undone: &str,
-    ) -> Result<(), Failure> {
-        for ((meter, sign), parts) in &self.parts {
-            for part in parts {
-                if !part.is_changed || part.excess.unsigned_abs() <= ROUNDING {
-                    continue;
-                }
-                for epoch in [part.first.checked_sub(1), Some(part.last + 1)]
-                    .into_iter()
-                    .flatten()
-                {
-                    // Other clients use the labels of readings too, so these alone prove nothing.
-                    if let Some(share) = self.share(&lookup.read_journal(meter, epoch).await?, *sign)
-                        && part.energy + share.energy > 0
-                        && (share.has_gap_mark || lookup.has_reading(meter).await?)
-                    {
-                        let [from, until, next] =
-                            [part.first, part.last + 1, epoch].map(|epoch| files.clock.moment(epoch));
-                        let consequence = if part.excess > 0 {
-                            "be billed twice"
-                        } else {
-                            "not be billed"
-                        };
-                        return Err(Failure::Usage(format!(
-                            "from {from} to {until}, the files have another sum than the register readings of meter {meter}. If these \
-                             were spread over a gap that includes {next}, {} Wh would {consequence}; {undone}. Import the whole gap in one \
-                             command or, if the readings are wrong, add --override-readings",
-                            part.excess.unsigned_abs()
-                        )));
-                    }
-                }
-            }
+    /// Whether the epoch before or after a part, which has these totals, continues its run of shares.
+    pub fn adjoining(&self, change: &PartialChange, neighbour: &Stored) -> Adjoining {
+        match self.share(neighbour, change.sign) {
+            Some(share) if change.energy_wh + share.energy <= 0 => Adjoining::Nothing,
+            Some(share) if share.has_gap_mark => Adjoining::Share,
+            Some(_) => Adjoining::ShareIfMeterHasReadings,
+            None => Adjoining::Nothing,
         }
-        Ok(())
     }
 
     /// The share that an epoch has or once had, unless it has the other direction.

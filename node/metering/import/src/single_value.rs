@@ -1,21 +1,22 @@
-//! Decides which of a meter's values a new one replaces. No I/O.
+//! Decides which of a meter's values a single new one replaces.
 
 use meters::Flow;
 use meters::overlap::Channel;
 
-use crate::cli::Failure;
-use crate::cli::import::lookup::{Stored, Total};
-use crate::cli::ppa::wording::kwh;
+use crate::stored::{Stored, Total};
 
 /// A meter's energy in one epoch and direction.
 #[derive(Clone, Copy)]
-pub(super) struct Value {
-    pub(super) flow: Flow,
-    pub(super) watt_hours: i64,
+pub struct Value {
+    /// The direction.
+    pub flow: Flow,
+    /// The energy, without a sign.
+    pub watt_hours: i64,
 }
 
 impl Value {
-    fn of(total: &Total) -> Value {
+    /// The direction and energy of a total.
+    pub fn of(total: &Total) -> Value {
         Value {
             flow: flow_of(total).unwrap_or(Flow::Drawn),
             watt_hours: total.drawn.abs(),
@@ -23,7 +24,7 @@ impl Value {
     }
 
     /// The energy as the ledger has it, where feed-in is negative.
-    pub(super) fn drawn(self) -> i64 {
+    pub fn drawn(self) -> i64 {
         match self.flow {
             Flow::Drawn => self.watt_hours,
             Flow::FedIn => -self.watt_hours,
@@ -32,17 +33,10 @@ impl Value {
 
     /// Meter files use these labels too, so a later import corrects the value. A forwarder's labels would
     /// pass for its totals.
-    fn default_label(self) -> &'static str {
+    pub fn default_label(self) -> &'static str {
         match self.flow {
             Flow::Drawn => "consumption",
             Flow::FedIn => "feed-in",
-        }
-    }
-
-    pub(super) fn describe(self) -> String {
-        match self.flow {
-            Flow::Drawn => format!("{} drawn", kwh(self.watt_hours)),
-            Flow::FedIn => format!("{} fed in", kwh(self.watt_hours)),
         }
     }
 }
@@ -55,28 +49,32 @@ fn flow_of(total: &Total) -> Option<Flow> {
         .find(|flow| channel.measures(total.last_energy(), *flow))
 }
 
-fn describe(totals: &[&Total]) -> String {
-    let one = |total: &&Total| {
-        let value = Value::of(total);
-        if total.label == value.default_label() && totals.len() == 1 {
-            return value.describe();
-        }
-        format!("{} under the label {:?}", value.describe(), total.label)
-    };
-    Vec::from_iter(totals.iter().map(one)).join(" and ")
+/// Why a value without a label can't be booked.
+#[derive(Debug)]
+pub enum NeedsLabel<'a> {
+    /// The meter has several values in that direction.
+    Several(Vec<&'a Total>),
+    /// The default label has energy of the other direction.
+    Taken(&'a Total),
 }
 
 /// How to book a value.
-pub(super) struct Plan<'a> {
-    pub(super) value: Value,
-    pub(super) label: &'a str,
-    pub(super) replaced: Option<&'a Total>,
+pub struct Plan<'a> {
+    /// The value.
+    pub value: Value,
+    /// The label to book it under.
+    pub label: &'a str,
+    /// The total that this label has.
+    pub replaced: Option<&'a Total>,
     stored: &'a Stored,
 }
 
 impl<'a> Plan<'a> {
-    /// Fails if the user has named no label, and it isn't clear which one is meant.
-    pub(super) fn new(value: Value, label: Option<&'a str>, stored: &'a Stored) -> Result<Self, Failure> {
+    /// Plans a value under this label, or else under the one that it corrects.
+    ///
+    /// # Errors
+    /// If the user has named no label, and it isn't clear which one is meant.
+    pub fn new(value: Value, label: Option<&'a str>, stored: &'a Stored) -> Result<Self, NeedsLabel<'a>> {
         let label = match label {
             Some(label) => label,
             None => choose_label(value, stored)?,
@@ -90,7 +88,7 @@ impl<'a> Plan<'a> {
     }
 
     /// The grams of CO2 with which the value keeps the intensity of the one that it corrects.
-    pub(super) fn co2(&self) -> Option<i64> {
+    pub fn co2(&self) -> Option<i64> {
         let old = self
             .replaced
             .filter(|old| flow_of(old) == Some(self.value.flow))?;
@@ -101,7 +99,7 @@ impl<'a> Plan<'a> {
 
     /// The marks that declare the value as measured, together with the zeros that `import --clear` has left
     /// in its direction.
-    pub(super) fn marks(&self) -> Vec<String> {
+    pub fn marks(&self) -> Vec<String> {
         let mut estimates = self.stored.estimates.clone();
         estimates.add(
             self.label,
@@ -117,41 +115,22 @@ impl<'a> Plan<'a> {
         marks
     }
 
-    /// Sentences on the replaced value, and on the energy that stays beside the new one.
-    pub(super) fn effects(&self) -> Vec<String> {
-        let mut sentences = Vec::from_iter(
-            self.replaced
-                .map(|old| format!("It replaces {}.", describe(&[old]))),
-        );
-
-        let kept = self
-            .stored
-            .totals
-            .iter()
-            .filter(|total| total.drawn != 0 && total.label != self.label);
-        let (added, opposite): (Vec<_>, Vec<_>) =
-            kept.partition(|total| flow_of(total) == Some(self.value.flow));
-        if !added.is_empty() {
-            sentences.push(format!("It adds to {}.", describe(&added)));
-        }
-        if !opposite.is_empty() {
-            sentences.push(format!("The meter also has {}.", describe(&opposite)));
-        }
-        sentences
+    /// The totals with energy that stay beside the new value: those in its direction, and the others.
+    pub fn kept(&self) -> (Vec<&'a Total>, Vec<&'a Total>) {
+        let totals = self.stored.totals.iter();
+        let kept = totals.filter(|total| total.drawn != 0 && total.label != self.label);
+        kept.partition(|total| flow_of(total) == Some(self.value.flow))
     }
 }
 
-fn choose_label(value: Value, stored: &Stored) -> Result<&str, Failure> {
+fn choose_label(value: Value, stored: &Stored) -> Result<&str, NeedsLabel<'_>> {
     let same_direction = stored
         .totals
         .iter()
         .filter(|total| flow_of(total) == Some(value.flow));
     let (zeros, rivals): (Vec<_>, Vec<_>) = same_direction.partition(|total| total.drawn == 0);
     if rivals.len() > 1 {
-        return Err(Failure::Refused(format!(
-            "nothing was booked, because the meter has several values in this epoch: {}. Name the one to replace with --label LABEL",
-            describe(&rivals)
-        )));
+        return Err(NeedsLabel::Several(rivals));
     }
     if let Some(total) = rivals.first().or(zeros.last()) {
         return Ok(&total.label);
@@ -165,10 +144,7 @@ fn choose_label(value: Value, stored: &Stored) -> Result<&str, Failure> {
         .find(|total| total.label == label && total.drawn != 0)
     {
         None => Ok(label),
-        Some(total) => Err(Failure::Refused(format!(
-            "nothing was booked, because the meter has {}. Replace that with --label {label}, or name another label to keep both",
-            describe(&[total])
-        ))),
+        Some(total) => Err(NeedsLabel::Taken(total)),
     }
 }
 

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use formatting::abridged_list;
+use import::Window;
 
 use super::EPOCH_MS;
-use super::window::Window;
 use crate::cli::printed_commands::shell_option;
 use crate::cli::support::seal_right;
 use crate::cli::table::thousands;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use import::{Change, Window};
 use ledger::model::allowance::Allowance;
 use ledger::{Action, Epoch};
 use protocol::request::access::Withdraw;
@@ -11,8 +12,6 @@ use protocol::response::Hex;
 use super::super::Failure;
 use super::super::support::client::random_key;
 use super::super::table::thousands;
-use super::plan::Change;
-use super::window::Window;
 use server::client::{ApiRequest, Client};
 
 /// A batch that waits for consent.

@@ -3,29 +3,34 @@
 //! An interrupted import can be rerun and books nothing twice. Files are reread for each range of epochs that
 //! fits in memory.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fmt;
+use std::mem::take;
 use std::ops::RangeInclusive;
 
+use import::{Adjoining, Change, Counts, Entry, Findings, Overruled, Planner, Shares, Stored, Window};
 use protocol::request::cluster::Status;
 use serde_json::json;
 
-use super::super::progress::Progress;
-use super::super::table::thousands;
-use super::super::{Failure, text};
+use super::advice::{self, LateMeters};
 use super::approval::Remainder;
+use super::conflicts::ConflictOptions;
 use super::figures::Energy;
-use super::lookup::{Lookup, Stored, batches};
-use super::plan::{Change, Conflicts, Planner, keep_corrections, keep_unseen};
+use super::lookup::{Lookup, batches};
 use super::sending::Sender;
-use super::shares::Shares;
-use super::window::{Entry, Files, Overruled, Window};
-use super::{EPOCH_MS, advice};
+use super::sources::Sources;
+use super::{EPOCH_MS, wording};
+use crate::cli::progress::Progress;
 use crate::cli::support::seal_right;
+use crate::cli::support::sealing::EpochList;
+use crate::cli::table::thousands;
+use crate::cli::{Failure, causes, text};
 use server::client::Client;
 
+const NOTHING_BOOKED: &str = "nothing was booked";
+
 /// The numbers of imported values by outcome.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Booked {
     /// Values that were new or changed.
     booked: u64,
@@ -36,11 +41,13 @@ pub(super) struct Booked {
     ignored: u64,
     pub(super) late: u64,
     sealed: u64,
+    /// The names of the causes that were found and accepted.
+    accepted: BTreeSet<String>,
 }
 
 impl Booked {
     /// How to get late values into the bills. `counts` has the number of imported values by epoch.
-    pub(super) async fn sealing_advice(self, client: &Client, counts: &BTreeMap<u64, u64>) -> Option<String> {
+    pub(super) async fn sealing_advice(&self, client: &Client, counts: &Counts) -> Option<String> {
         if self.late == 0 || self.sealed > 0 {
             return None;
         }
@@ -53,7 +60,7 @@ impl Booked {
         ))
     }
 
-    pub(super) fn json(self, estimated: u64) -> serde_json::Value {
+    pub(super) fn json(&self, estimated: u64) -> serde_json::Value {
         let Self {
             booked,
             corrected,
@@ -61,13 +68,17 @@ impl Booked {
             ignored,
             late,
             sealed,
-        } = self;
+            ref accepted,
+        } = *self;
         let mut counts = json!({
             "booked": booked, "new": booked - corrected, "changed": corrected, "known": known, "late": late, "estimated": estimated,
             "sealedEpochs": sealed,
         });
         if ignored > 0 {
             counts["ignoredEstimates"] = ignored.into();
+        }
+        if !accepted.is_empty() {
+            counts["accepted"] = json!(accepted);
         }
         counts
     }
@@ -96,105 +107,249 @@ impl fmt::Display for Booked {
     }
 }
 
-/// Books the files' values, one range of epochs after the other. `values` is how many they have.
-pub(super) async fn run(
-    client: &Client,
-    files: &Files<'_>,
-    (ranges, values): (&[RangeInclusive<u64>], u64),
-    conflicts: &Conflicts,
-    seal: bool,
-) -> Result<Booked, Failure> {
-    let progress = Progress::new("values", values);
-    let mut sender = Sender::new(client, &progress).await;
-    let mut planner = Planner::new(
-        conflicts,
-        files.layouts.iter().any(|layout| layout.options.flow.is_some()),
-        rules_in_force(client).await?,
-    );
-    let mut values_left = values;
-    let mut energy = Energy::default();
-    let mut printed_labels = String::new();
-    let mut unchecked = (!conflicts.override_readings).then(|| Shares::new(conflicts, planner.marks_flows));
-    for (place, epochs) in ranges.iter().enumerate() {
-        let mut overruled = Overruled::default();
-        let window = files.load(epochs, &mut overruled)?;
-        let undone = match place {
-            0 => "nothing was booked".to_owned(),
-            _ => format!(
-                "nothing from {} on was booked",
-                files.clock.moment(*epochs.start())
+/// The files of one command on their way into a cluster.
+pub(super) struct Booking<'a> {
+    pub(super) client: &'a Client,
+    pub(super) sources: &'a Sources<'a>,
+    pub(super) counts: &'a Counts,
+    pub(super) options: &'a ConflictOptions,
+    pub(super) json: bool,
+}
+
+/// What planning has found so far.
+#[derive(Clone)]
+struct Planning<'a> {
+    planner: Planner<'a>,
+    late_meters: LateMeters,
+}
+
+impl<'a> Booking<'a> {
+    /// Books the files' values, one range of epochs after the other.
+    pub(super) async fn run(&self, seal: bool) -> Result<Booked, Failure> {
+        let Booking { client, sources, .. } = *self;
+        let ranges = import::ranges(self.counts);
+        let mut values_left = self.counts.values().sum();
+        let progress = Progress::new("values", values_left);
+        let mut sender = Sender::new(client, &progress).await;
+
+        let is_flow_given = sources.layouts.iter().any(|layout| layout.options.flow.is_some());
+        let mut planning = Planning {
+            planner: Planner::new(
+                sources.files.conflicts,
+                is_flow_given,
+                rules_in_force(client).await?,
             ),
+            late_meters: LateMeters::default(),
         };
-        let lookup = Lookup::new(client, &window).await?;
-        let changes = plan(&lookup, files, &window, &mut planner, unchecked.as_mut(), &undone).await?;
-        if let Some(mut shares) = unchecked.take_if(|shares| shares.are_changed()) {
-            // A gap may continue in the later ranges, so all of them are checked before any share is
-            // replaced.
-            for epochs in &ranges[place + 1..] {
-                let later = files.load(epochs, &mut Overruled::default())?;
-                let lookup = Lookup::new(client, &later).await?;
-                plan(
-                    &lookup,
-                    files,
-                    &later,
-                    &mut planner.clone(),
-                    Some(&mut shares),
-                    &undone,
-                )
+        let mut accepted = BTreeSet::new();
+        let mut energy = Energy::default();
+        let mut printed_labels = String::new();
+        for (place, epochs) in ranges.iter().enumerate() {
+            let mut overruled = Overruled::default();
+            let window = sources.load(epochs, &mut overruled)?;
+            let lookup = Lookup::new(client, &window).await?;
+            let (changes, names) = if place == 0 {
+                self.plan_first(&lookup, &window, &ranges[1..], &mut planning)
+                    .await?
+            } else {
+                self.plan_later(&lookup, &window, *epochs.start(), &mut planning)
+                    .await?
+            };
+            accepted.extend(names);
+            planning.planner.known += window.repeated;
+
+            // Print the notes before booking, so that an interruption can't replace values silently.
+            let labels = advice::labels(&window);
+            if labels != printed_labels {
+                text::note(&labels);
+                printed_labels = labels;
+            }
+            let mut notes = wording::overruled(&overruled, sources.files.paths);
+            notes.extend(wording::fates(&take(&mut planning.planner.fates)));
+            notes.extend(advice::remaining_values(&take(&mut planning.planner.differing)));
+            notes.iter().for_each(|line| text::note(line));
+
+            let sent = if seal {
+                sender.book_and_seal(&window, &changes, &lookup.up_to_date).await
+            } else {
+                sender.book(&window, &changes).await
+            };
+            if let Some(batch) = sender.waiting.get() {
+                let remainder = self.remainder(&ranges[place..], &mut planning).await?;
+                if let Some(message) = remainder.request(client, batch).await? {
+                    return Err(Failure::Refused(message));
+                }
+            }
+            sent?;
+
+            for entry in &window.entries {
+                energy.add(entry.drawn);
+            }
+            values_left = values_left.saturating_sub(window.entries.len() as u64);
+        }
+        progress.add(values_left);
+        progress.finish();
+        text::note(&energy.to_string());
+
+        // A community's import already takes all of its files together.
+        if seal
+            && sources.files.entries.is_none()
+            && let Some(advice) = planning.late_meters.advice()
+        {
+            text::note(&advice);
+        }
+
+        let planner = planning.planner;
+        Ok(Booked {
+            booked: planner.new + planner.changed,
+            corrected: planner.changed,
+            known: planner.known,
+            ignored: planner.ignored,
+            late: sender.late,
+            sealed: sender.sealed,
+            accepted,
+        })
+    }
+
+    /// Plans the first window, and checks the `later` ranges too, so that a refusal leaves nothing half done.
+    /// Returns the window's changes, and the names of the accepted causes.
+    async fn plan_first<'w>(
+        &self,
+        lookup: &Lookup<'_>,
+        window: &'w Window,
+        later: &[RangeInclusive<u64>],
+        planning: &mut Planning<'a>,
+    ) -> Result<(Vec<Change<'w>>, Vec<String>), Failure> {
+        let mut shares = Shares::new(self.sources.files.conflicts, planning.planner.marks_flows);
+        let changes = self
+            .plan(lookup, window, planning, Some(&mut shares), NOTHING_BOOKED)
+            .await?;
+
+        let mut ahead = planning.clone();
+        planning.planner.findings = Findings::default();
+        for epochs in later {
+            if self.may_replace_values(epochs).await? {
+                let window = self.sources.load(epochs, &mut Overruled::default())?;
+                let lookup = Lookup::new(self.client, &window).await?;
+                self.plan(&lookup, &window, &mut ahead, Some(&mut shares), NOTHING_BOOKED)
+                    .await?;
+            }
+        }
+        if !self.options.override_readings {
+            self.check_shares(&shares, lookup).await?;
+        }
+
+        let accepted =
+            self.options
+                .decide(ahead.planner.findings, self.sources, NOTHING_BOOKED, self.json)?;
+        causes::note_accepted(&accepted);
+        Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
+    }
+
+    /// Likewise for the window that begins at `start`, in which other clients may have booked since the check.
+    async fn plan_later<'w>(
+        &self,
+        lookup: &Lookup<'_>,
+        window: &'w Window,
+        start: u64,
+        planning: &mut Planning<'a>,
+    ) -> Result<(Vec<Change<'w>>, Vec<String>), Failure> {
+        let undone = format!("nothing from {} on was booked", self.sources.clock.moment(start));
+        let changes = self.plan(lookup, window, planning, None, &undone).await?;
+
+        let findings = take(&mut planning.planner.findings);
+        let accepted = self.options.decide(findings, self.sources, &undone, self.json)?;
+        Ok((changes, accepted.into_iter().map(|report| report.name).collect()))
+    }
+
+    /// Whether the files' values of these epochs can meet others. If not, they needn't be read to be checked.
+    async fn may_replace_values(&self, epochs: &RangeInclusive<u64>) -> Result<bool, Failure> {
+        if self.sources.may_overlap {
+            return Ok(true);
+        }
+
+        let epochs = Vec::from_iter(self.counts.range(epochs.clone()).map(|(epoch, _)| *epoch));
+        Ok(!EpochList::read(self.client, &epochs).await?.used.is_empty())
+    }
+
+    /// Refuses the import if it changes the sum of a part of the energy that was spread over a gap.
+    async fn check_shares(&self, shares: &Shares<'_>, lookup: &Lookup<'_>) -> Result<(), Failure> {
+        for change in shares.partial_changes() {
+            let before = change.epochs.start.checked_sub(1);
+            for epoch in before.into_iter().chain([change.epochs.end]) {
+                let neighbour = lookup.read_journal(&change.meter, epoch).await?;
+                let is_share = match shares.adjoining(&change, &neighbour) {
+                    Adjoining::Nothing => false,
+                    Adjoining::Share => true,
+                    Adjoining::ShareIfMeterHasReadings => lookup.has_reading(&change.meter).await?,
+                };
+                if is_share {
+                    return Err(wording::partial_change(
+                        &change,
+                        epoch,
+                        &self.sources.clock,
+                        NOTHING_BOOKED,
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Sums up what these ranges have yet to book.
+    async fn remainder(
+        &self,
+        ranges: &[RangeInclusive<u64>],
+        planning: &mut Planning<'a>,
+    ) -> Result<Remainder, Failure> {
+        let mut remainder = Remainder::default();
+        for epochs in ranges {
+            let window = self.sources.load(epochs, &mut Overruled::default())?;
+            let lookup = Lookup::new(self.client, &window).await?;
+            let changes = self
+                .plan(&lookup, &window, planning, None, "the old values were not booked")
                 .await?;
-            }
-            shares.check(&lookup, files, &undone).await?;
+            remainder.add(&window, &changes)?;
         }
-        planner.known += window.repeated;
-        let labels = advice::labels(&window);
-        if labels != printed_labels {
-            text::note(&labels);
-            printed_labels = labels;
-        }
-        // Print the warnings before booking, so that an interruption can't replace values silently.
-        overruled
-            .lines(files.paths)
-            .chain(planner.take_lines())
-            .chain(planner.set_back.take_warnings(&files.clock))
-            .for_each(|line| text::note(&line));
-        let sent = if seal {
-            sender.book_and_seal(&window, &changes, &lookup.up_to_date).await
-        } else {
-            sender.book(&window, &changes).await
-        };
-        if let Some(batch) = sender.waiting.get() {
-            let remainder = remainder(client, files, &ranges[place..], &mut planner).await?;
-            if let Some(message) = remainder.request(client, batch).await? {
-                return Err(Failure::Refused(message));
-            }
-        }
-        sent?;
-
-        for entry in &window.entries {
-            energy.add(entry.drawn);
-        }
-        values_left = values_left.saturating_sub(window.entries.len() as u64);
-    }
-    progress.add(values_left);
-    progress.finish();
-    text::note(&energy.to_string());
-
-    // A community's import already takes all of its files together.
-    if seal
-        && files.entries.is_none()
-        && let Some(advice) = planner.late_meters.advice()
-    {
-        text::note(&advice);
+        Ok(remainder)
     }
 
-    Ok(Booked {
-        booked: planner.new + planner.changed,
-        corrected: planner.changed,
-        known: planner.known,
-        ignored: planner.ignored,
-        late: sender.late,
-        sealed: sender.sealed,
-    })
+    /// Compares a whole window with the ledger, so that a question comes before any of it is booked.
+    async fn plan<'w>(
+        &self,
+        lookup: &Lookup<'_>,
+        window: &'w Window,
+        planning: &mut Planning<'a>,
+        mut shares: Option<&mut Shares<'_>>,
+        undone: &str,
+    ) -> Result<Vec<Change<'w>>, Failure> {
+        let mut changes = Vec::new();
+        let nothing = Stored::default();
+        for entries in batches(&window.entries) {
+            let totals = lookup.totals(entries).await?;
+            for cell in entries.chunk_by(Entry::is_same_cell) {
+                let Entry { meter, epoch, .. } = cell[0];
+                let stored = totals.get(&(epoch, meter)).unwrap_or(&nothing);
+                let meter = &window.meters[meter];
+                if stored.is_empty() && lookup.sealed.contains(&epoch) {
+                    planning.late_meters.add(epoch, meter);
+                }
+
+                let start = changes.len();
+                if let Err(question) = planning.planner.plan(window, cell, stored, &mut changes) {
+                    let time = self.sources.clock.moment(epoch);
+                    let (what, options) = wording::question(&question);
+                    return Err(Failure::Usage(format!(
+                        "at {time}, meter {meter} has {what}; {undone}. {options}"
+                    )));
+                }
+                if let Some(shares) = &mut shares {
+                    shares.add(window, cell, stored, &changes[start..]);
+                }
+            }
+        }
+        Ok(changes)
+    }
 }
 
 /// The newest rules that any node reports. A status is local, so one node alone may not know of their
@@ -206,76 +361,4 @@ async fn rules_in_force(client: &Client) -> Result<u32, Failure> {
     }
     let all = client.fetch_all(&Status::new()).await?.into_iter().flatten();
     Ok(all.map(|status| status.rules_in_force()).fold(rules, u32::max))
-}
-
-/// Sums up what these ranges have yet to book.
-async fn remainder(
-    client: &Client,
-    files: &Files<'_>,
-    ranges: &[RangeInclusive<u64>],
-    planner: &mut Planner<'_>,
-) -> Result<Remainder, Failure> {
-    let mut remainder = Remainder::default();
-    for epochs in ranges {
-        let window = files.load(epochs, &mut Overruled::default())?;
-        let lookup = Lookup::new(client, &window).await?;
-        remainder.add(
-            &window,
-            &plan(
-                &lookup,
-                files,
-                &window,
-                planner,
-                None,
-                "the old values were not booked",
-            )
-            .await?,
-        )?;
-    }
-    Ok(remainder)
-}
-
-/// Compares a whole window with the ledger, so that a question comes before any of it is booked.
-async fn plan<'w>(
-    lookup: &Lookup<'_>,
-    files: &Files<'_>,
-    window: &'w Window,
-    planner: &mut Planner<'_>,
-    mut shares: Option<&mut Shares<'_>>,
-    undone: &str,
-) -> Result<Vec<Change<'w>>, Failure> {
-    let mut changes = Vec::new();
-    let nothing = Stored::default();
-    for entries in batches(&window.entries) {
-        let totals = lookup.totals(entries).await?;
-        for cell in entries.chunk_by(Entry::is_same_cell) {
-            let Entry { meter, epoch, .. } = cell[0];
-            let totals = totals.get(&(epoch, meter)).unwrap_or(&nothing);
-            if totals.totals.is_empty() && lookup.sealed.contains(&epoch) {
-                planner.late_meters.add(epoch, &window.meters[meter]);
-            }
-
-            let start = changes.len();
-            planner
-                .plan(window, cell, totals, &mut changes)
-                .and_then(|()| match files.entries {
-                    None => Ok(()),
-                    Some(_) => keep_corrections(window, &changes[start..], totals)
-                        .and_then(|()| keep_unseen(window, &cell[0], totals, files.paths)),
-                })
-                .map_err(|question| {
-                    let meter = &window.meters[meter];
-                    let time = files.clock.moment(epoch);
-                    let what = question.what;
-                    let options = question.options;
-                    Failure::Usage(format!(
-                        "at {time}, meter {meter} has {what}; {undone}. {options}"
-                    ))
-                })?;
-            if let Some(shares) = &mut shares {
-                shares.add(window, cell, totals, &changes[start..]);
-            }
-        }
-    }
-    Ok(changes)
 }

@@ -1,12 +1,8 @@
 //! `gridseal import --clear`: sets a meter's totals in a period to 0.
-//!
-//! Each 0 is marked as an estimate, because a plain one would pass as measured and block later estimates.
-
-use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use clap::{ArgGroup, Args};
-use formatting::plural;
+use import::clearing::{Disposition, Plan, would_clear};
+use import::{Conflicts, Window, tidy};
 use jiff::tz::TimeZone;
 use meters::Clock;
 use protocol::id_text::quoted_id;
@@ -14,11 +10,9 @@ use serde_json::json;
 
 use super::EPOCH_MS;
 use super::approval::Remainder;
-use super::lookup::{Lookup, Stored, Total, batches, new_meters};
-use super::plan::{Change, Conflicts};
-use super::registers;
+use super::lookup::{Lookup, batches, new_meters};
 use super::sending::Sender;
-use super::window::{Entry, Window, tidy};
+use super::wording::values;
 use crate::cli::progress::Progress;
 use crate::cli::support::epoch_clock::{EpochClock, LAST};
 use crate::cli::support::seal_right;
@@ -30,7 +24,7 @@ use server::outln;
 
 /// The options that need files. They are refused, because one such as `--flow` would seem to limit what is
 /// cleared.
-const FILE_OPTIONS: [&str; 26] = [
+const FILE_OPTIONS: [&str; 27] = [
     "files",
     "save_layout",
     "dry_run",
@@ -38,6 +32,7 @@ const FILE_OPTIONS: [&str; 26] = [
     "fuse",
     "replace_measured",
     "override_readings",
+    "accept",
     "stamp",
     "inclusive_end",
     "dates",
@@ -64,7 +59,7 @@ const FILE_OPTIONS: [&str; 26] = [
 #[command(group = ArgGroup::new("period").args(["month", "from"]))]
 pub(super) struct Options {
     /// Undo wrong imports: set this meter's values in a period to 0, until you import the right ones.
-    /// Register readings and a forwarder's totals stay. The period is in UTC, unless you give --time-zone.
+    /// Register readings and a forwarder's totals stay. The period is in the cluster's time zone, unless you give --zone.
     #[arg(long, value_name = "METER", requires = "period", conflicts_with_all = FILE_OPTIONS)]
     pub(super) clear: Option<String>,
     /// The calendar month to clear, such as 2026-11.
@@ -120,7 +115,7 @@ impl Request<'_> {
             text::note(&format!(
                 "label {label:?}, {} ({energy} Wh): {}",
                 values(sum.count),
-                disposition.describe()
+                describe(*disposition)
             ));
         }
 
@@ -173,10 +168,7 @@ impl Request<'_> {
         ] {
             let Some(epoch) = epoch else { continue };
             let stored = lookup.read_journal(&tidy(self.meter), epoch).await?;
-            let remains = |total: &Total| {
-                !stored.is_cleared(total) && Disposition::of(total, self.conflicts) == Disposition::Cleared
-            };
-            if stored.totals.iter().any(remains) {
+            if would_clear(&stored, self.conflicts) {
                 text::note(&format!(
                     "note: the meter also has values right {side} this period. If they are wrong too, clear a longer one"
                 ));
@@ -219,103 +211,14 @@ impl Request<'_> {
     }
 }
 
-fn values(count: u64) -> String {
-    format!("{} value{}", thousands(count.into()), plural(count))
-}
-
-/// Whether a total is cleared, or why it is kept.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Disposition {
-    Cleared,
-    KeptByOption,
-    Reading,
-    Forwarded,
-    PerhapsForwarded,
-}
-
-impl Disposition {
-    fn of(total: &Total, conflicts: &Conflicts) -> Self {
-        if conflicts.keep_label.contains(&total.label) {
-            Self::KeptByOption
-        } else if registers::is_their_label(&total.label) {
-            Self::Reading
-        } else if total.is_forwarded {
-            Self::Forwarded
-        } else if registers::is_forwarded(total) && !conflicts.replace_label.contains(&total.label) {
-            Self::PerhapsForwarded
-        } else {
-            Self::Cleared
+fn describe(disposition: Disposition) -> &'static str {
+    match disposition {
+        Disposition::Cleared => "to be cleared",
+        Disposition::KeptByOption => "kept, because of --keep-label",
+        Disposition::Reading => "kept, because register readings book under this label",
+        Disposition::Forwarded => "kept, because a forwarder booked them",
+        Disposition::PerhapsForwarded => {
+            "kept, because forwarders book under this label. If they came from a file, name the label with --replace-label"
         }
-    }
-
-    fn describe(self) -> &'static str {
-        match self {
-            Self::Cleared => "to be cleared",
-            Self::KeptByOption => "kept, because of --keep-label",
-            Self::Reading => "kept, because register readings book under this label",
-            Self::Forwarded => "kept, because a forwarder booked them",
-            Self::PerhapsForwarded => {
-                "kept, because forwarders book under this label. If they came from a file, name the label with --replace-label"
-            }
-        }
-    }
-}
-
-#[derive(Default)]
-struct Sum {
-    count: u64,
-    /// Watt-hours in either direction.
-    energy: i128,
-}
-
-#[derive(Default)]
-struct Plan<'w> {
-    changes: Vec<Change<'w>>,
-    /// The epochs with cleared totals, including those that an interrupted run has cleared but not sealed.
-    epochs: Vec<u64>,
-    /// By label and disposition, without the totals that were cleared before.
-    sums: BTreeMap<(String, Disposition), Sum>,
-}
-
-impl<'w> Plan<'w> {
-    /// Adds the changes for one epoch. Epochs must come in order.
-    fn add(&mut self, entry: &'w Entry, stored: &Stored, conflicts: &Conflicts) {
-        let zero = |label: &str, old| Change {
-            entry,
-            clear: Some(Arc::from(label)),
-            old,
-            flow: None,
-        };
-        let start = self.changes.len();
-        let mut estimates = stored.estimates.clone();
-        for total in stored.totals.iter().filter(|total| !stored.is_cleared(total)) {
-            let disposition = Disposition::of(total, conflicts);
-            let sum = self.sums.entry((total.label.clone(), disposition)).or_default();
-            sum.count += 1;
-            sum.energy += i128::from(total.drawn).abs();
-
-            if disposition == Disposition::Cleared {
-                self.changes.push(zero(&total.label, total.drawn));
-                estimates.add(&total.label, -total.drawn);
-                self.changes
-                    .extend(estimates.mark(&total.label, true).map(|mark| zero(&mark, 0)));
-            }
-        }
-
-        let is_changed = self.changes.len() > start;
-        if is_changed {
-            self.changes.push(zero(&stored.next_clear_mark(), 0));
-        }
-        if is_changed || stored.has_cleared() {
-            self.epochs.push(entry.epoch);
-        }
-    }
-
-    fn count(&self, is_wanted: impl Fn(Disposition) -> bool) -> u64 {
-        let sums = self
-            .sums
-            .iter()
-            .filter(|((_, disposition), _)| is_wanted(*disposition));
-        sums.map(|(_, sum)| sum.count).sum()
     }
 }

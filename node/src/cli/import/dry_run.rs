@@ -1,50 +1,67 @@
 //! `gridseal import --dry-run`: what the files would book in an empty cluster.
 
-use std::ops::RangeInclusive;
-
+use import::{Counts, Findings, Overruled};
 use meters::Value;
 
-use super::super::{Failure, text};
+use super::super::{Failure, causes, text};
+use super::conflicts::ConflictOptions;
 use super::figures::Preview;
 use super::reading::read;
-use super::window::{Files, Overruled};
+use super::sources::Sources;
+use super::wording;
 use server::base::output;
 
 /// Bytes that are printed at once.
 const ENOUGH: usize = 64 * 1024;
 
-/// Compares the files in the given ranges of epochs, if they may overlap. With `json`, prints a line for each
+/// Compares the files, if they may overlap. With `json`, prints a line for each
 /// value. `preview` has all values of the files, and its average day is shown in `zone`.
 pub(super) fn run(
-    files: &Files,
-    overlapping: Option<&[RangeInclusive<u64>]>,
+    sources: &Sources<'_>,
+    counts: &Counts,
+    options: &ConflictOptions,
     mut preview: Preview,
     zone: &str,
     json: bool,
 ) -> Result<(), Failure> {
     let mut lines = Lines::default();
-    match overlapping {
-        Some(ranges) => {
-            // Energy that several files have counts once.
-            preview = Preview::default();
-            let mut overruled = Overruled::default();
-            for epochs in ranges {
-                let window = files.load(epochs, &mut overruled)?;
-                window.into_values(&mut |value| {
-                    preview.add(&value);
-                    if json {
-                        lines.push(&value);
-                    }
-                });
-            }
-            overruled.lines(files.paths).for_each(|line| text::note(&line));
+    if sources.may_overlap {
+        let ranges = import::ranges(counts);
+        let mut findings = Findings::default();
+        let mut overruled = Overruled::default();
+        let mut only_window = None;
+        for epochs in &ranges {
+            let window = sources.load(epochs, &mut overruled)?;
+            findings.add_files(&window, sources.files.conflicts);
+            only_window = (ranges.len() == 1).then_some(window);
         }
-        None if json => {
-            for (path, layout) in files.paths.iter().zip(files.layouts) {
-                read(path, layout, &mut |value| lines.push(&value))?;
+        causes::note_accepted(&options.decide(findings, sources, "no values are shown", json)?);
+
+        // Energy that several files have counts once.
+        preview = Preview::default();
+        let mut show = |value| {
+            preview.add(&value);
+            if json {
+                lines.push(&value);
+            }
+        };
+        match only_window {
+            Some(window) => window.into_values(&mut show),
+            None => {
+                for epochs in &ranges {
+                    sources
+                        .load(epochs, &mut Overruled::default())?
+                        .into_values(&mut show);
+                }
             }
         }
-        None => {}
+        for line in wording::overruled(&overruled, sources.files.paths) {
+            text::note(&line);
+        }
+    } else if json {
+        for (path, layout) in sources.files.paths.iter().zip(sources.layouts) {
+            read(path, layout, &mut |value| lines.push(&value))?;
+        }
     }
     lines.flush();
 

@@ -7,9 +7,8 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use forward::FolderMark;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use ledger::model::estimate::{Estimates, is_gap_mark, is_mark};
+use import::{Entry, Stored, Window, tidy};
 use protocol::Call;
 use protocol::request::asset;
 use protocol::request::balancing::{Course, Journal, Metered};
@@ -17,7 +16,6 @@ use protocol::request::metering::LastReading;
 use protocol::response::books::statement::{Booking, MeteredEpoch};
 
 use super::super::{Failure, text};
-use super::window::{Entry, Window, tidy};
 use crate::cli::support::sealing::EpochList;
 use server::client::{ApiRequest, Client};
 
@@ -33,113 +31,6 @@ const VALUES: usize = 10_000;
 
 /// An epoch, and a meter's place in the window.
 type Cell = (u64, usize);
-
-/// What a meter has under one label.
-#[derive(Debug)]
-pub(super) struct Total {
-    pub(super) label: String,
-    pub(super) drawn: i64,
-    pub(super) co2: i64,
-    /// Whether a forwarder has marked it as its own.
-    pub(super) is_forwarded: bool,
-    /// Whether the mark of `import --clear` has followed its last statement.
-    precedes_clear_mark: bool,
-    /// What `drawn` was before each later statement.
-    earlier: Vec<i64>,
-}
-
-impl Total {
-    /// Its value or, if that has been set to 0, the one before.
-    pub(super) fn last_energy(&self) -> i64 {
-        let mut values = self.earlier.iter().copied().chain([self.drawn]);
-        values.rfind(|drawn| *drawn != 0).unwrap_or(0)
-    }
-
-    /// Whether this value has been corrected. A 0 counts only as the first one, since a value that is booked
-    /// again passes through 0.
-    pub(super) fn has_replaced(&self, drawn: i64) -> bool {
-        let place = self.earlier.iter().position(|earlier| *earlier == drawn);
-        drawn != self.drawn && place.is_some_and(|place| drawn != 0 || place == 0)
-    }
-}
-
-/// What a meter has in one epoch.
-#[derive(Default)]
-pub(super) struct Stored {
-    pub(super) totals: Vec<Total>,
-    pub(super) estimates: Estimates,
-    has_marks: bool,
-    /// How often `import --clear` has changed the epoch.
-    clear_marks: u32,
-    /// The marks that place the epoch in a gap between register readings.
-    pub(super) gap_marks: Vec<String>,
-}
-
-impl Stored {
-    /// Adds a statement's signed amounts to its label's total.
-    pub(super) fn add(&mut self, label: &str, drawn: i64, co2: i64) {
-        self.estimates.add(label, drawn);
-        if let Some(mark) = FolderMark::parse(label, drawn) {
-            for total in &mut self.totals {
-                total.is_forwarded |= mark.is_of(&total.label);
-            }
-            return;
-        }
-        if is_mark(label, drawn) {
-            self.has_marks = true;
-            if label == self.next_clear_mark() {
-                self.clear_marks += 1;
-                for total in &mut self.totals {
-                    total.precedes_clear_mark = true;
-                }
-            }
-            if is_gap_mark(label) {
-                self.gap_marks.push(label.to_owned());
-            }
-            return;
-        }
-        match self.totals.iter_mut().find(|total| total.label == label) {
-            Some(total) => {
-                total.earlier.push(total.drawn);
-                total.precedes_clear_mark = false;
-                total.drawn += drawn;
-                total.co2 += co2;
-            }
-            None => self.totals.push(Total {
-                label: label.to_owned(),
-                drawn,
-                co2,
-                is_forwarded: false,
-                precedes_clear_mark: false,
-                earlier: Vec::new(),
-            }),
-        }
-    }
-
-    /// The mark that tells cleared totals from a file's estimates of 0. It is numbered because a 0 is booked
-    /// only once per label.
-    pub(super) fn next_clear_mark(&self) -> String {
-        format!("measured#{} import --clear", self.clear_marks + 1)
-    }
-
-    /// Whether `import --clear` has set a total to 0, and nothing has replaced or confirmed that since.
-    pub(super) fn is_cleared(&self, total: &Total) -> bool {
-        total.precedes_clear_mark && total.drawn == 0 && self.estimates.has(&total.label)
-    }
-
-    pub(super) fn has_cleared(&self) -> bool {
-        self.totals.iter().any(|total| self.is_cleared(total))
-    }
-
-    /// Whether this value is or was booked, apart from rounding. If the label is new, any other will do.
-    pub(super) fn has_seen(&self, label: &str, drawn: i64) -> bool {
-        let is_new = self.totals.iter().all(|total| total.label != label);
-        let totals = self.totals.iter().filter(|total| is_new || total.label == label);
-        totals
-            .flat_map(|total| total.earlier.iter().chain([&total.drawn]))
-            .any(|seen| seen.abs_diff(drawn) <= 1)
-    }
-}
 
 /// Reads the ledger for one window.
 pub(super) struct Lookup<'a> {

@@ -6,26 +6,24 @@ pub(super) mod book;
 mod booking;
 mod clear;
 pub(super) mod community;
+mod conflicts;
 mod dry_run;
 mod figures;
 mod layout;
 mod lookup;
 mod pace;
-mod plan;
-
 mod reading;
-mod registers;
 mod review;
 mod save_layout;
 mod sending;
-mod shares;
+mod sources;
 mod survey;
-mod window;
+mod wording;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
+use import::Files;
 use ledger::Role;
 
 use super::support::client::Credentials;
@@ -35,19 +33,18 @@ use super::{Failure, call, refusals, text, totals, zone};
 use figures::Preview;
 use server::client::Client;
 use server::outln;
+use sources::Sources;
 use survey::{Settings, Survey};
 
 /// Imports need a cluster whose epochs are quarter-hours.
 const EPOCH_MS: u64 = meters::EPOCH_SECONDS.unsigned_abs() * 1_000;
 
-/// Values of an epoch, by its number.
-type Counts = BTreeMap<u64, u64>;
-
 /// Book the values of meter files: CSV and spreadsheets of grid operators, MSCONS, NEM12, Green Button.
 ///
 /// The layout is detected and summarised in one line. If a file is ambiguous, the error has a draft layout to
 /// complete. Values are booked as totals: the same energy counts once under any heading, and a changed value
-/// is a correction.
+/// is a correction. The command stops with exit code 1 if it would undo a correction, erase another label,
+/// or choose between two files by their order.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples: gridseal import --dry-run readings.csv            summarise the file; needs no cluster
@@ -100,12 +97,14 @@ impl Import {
 
     async fn clear(&self, meter: &str) -> Result<(), Failure> {
         let client = self.connect().await?;
-        let zone = zone::parse(self.settings.layout.time_zone.as_deref().unwrap_or("UTC"));
-        let zone = zone.map_err(|why| Failure::Usage(format!("--zone: {why}")))?;
+        let zone = match &self.settings.layout.time_zone {
+            Some(name) => zone::parse(name).map_err(|why| Failure::Usage(format!("--zone: {why}")))?,
+            None => zone::of_cluster(&client).await?,
+        };
         let request = clear::Request {
             meter,
             period: self.undo.period(&client, &zone).await?,
-            conflicts: &self.settings.conflicts,
+            conflicts: &self.settings.conflicts.get()?,
             seal: self.seal && seal_right::check(&client).await?,
             json: self.json,
         };
@@ -120,6 +119,7 @@ impl Import {
             return save_layout::run(&self.files, self.settings.layout.options()?, target);
         }
 
+        let conflicts = self.settings.conflicts.get()?;
         let look = |preview: &mut Preview, value: &meters::Value| {
             if self.dry_run {
                 preview.add(value);
@@ -143,29 +143,33 @@ impl Import {
             .flatten()
             .for_each(|line| text::note(line));
 
-        let files = self.settings.files(&self.files, &layouts, review.clock());
-        let ranges = files.checked_ranges(&counts, review.may_overlap)?;
+        let sources = Sources {
+            files: Files {
+                paths: &self.files,
+                entries: None,
+                assets: None,
+                conflicts: &conflicts,
+            },
+            layouts: &layouts,
+            clock: review.clock(),
+            may_overlap: review.may_overlap,
+        };
+        let options = &self.settings.conflicts;
         if self.dry_run {
-            return dry_run::run(
-                &files,
-                review.may_overlap.then_some(&ranges),
-                preview,
-                review.zone(),
-                self.json,
-            );
+            return dry_run::run(&sources, &counts, options, preview, review.zone(), self.json);
         }
 
         let client = self.connect().await?;
         let seal = self.seal && seal_right::check(&client).await?;
         lookup::note_new_meters(&client, review.meters()).await?;
-        let booked = booking::run(
-            &client,
-            &files,
-            (&ranges, counts.values().sum()),
-            &self.settings.conflicts,
-            seal,
-        )
-        .await?;
+        let booking = booking::Booking {
+            client: &client,
+            sources: &sources,
+            counts: &counts,
+            options,
+            json: self.json,
+        };
+        let booked = booking.run(seal).await?;
         if self.json {
             return call::print(&booked.json(estimated), true);
         }

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use import::{are_namesakes, tidy};
 use meters::{Clock, Coverage, Report, Value};
 
 use super::super::table::thousands;
-use super::window::{are_namesakes, tidy};
 
 /// Meters and values that are named one by one.
 const NAMED: usize = 20;

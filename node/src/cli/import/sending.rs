@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
+use import::{Change, Entry, Window};
 use protocol::Call as _;
 use protocol::request::balancing::{SetSettlement, SetSettlements};
 use protocol::response::books::write::{Pending, SetMany};
@@ -17,8 +18,6 @@ use super::super::support::sealing::seal_epochs;
 use super::super::{Failure, totals};
 use super::approval::Waiting;
 use super::pace::Pace;
-use super::plan::Change;
-use super::window::{Entry, Window};
 use server::client::{ApiRequest, Client};
 
 /// Epochs that are booked and sealed together, unless they have more than [`totals::BATCH`] values.

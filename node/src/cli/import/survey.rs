@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use meters::{Clock, CounterEnds, Layout, Report, Seams, Value};
+use import::Counts;
+use meters::{CounterEnds, Layout, Report, Seams, Value};
 
 use super::super::{Failure, text};
+use super::conflicts::ConflictOptions;
+use super::layout;
 use super::reading::{Reading, name};
 use super::review::Review;
-use super::window::Files;
-use super::{Counts, layout, plan};
 
 // The options of both `import` and `community import`.
 #[derive(Debug, Args)]
@@ -22,7 +23,7 @@ pub(super) struct Settings {
     #[arg(long, value_name = "AMPERES", default_value_t = 63, value_parser = clap::value_parser!(u32).range(1..))]
     fuse: u32,
     #[command(flatten)]
-    pub(super) conflicts: plan::Conflicts,
+    pub(super) conflicts: ConflictOptions,
     #[command(flatten, next_help_heading = "File layout")]
     pub(super) layout: layout::Layout,
 }
@@ -47,16 +48,6 @@ impl Settings {
         unseen: impl Fn() -> T,
         is_wanted: impl Fn(&mut T, &Value) -> bool,
     ) -> Result<Survey<T>, Failure> {
-        if let Some(label) = self
-            .conflicts
-            .keep_label
-            .iter()
-            .find(|label| self.conflicts.replace_label.contains(label))
-        {
-            return Err(Failure::Usage(format!(
-                "the label {label:?} can't be both kept and replaced"
-            )));
-        }
         let mut forecast = vec![Seams::default(); paths.len()];
         // A pipe can't be read twice.
         if paths.iter().all(|path| path.is_file()) {
@@ -138,23 +129,6 @@ impl Settings {
             },
             ends,
         ))
-    }
-
-    pub(super) fn files<'a>(
-        &'a self,
-        paths: &'a [PathBuf],
-        layouts: &'a [Layout],
-        clock: Clock,
-    ) -> Files<'a> {
-        Files {
-            paths,
-            layouts,
-            assets: None,
-            entries: None,
-            replace_measured: self.conflicts.replace_measured,
-            separate: &self.conflicts.keep_label,
-            clock,
-        }
     }
 }
 

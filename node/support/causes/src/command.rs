@@ -64,6 +64,13 @@ impl Command {
     }
 }
 
+impl FromIterator<String> for Command {
+    /// The command with exactly these arguments.
+    fn from_iter<I: IntoIterator<Item = String>>(arguments: I) -> Command {
+        Command(Vec::from_iter(arguments))
+    }
+}
+
 impl Display for Command {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "gridseal {}", shell_words(&self.0))

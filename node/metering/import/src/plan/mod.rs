@@ -1,98 +1,127 @@
-//! Decides which totals to send, given what the ledger already has. No effects.
+//! Decides which totals to send, given what the ledger already has.
 
 mod corrections;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use clap::Args;
 use ledger::model::flow::Flow;
 use meters::overlap::{Amount, Channel, Comparison, Fate, Verdict, compare, precedence};
 
-use self::corrections::{SetBack, last_amount, sets_back};
-pub(super) use self::corrections::{keep_corrections, keep_unseen};
-use super::super::table::thousands;
-use super::lookup::{Stored, Total};
-use super::window::{Entry, Window};
-use super::{advice, registers};
+use self::corrections::{last_amount, reversals};
+use crate::cause::Findings;
+use crate::registers;
+use crate::stored::{Stored, Total};
+use crate::window::{Entry, Window};
 
-/// Labels or meters that the summary names one by one.
-const NAMED: usize = 20;
-
-// What to do where the ledger has other values than the files.
-#[derive(Debug, Args)]
-pub(super) struct Conflicts {
-    /// Let estimates replace measured values.
-    #[arg(long)]
-    pub(super) replace_measured: bool,
-    /// Values under this label are other energy than the files': keep them, and book the files' values in
-    /// addition.
-    #[arg(long, value_name = "LABEL")]
-    pub(super) keep_label: Vec<String>,
-    /// Values under this label are the same energy as the files': where they differ, the files correct them.
-    #[arg(long, value_name = "LABEL")]
-    pub(super) replace_label: Vec<String>,
-    /// Replace a part of what register readings have booked, even if the files have another sum for that
-    /// part.
-    #[arg(long)]
-    pub(super) override_readings: bool,
+/// What the user has said about values that differ.
+#[derive(Clone, Debug, Default)]
+pub struct Conflicts {
+    /// Whether estimates replace measured values.
+    pub replace_measured: bool,
+    /// The labels whose energy adds to the files'.
+    pub keep_label: Vec<String>,
+    /// The labels whose energy the files correct.
+    pub replace_label: Vec<String>,
 }
 
 /// One total to send.
-pub(super) struct Change<'a> {
-    pub(super) entry: &'a Entry,
+pub struct Change<'a> {
+    /// The files' value, or one of the same meter and epoch.
+    pub entry: &'a Entry,
     /// A label to set to 0 for the entry's meter and epoch, instead of booking the entry: a replaced value's,
     /// or a mark.
-    pub(super) clear: Option<Arc<str>>,
+    pub clear: Option<Arc<str>>,
     /// The total that it replaces.
-    pub(super) old: i64,
+    pub old: i64,
     /// The mark of a value that is the meter's own flow.
-    pub(super) flow: Option<Flow>,
+    pub flow: Option<Flow>,
 }
 
 impl Change<'_> {
-    pub(super) fn label<'a>(&'a self, window: &'a Window) -> &'a str {
+    /// The label to send.
+    pub fn label<'a>(&'a self, window: &'a Window) -> &'a str {
         self.clear.as_deref().unwrap_or(&window.channel(self.entry).label)
     }
 
-    pub(super) fn drawn(&self) -> i64 {
+    /// The watt-hours to send.
+    pub fn drawn(&self) -> i64 {
         if self.clear.is_some() { 0 } else { self.entry.drawn }
     }
 }
 
-/// A value in the ledger that only the user can decide about.
-pub(super) struct Question {
-    pub(super) what: String,
-    pub(super) options: String,
+/// A total in the ledger that the files contradict, and of which only the user can say what it is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Question {
+    /// The files use its label for the other direction.
+    OtherDirection {
+        /// Its label.
+        label: String,
+        /// Its watt-hours; negative if fed in.
+        drawn: i64,
+    },
+    /// No file has booked it.
+    OtherSource {
+        /// Its label.
+        label: String,
+        /// Its watt-hours; negative if fed in.
+        drawn: i64,
+        /// Who probably has.
+        source: Source,
+    },
+}
+
+/// Who books values, apart from imports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Source {
+    /// `gridseal forward`.
+    Forwarder,
+    /// `metering.updateReading`.
+    Readings,
+    /// Any other client.
+    Client,
+}
+
+/// The values under a label that the files don't use, and that have the same fate.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct LabelFate {
+    /// Their number.
+    pub values: u64,
+    /// Their energy in either direction.
+    pub watt_hours: u64,
+    /// Whether a forwarder has booked any of them.
+    pub is_forwarded: bool,
 }
 
 /// Compares values with the ledger's, and counts the results.
 #[derive(Clone)]
-pub(super) struct Planner<'a> {
+pub struct Planner<'a> {
     conflicts: &'a Conflicts,
     /// Whether the direction comes from an option, so that one label may be used for both.
     is_flow_given: bool,
     /// Whether to mark values as their meters' own flow.
-    pub(super) marks_flows: bool,
+    pub marks_flows: bool,
     /// The labels met in the ledger.
     channels: BTreeMap<String, Channel>,
-    /// How many values under other labels had which fate, and their watt-hours.
-    fates: BTreeMap<(Fate, Arc<str>), (u64, u64)>,
-    /// The labels among those under which a forwarder has booked.
-    forwarded: BTreeSet<Arc<str>>,
+    /// What becomes of the values under other labels.
+    pub fates: BTreeMap<(Fate, Arc<str>), LabelFate>,
     /// The meters that had other values than the files, or values under other labels.
-    differing: BTreeSet<Arc<str>>,
-    pub(super) late_meters: advice::LateMeters,
-    pub(super) set_back: SetBack,
-    pub(super) new: u64,
-    pub(super) changed: u64,
-    pub(super) known: u64,
+    pub differing: BTreeSet<Arc<str>>,
+    /// The changes that the user must accept before any is sent.
+    pub findings: Findings,
+    /// Values that the ledger lacks.
+    pub new: u64,
+    /// Values that replace others.
+    pub changed: u64,
+    /// Values that the ledger has.
+    pub known: u64,
     /// Values that were left out, so that no estimate replaces a measured value.
-    pub(super) ignored: u64,
+    pub ignored: u64,
 }
 
 impl<'a> Planner<'a> {
-    pub(super) fn new(conflicts: &'a Conflicts, is_flow_given: bool, rules: u32) -> Self {
+    /// `rules` is the version in force in the cluster.
+    pub fn new(conflicts: &'a Conflicts, is_flow_given: bool, rules: u32) -> Self {
         let keeps_readings = conflicts
             .keep_label
             .iter()
@@ -103,10 +132,8 @@ impl<'a> Planner<'a> {
             marks_flows: rules >= 5 && !keeps_readings,
             channels: BTreeMap::new(),
             fates: BTreeMap::new(),
-            forwarded: BTreeSet::new(),
             differing: BTreeSet::new(),
-            late_meters: advice::LateMeters::default(),
-            set_back: SetBack::default(),
+            findings: Findings::default(),
             new: 0,
             changed: 0,
             known: 0,
@@ -114,8 +141,11 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Appends the changes for the values of one meter and epoch.
-    pub(super) fn plan<'w>(
+    /// Appends the changes for the values of one meter and epoch. Epochs must come in order.
+    ///
+    /// # Errors
+    /// If the user must say what a stored total is.
+    pub fn plan<'w>(
         &mut self,
         window: &Window,
         cell: &'w [Entry],
@@ -127,9 +157,7 @@ impl<'a> Planner<'a> {
         self.confirm_cleared(window, cell, stored, &mut confirmed);
 
         let meter = &window.meters[cell[0].meter];
-        if !stored.totals.is_empty() && sets_back(window, &changes[start..], stored, &self.channels) {
-            self.set_back.add(meter, cell[0].epoch);
-        }
+        self.find_causes(window, cell, stored, &changes[start..]);
         if self.differs(window, cell, stored, &changes[start..]) {
             self.differing.insert(Arc::clone(meter));
         }
@@ -154,6 +182,48 @@ impl<'a> Planner<'a> {
             flow: None,
         }));
         Ok(())
+    }
+
+    /// Records the values of one meter and epoch that these changes drop or replace without a reason.
+    fn find_causes(&mut self, window: &Window, cell: &[Entry], stored: &Stored, changes: &[Change<'_>]) {
+        for displaced in window.displaced(&cell[0]) {
+            if !was_superseded(window, &displaced.entry, stored, changes) {
+                self.findings.add_displaced(window, displaced, self.conflicts);
+            }
+        }
+        if stored.is_empty() {
+            return;
+        }
+
+        for reversal in reversals(window, changes, stored, &self.channels, self.conflicts) {
+            self.findings
+                .add_reversal(&window.meters[cell[0].meter], reversal);
+        }
+        for total in &stored.totals {
+            let is_erased = changes
+                .iter()
+                .any(|change| change.clear.as_deref() == Some(&total.label));
+            if is_erased && !self.may_erase(window, cell, stored, total) {
+                self.findings.add_erased(window, &cell[0], total);
+            }
+        }
+    }
+
+    /// Whether a total under another label is known to give way to the files' values.
+    fn may_erase(&self, window: &Window, cell: &[Entry], stored: &Stored, total: &Total) -> bool {
+        let amount = last_amount(total, &self.channels);
+        let mut rivals = cell.iter().filter(|entry| window.amount(entry).overlaps(&amount));
+        let is_outranked = if stored.estimates.has(&total.label) {
+            rivals.all(|entry| !entry.estimated)
+        } else {
+            self.conflicts.replace_measured && rivals.any(|entry| entry.estimated)
+        };
+
+        // Then the comparison of the files has ranked it, or found a cause.
+        let mut displaced = window.displaced(&cell[0]);
+        let is_in_files = displaced.any(|other| *window.channel(&other.entry).label == total.label);
+
+        is_outranked || is_in_files || self.conflicts.replace_label.contains(&total.label)
     }
 
     /// Decides which cleared totals under other labels are among the `confirmed` places: those that a
@@ -297,12 +367,11 @@ impl<'a> Planner<'a> {
                     flow: None,
                 });
             }
-            if registers::is_forwarded(total) {
-                self.forwarded.insert(Arc::clone(&channel.label));
-            }
-            let (count, energy) = self.fates.entry((*fate, Arc::clone(&channel.label))).or_default();
-            *count += 1;
-            *energy += total.drawn.unsigned_abs();
+
+            let sum = self.fates.entry((*fate, Arc::clone(&channel.label))).or_default();
+            sum.values += 1;
+            sum.watt_hours += total.drawn.unsigned_abs();
+            sum.is_forwarded |= registers::is_forwarded(total);
         }
         let is_confirmed = |place: &usize| {
             let rivals = precedence::successors(&known, &new, &comparison, *place);
@@ -350,37 +419,21 @@ impl<'a> Planner<'a> {
         }
         Ok(confirmed)
     }
+}
 
-    /// What happens to values under other labels, a line for each label, and to those outside the files.
-    /// Starts counting anew.
-    pub(super) fn take_lines(&mut self) -> Vec<String> {
-        let fates = std::mem::take(&mut self.fates);
-        let line = |((fate, label), (count, energy)): (&(Fate, Arc<str>), &(u64, u64))| {
-            let plural = formatting::plural(*count);
-            let [count, energy] = [count, energy].map(|number| thousands((*number).into()));
-            let what = format!("label {label:?} in the ledger, {count} value{plural} ({energy} Wh):");
-            match fate {
-                Fate::Replaced if self.forwarded.contains(label) => {
-                    format!("{what} a forwarder's totals, replaced by the files' values")
-                }
-                Fate::Replaced => format!(
-                    "{what} replaced by the files' values. If it is other energy, import it again with --keep-label {label:?}"
-                ),
-                Fate::Kept => format!(
-                    "{what} kept, although the files have other values. If it is the same energy, use --replace-label {label:?}"
-                ),
-                Fate::Confirmed => {
-                    format!("{what} the same energy as in the files, which is not booked again")
-                }
-            }
-        };
-        let mut lines: Vec<String> = fates.iter().take(NAMED).map(line).collect();
-        if fates.len() > NAMED {
-            lines.push(format!("{} more labels are affected", fates.len() - NAMED));
-        }
-        lines.extend(advice::remaining_values(&std::mem::take(&mut self.differing)));
-        lines
+/// Whether the ledger's history shows that a displaced value is the older one.
+fn was_superseded(window: &Window, displaced: &Entry, stored: &Stored, changes: &[Change<'_>]) -> bool {
+    let amount = window.amount(displaced);
+    if !stored.has_seen(&amount.channel.label, amount.drawn) {
+        return false;
     }
+
+    // A community imports all its files each time, so a value that is new to the ledger has arrived later.
+    // A command line may add the outdated file to the correction that was imported alone.
+    let is_winner_new = changes
+        .iter()
+        .any(|change| window.amount(change.entry).overlaps(&amount));
+    window.is_listed || !is_winner_new
 }
 
 fn has_label(window: &Window, cell: &[Entry], label: &str) -> bool {
@@ -427,47 +480,23 @@ fn reverses(new: &Amount, total: &Total) -> bool {
 }
 
 fn other_direction(total: &Total) -> Question {
-    let label = &total.label;
-    let direction = if total.drawn > 0 { "drawn" } else { "fed in" };
-    Question {
-        what: format!(
-            "{} Wh {direction} under the label {label:?}, which the files use for the other direction",
-            total.drawn.abs()
-        ),
-        options: format!(
-            "To keep both, give the files another label: --layout FILE with columns = {{ \"HEADING\" = {{ label = \"NAME\" }} }}. To \
-             correct the direction, use --replace-label {label:?}"
-        ),
+    Question::OtherDirection {
+        label: total.label.clone(),
+        drawn: total.drawn,
     }
 }
 
 fn other_client(total: &Total) -> Question {
-    let label = &total.label;
-    if registers::is_forwarded(total) {
-        return Question {
-            what: format!(
-                "{} Wh under the label {label:?}, which `gridseal forward` books for the meter's own flow, and the files have another \
-                 value",
-                total.drawn
-            ),
-            options: format!(
-                "To let the files correct the forwarder's totals, use --replace-label {label:?}. If the files are another meter's, \
-                 import them under another id"
-            ),
-        };
-    }
-    let origin = if registers::is_their_label(label) {
-        "register readings (metering.updateReading)"
+    let source = if registers::is_forwarded(total) {
+        Source::Forwarder
+    } else if registers::is_their_label(&total.label) {
+        Source::Readings
     } else {
-        "another client"
+        Source::Client
     };
-    Question {
-        what: format!(
-            "{} Wh under the label {label:?}, perhaps from {origin}, and the files have another value",
-            total.drawn
-        ),
-        options: format!(
-            "If it is the same energy, use --replace-label {label:?}; if it is other energy, --keep-label {label:?}"
-        ),
+    Question::OtherSource {
+        label: total.label.clone(),
+        drawn: total.drawn,
+        source,
     }
 }

@@ -1,12 +1,14 @@
 //! `gridseal book`: sets one meter value. Like an import, it first reads what the ledger has, so that no
 //! energy counts twice.
 
-mod plan;
+mod wording;
 
 use std::iter::once;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
+use import::Window;
+use import::single_value::{Plan, Value};
 use ledger::Role;
 use ledger::model::flow::Flow as MarkedFlow;
 use ledger::model::statement::LABELS_OF_READINGS;
@@ -16,10 +18,8 @@ use protocol::request::cluster;
 use protocol::request::metering::LastReading;
 use protocol::response::books::write::SetMany;
 
-use self::plan::{Plan, Value};
 use super::lookup::{Lookup, new_meters};
-use super::window::Window;
-use crate::cli::ppa::wording;
+use crate::cli::ppa;
 use crate::cli::printed_commands::quoted;
 use crate::cli::support::epoch_clock::EpochClock;
 use crate::cli::support::wait_notice::noting_missing_leader;
@@ -47,7 +47,7 @@ Examples:
   gridseal book ann --drawn 0.6kWh --at 2025-06-01T14:00 --zone Europe/Berlin")]
 pub(in crate::cli) struct Book {
     /// The meter.
-    #[arg(value_parser = wording::id)]
+    #[arg(value_parser = ppa::wording::id)]
     meter: String,
     /// The energy that it drew, with a unit, such as 0.6kWh.
     #[arg(long, group = "energy", value_name = "ENERGY", value_parser = quantity::energy, allow_hyphen_values = true)]
@@ -110,7 +110,8 @@ impl Book {
     async fn book(&self, client: &Client, stage: &mut Stage) -> Result<(), Failure> {
         let read_until = self.last_reading_time(client).await?;
         let clock = EpochClock::fetch(client).await?;
-        let period = period::single_epoch(&self.at, self.zone.get(), clock)?;
+        let zone = self.zone.or_of_cluster(client).await?;
+        let period = period::single_epoch(&self.at, &zone, clock)?;
         let epoch = period.first.get();
         let start = period
             .clock(clock.epoch_ms)
@@ -135,7 +136,7 @@ impl Book {
             .into_values()
             .next()
             .unwrap_or_default();
-        let plan = Plan::new(self.value(), self.label.as_deref(), &stored)?;
+        let plan = Plan::new(self.value(), self.label.as_deref(), &stored).map_err(wording::refusal)?;
 
         let is_partly_read =
             read_until.is_some_and(|time| time / clock.epoch_ms == epoch && time > epoch * clock.epoch_ms);
@@ -158,10 +159,10 @@ impl Book {
 
         let mut sentences = vec![format!(
             "Booked {} by {} at {start}.",
-            plan.value.describe(),
+            wording::value(plan.value),
             quoted(&self.meter)
         )];
-        sentences.extend(plan.effects());
+        sentences.extend(wording::effects(&plan));
         if is_new {
             sentences.push("The meter is new, and has no PPA.".to_owned());
         }

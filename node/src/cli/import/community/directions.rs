@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use billing::{Direction, Meter, Terms};
+use import::tidy;
 use meters::{DailyProfile, Value};
 
-use crate::cli::import::window::tidy;
 use crate::cli::{Failure, text};
 
 /// Meters that the refusal names.

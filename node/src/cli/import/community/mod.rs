@@ -13,6 +13,7 @@ use std::sync::Arc;
 use billing::layout::Ids;
 use clap::Args;
 use formatting::abridged_list;
+use import::{Files, tidy};
 use meters::{Clock, EPOCH_SECONDS, Layout};
 use protocol::request::cluster::Genesis;
 use study::Operation;
@@ -20,10 +21,11 @@ use study::Operation;
 use self::directions::Directions;
 use super::super::table::thousands;
 use super::super::{Failure, call, text};
+use super::booking::Booking;
+use super::lookup;
 use super::review::Review;
+use super::sources::Sources;
 use super::survey::{self, Settings, Survey};
-use super::window::tidy;
-use super::{booking, lookup};
 use crate::cli::support::seal_right::{self, Sealer};
 use server::client::{ApiRequest, Client};
 use server::outln;
@@ -53,7 +55,7 @@ pub(in crate::cli) struct Community<'a> {
 type Spans<'a> = BTreeMap<&'a str, Vec<Range<u64>>>;
 
 /// The files to import, and the strict layout of each.
-struct Sources {
+struct Selection {
     paths: Vec<PathBuf>,
     layouts: Vec<Layout>,
     /// Each file's entry in `files`, unless the user named them.
@@ -69,11 +71,12 @@ impl CommunityImport {
     ) -> Result<(), Failure> {
         let client = community.client;
         let terms = &community.operation.terms;
-        let Sources {
+        let Selection {
             paths,
             mut layouts,
             entries,
         } = self.sources(community, paths)?;
+        let conflicts = self.settings.conflicts.get()?;
         let spans = community.spans();
         let now = current_epoch(client).await?;
         let unseen = || (BTreeMap::<Arc<str>, bool>::new(), 0_i128, Directions::new(terms));
@@ -114,23 +117,27 @@ impl CommunityImport {
         unknown_note.iter().for_each(|line| text::note(line));
 
         let assets = community.assets(&own).await?;
-        let mut files =
-            self.settings
-                .files(&paths, &layouts, Clock::of(Some(&community.operation.time_zone)));
-        files.assets = Some(&assets);
-        files.entries = entries.as_deref();
-        let ranges = files.checked_ranges(&counts, review.may_overlap)?;
+        let files = Sources {
+            files: Files {
+                paths: &paths,
+                entries: entries.as_deref(),
+                assets: Some(&assets),
+                conflicts: &conflicts,
+            },
+            layouts: &layouts,
+            clock: Clock::of(Some(&community.operation.time_zone)),
+            may_overlap: review.may_overlap,
+        };
         let sealer = seal_right::sealer(client).await?;
         let sealed_before = sealed_before(sealer, now)?;
-        let values = (&ranges[..], counts.values().sum());
-        let mut booked = booking::run(
+        let booking = Booking {
             client,
-            &files,
-            values,
-            &self.settings.conflicts,
-            sealer == Sealer::Client,
-        )
-        .await?;
+            sources: &files,
+            counts: &counts,
+            options: &self.settings.conflicts,
+            json: self.json,
+        };
+        let mut booked = booking.run(sealer == Sealer::Client).await?;
         let (due, recent): (BTreeSet<u64>, BTreeSet<u64>) =
             counts.keys().partition(|epoch| **epoch < sealed_before);
         certification::wait(client, due, &files.clock).await?;
@@ -164,7 +171,7 @@ impl CommunityImport {
     }
 
     /// The command line overrides the community's file.
-    fn sources(&self, community: &Community<'_>, paths: &[PathBuf]) -> Result<Sources, Failure> {
+    fn sources(&self, community: &Community<'_>, paths: &[PathBuf]) -> Result<Selection, Failure> {
         let operation = community.operation;
         let mut sources = Vec::new();
         for path in paths {
@@ -186,7 +193,7 @@ impl CommunityImport {
         }
         let are_listed = paths.is_empty();
         let (paths, layouts, entries) = sources.into_iter().collect();
-        Ok(Sources {
+        Ok(Selection {
             paths,
             layouts,
             entries: are_listed.then_some(entries),

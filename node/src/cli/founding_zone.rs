@@ -1,0 +1,149 @@
+//! Chooses a cluster's time zone when it is founded.
+
+use std::path::Path;
+
+use clap::Args;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+
+use super::{Failure, zone};
+use server::errln;
+use server::keys::identity;
+
+pub(super) const UTC: &str = "UTC";
+
+// This struct has no doc comment, because clap would put it at the top of the command's help.
+#[derive(Debug, Args)]
+pub(super) struct FoundingZone {
+    /// The cluster's time zone, such as Europe/Berlin, in which commands read dates. A new cluster has this
+    /// machine's by default. An existing cluster without a zone gets this one.
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", value_parser = parse_name)]
+    zone: Option<String>,
+}
+
+impl FoundingZone {
+    /// The zone for the cluster in `data`, if that has yet to be founded.
+    pub(super) fn of_new_cluster(&self, data: &Path) -> Result<Option<String>, Failure> {
+        if identity::genesis_path(data).exists() {
+            return Ok(None);
+        }
+
+        let zone = self.zone.clone().or_else(of_machine).ok_or_else(|| {
+            Failure::Usage("this machine's time zone has no name; give the new cluster one, as in --zone Europe/Berlin".to_owned())
+        })?;
+        Ok(Some(zone))
+    }
+
+    /// Gives the founded cluster in `data` the zone of the option, if there is one.
+    pub(super) fn apply(&self, data: &Path) -> Result<(), Failure> {
+        match &self.zone {
+            Some(zone) => set_once(data, zone),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Stores the zone of a founded cluster, unless it has one. Another zone would shift its days and months.
+pub(super) fn set_once(data: &Path, zone: &str) -> Result<(), Failure> {
+    match identity::load_time_zone(data)? {
+        Some(stored) if stored == zone => Ok(()),
+        Some(stored) => Err(Failure::Usage(format!(
+            "--zone {zone}: this cluster has the time zone {stored}. If that is wrong, write the right one into {} on every node's \
+             machine, and restart the nodes",
+            identity::time_zone_path(data).display()
+        ))),
+        None => {
+            identity::write_time_zone(data, zone)?;
+            errln!("{} Nodes that are running report it after a restart.", notice(zone));
+            Ok(())
+        }
+    }
+}
+
+pub(super) fn notice(zone: &str) -> String {
+    format!("The cluster's time zone is {zone}. Commands read dates in it, unless you give --zone.")
+}
+
+/// Reads a zone that bills can name, and returns its IANA name.
+pub(super) fn parse_name(text: &str) -> Result<String, String> {
+    let zone = zone::parse(text).map_err(|why| why.to_string())?;
+    name_of(&zone).ok_or_else(|| "expected a zone such as Asia/Kolkata, or whole hours such as UTC+1".to_owned())
+}
+
+/// The name of this machine's zone; `None` if it has only rules.
+pub(super) fn of_machine() -> Option<String> {
+    if let Some(variable) = std::env::var_os("TZ") {
+        return of_variable(variable.to_str()?);
+    }
+    if let Some(zone) = iana_time_zone::get_timezone().ok().and_then(|name| TimeZone::get(&name).ok()) {
+        return name_of(&zone);
+    }
+    of_file("/etc/localtime")
+}
+
+/// Reads the variable `TZ` as the C library does, for which `UTC+3` is behind UTC.
+fn of_variable(text: &str) -> Option<String> {
+    let text = text.strip_prefix(':').unwrap_or(text);
+    if text.is_empty() {
+        return Some(UTC.to_owned());
+    }
+
+    // A path such as /etc/localtime is usually a link into the database.
+    let target = std::fs::read_link(text).ok();
+    let path = target.as_deref().and_then(Path::to_str).unwrap_or(text);
+    let name = path.rsplit_once("zoneinfo/").map_or(path, |(_, name)| name);
+    match TimeZone::get(name).or_else(|_| TimeZone::posix(name)) {
+        Ok(zone) => name_of(&zone),
+        Err(_) if text.starts_with('/') => of_file(text),
+        Err(_) => None,
+    }
+}
+
+/// A copied file of rules has no name, but may be UTC. So is a machine without one.
+fn of_file(path: &str) -> Option<String> {
+    let Ok(rules) = std::fs::read(path) else {
+        return Some(UTC.to_owned());
+    };
+    is_utc(&TimeZone::tzif(path, &rules).ok()?).then(|| UTC.to_owned())
+}
+
+/// UTC has many names, of which all parties must use the same.
+fn name_of(zone: &TimeZone) -> Option<String> {
+    if is_utc(zone) {
+        return Some(UTC.to_owned());
+    }
+    zone.iana_name().map(str::to_owned)
+}
+
+fn is_utc(zone: &TimeZone) -> bool {
+    zone.to_offset(Timestamp::UNIX_EPOCH).seconds() == 0 && zone.following(Timestamp::UNIX_EPOCH).next().is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_variable_names_a_zone_or_none_but_never_a_wrong_one() {
+        for (text, expected) in [
+            ("Pacific/Auckland", Some("Pacific/Auckland")),
+            (":Europe/London", Some("Europe/London")),
+            ("/nowhere/zoneinfo/Asia/Kolkata", Some("Asia/Kolkata")),
+            ("", Some(UTC)),
+            ("Etc/UTC", Some(UTC)),
+            ("UTC0", Some(UTC)),
+            ("UTC+3", None),
+            ("CET-1CEST,M3.5.0,M10.5.0/3", None),
+            ("Berlin", None),
+        ] {
+            assert_eq!(of_variable(text).as_deref(), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_clusters_zone_has_one_name_that_fits_a_proof() {
+        assert_eq!(parse_name("europe/berlin").as_deref(), Ok("Europe/Berlin"));
+        assert_eq!(parse_name("UTC+0").as_deref(), Ok(UTC));
+        assert!(parse_name("UTC+5:30").is_err());
+    }
+}

@@ -1,0 +1,277 @@
+//! Words what the planning of an import has found.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use causes::{Command, Remedy, Report};
+use formatting::{abridged_list, plural};
+use import::{
+    Cause, Extent, LabelFate, Namesakes, Overruled, PartialChange, Precedence, Question, Reversal, Source,
+};
+use meters::Clock;
+use meters::overlap::Fate;
+use protocol::id_text::quoted_id;
+
+use crate::cli::Failure;
+use crate::cli::table::thousands;
+
+/// The number of labels whose fates are named one by one.
+const MAX_LABELS: usize = 20;
+/// The number of meters that a cause's message names.
+const MAX_METERS: usize = 5;
+
+/// `is_listed` says whether the files are those of a community's `files`.
+pub(super) fn report(cause: &Cause, clock: &Clock, is_listed: bool) -> Report {
+    match cause {
+        Cause::UndoneCorrection {
+            meter,
+            extent,
+            reversals,
+        } => {
+            let mut message = format!(
+                "the files would undo the correction of {} of {}, {}",
+                values(extent.values),
+                quoted_id(meter),
+                period(extent, clock)
+            );
+            if let Some(first) = reversals.first() {
+                let which = if extent.values == 1 { "it" } else { "the first" };
+                message += &format!(
+                    ", and set {which} from {} Wh back to {} Wh",
+                    thousands(first.corrected_wh.abs().into()),
+                    thousands(first.former_wh.abs().into())
+                );
+            }
+
+            let advice = if is_listed {
+                "If the correction is right, make a file that has it the last entry of `files`"
+            } else {
+                "If the correction is right, make it in the files too"
+            };
+            let mut report = Report::of(cause, message).remedy(Remedy::new(advice));
+            if !is_listed && reversals.len() as u64 == extent.values {
+                report = report.remedy(correct_again(meter, reversals));
+            }
+            report
+        }
+        Cause::ConflictingFiles {
+            files: [loser, winner],
+            meters,
+            labels,
+            extent,
+        } => {
+            let message = format!(
+                "{loser} and {winner} differ in {} of {}, {}, and only their order speaks for {winner}",
+                values(extent.values),
+                names(meters),
+                period(extent, clock)
+            );
+            let advice = if is_listed {
+                "Add the right file as the last entry of `files`, or remove the other"
+            } else {
+                "Leave out the outdated file. If you need its other values, import it first, and the right file in a second command"
+            };
+            let mut report = Report::of(cause, message).remedy(Remedy::new(advice));
+            if !labels.is_empty() {
+                let both = labels.iter().fold(this_command(), |command, label| {
+                    command.option("keep-label", label)
+                });
+                report = report.remedy(Remedy::new(OTHER_ENERGY).run(both));
+            }
+            report
+        }
+        Cause::ReplacedLabel {
+            label,
+            meters,
+            extent,
+        } => {
+            let message = format!(
+                "the files use another label than {label:?}, and would erase {} ({} Wh) of {} under that one, {}",
+                values(extent.values),
+                thousands(extent.watt_hours.into()),
+                names(meters),
+                period(extent, clock)
+            );
+            let keep = this_command().option("keep-label", label);
+            let replace = this_command().option("replace-label", label);
+            Report::of(cause, message)
+                .remedy(Remedy::new(OTHER_ENERGY).run(keep))
+                .remedy(Remedy::new("If the files correct those values").run(replace))
+        }
+    }
+}
+
+const OTHER_ENERGY: &str =
+    "If the labels stand for different energy, such as that of two inverters, keep both";
+
+/// The command line that is running, without what may be secret. Printing a command adds its nodes again.
+fn this_command() -> Command {
+    const PRIVATE: [&str; 2] = ["--token", "--node"];
+
+    let mut kept = Vec::new();
+    let mut arguments = std::env::args_os().skip(1);
+    while let Some(argument) = arguments.next() {
+        let argument = argument.to_string_lossy().into_owned();
+        if PRIVATE.contains(&argument.as_str()) {
+            arguments.next();
+        } else if argument
+            .split_once('=')
+            .is_none_or(|(name, _)| !PRIVATE.contains(&name))
+        {
+            kept.push(argument);
+        }
+    }
+    Command::from_iter(kept)
+}
+
+/// Books the files as they are, and then each correction again.
+fn correct_again(meter: &str, reversals: &[Reversal]) -> Remedy {
+    let import = this_command().option("accept", "undone-correction");
+    let seals = import.arguments().iter().any(|argument| argument == "--seal");
+
+    let mut remedy = Remedy::new("Or import the files as they are, and repeat the correction").run(import);
+    for Reversal {
+        epoch,
+        label,
+        corrected_wh,
+        former_wh,
+    } in reversals
+    {
+        let is_fed_in = *corrected_wh < 0 || (*corrected_wh == 0 && *former_wh < 0);
+        let direction = if is_fed_in { "fed-in" } else { "drawn" };
+        let book = Command::new("book")
+            .operand(meter)
+            .option(direction, format!("{}Wh", corrected_wh.abs()))
+            .option("at", epoch)
+            .option("label", label);
+        remedy = remedy.run(if seals { book.flag("seal") } else { book });
+    }
+    remedy
+}
+
+pub(super) fn values(count: u64) -> String {
+    format!("{} value{}", thousands(count.into()), plural(count))
+}
+
+fn names(meters: &BTreeSet<Arc<str>>) -> String {
+    abridged_list(meters.iter().map(|meter| quoted_id(meter)), MAX_METERS)
+}
+
+fn period(extent: &Extent, clock: &Clock) -> String {
+    let start = clock.moment(extent.first_epoch);
+    if extent.first_epoch == extent.last_epoch {
+        return format!("at {start}");
+    }
+    format!("between {start} and {}", clock.moment(extent.last_epoch + 1))
+}
+
+/// What a meter has, and what the user can do about it.
+pub(super) fn question(question: &Question) -> (String, String) {
+    match question {
+        Question::OtherDirection { label, drawn } => {
+            let direction = if *drawn > 0 { "drawn" } else { "fed in" };
+            let what = format!(
+                "{} Wh {direction} under the label {label:?}, which the files use for the other direction",
+                drawn.abs()
+            );
+            let options = format!(
+                "To keep both, give the files another label: --layout FILE with columns = {{ \"HEADING\" = {{ label = \"NAME\" }} }}. To \
+                 correct the direction, use --replace-label {label:?}"
+            );
+            (what, options)
+        }
+        Question::OtherSource { label, drawn, source } => {
+            let origin = match source {
+                Source::Forwarder => "which `gridseal forward` books for the meter's own flow",
+                Source::Readings => "perhaps from register readings (metering.updateReading)",
+                Source::Client => "perhaps from another client",
+            };
+            let what =
+                format!("{drawn} Wh under the label {label:?}, {origin}, and the files have another value");
+            let options = if *source == Source::Forwarder {
+                format!(
+                    "To let the files correct the forwarder's totals, use --replace-label {label:?}. If the files are another meter's, \
+                     import them under another id"
+                )
+            } else {
+                format!(
+                    "If it is the same energy, use --replace-label {label:?}; if it is other energy, --keep-label {label:?}"
+                )
+            };
+            (what, options)
+        }
+    }
+}
+
+/// Refuses a change that adjoins a share in the epoch `next`. `undone` says what is left unbooked.
+pub(super) fn partial_change(change: &PartialChange, next: u64, clock: &Clock, undone: &str) -> Failure {
+    let [from, until, next] = [change.epochs.start, change.epochs.end, next].map(|epoch| clock.moment(epoch));
+    let consequence = if change.excess_wh > 0 {
+        "be billed twice"
+    } else {
+        "not be billed"
+    };
+    Failure::Usage(format!(
+        "from {from} to {until}, the files have another sum than the register readings of meter {}. If these were spread over a gap \
+         that includes {next}, {} Wh would {consequence}; {undone}. Import the whole gap in one command or, if the readings are wrong, \
+         add --override-readings",
+        change.meter,
+        change.excess_wh.unsigned_abs()
+    ))
+}
+
+pub(super) fn namesakes(namesakes: &Namesakes, clock: &Clock) -> Failure {
+    let [earlier, later] = namesakes.files.each_ref().map(|path| path.display());
+    Failure::Usage(format!(
+        "{earlier} and {later} differ: both are read as meter {}, with other values at {}; nothing was booked. If they are of two \
+         meters, import each by itself with --meter ID. If one corrects the other, import it afterwards",
+        namesakes.meter,
+        clock.moment(namesakes.epoch)
+    ))
+}
+
+/// A line for each file that overruled another.
+pub(super) fn overruled(overruled: &Overruled, paths: &[PathBuf]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for ((files, precedence), count) in overruled {
+        let [loser, winner] = files.map(|place| paths[place].display());
+        let why = match precedence {
+            Precedence::Measured => "they are measured",
+            Precedence::IssuedLater => "they were issued later",
+            Precedence::Order => "it comes later in the list",
+        };
+        lines.push(format!(
+            "{loser} and {winner} differ in {} values of the same meter and time: those of {winner} count, because {why}",
+            thousands((*count).into())
+        ));
+    }
+    lines
+}
+
+/// What happens to the values under other labels, a line for each label.
+pub(super) fn fates(fates: &BTreeMap<(Fate, Arc<str>), LabelFate>) -> Vec<String> {
+    let mut lines = Vec::new();
+    for ((fate, label), sum) in fates.iter().take(MAX_LABELS) {
+        let outcome = match fate {
+            Fate::Replaced if sum.is_forwarded => {
+                "a forwarder's totals, replaced by the files' values".to_owned()
+            }
+            Fate::Replaced => "replaced by the files' values".to_owned(),
+            Fate::Kept => format!(
+                "kept, although the files have other values. If it is the same energy, use --replace-label {label:?}"
+            ),
+            Fate::Confirmed => "the same energy as in the files, which is not booked again".to_owned(),
+        };
+        lines.push(format!(
+            "label {label:?} in the ledger, {} ({} Wh): {outcome}",
+            values(sum.values),
+            thousands(sum.watt_hours.into())
+        ));
+    }
+
+    if fates.len() > MAX_LABELS {
+        lines.push(format!("{} more labels are affected", fates.len() - MAX_LABELS));
+    }
+    lines
+}
