@@ -70,7 +70,7 @@ class Cluster:
 
         cards = " ".join(f"../{party}.card" for party in PARTIES)
         for party in PARTIES:
-            self.run(party, f"keys genesis --epoch-minutes 15 {cards}")
+            self.run(party, f"keys genesis --epoch-minutes 15 --zone UTC {cards}")
             with (self.folder / party / "node.log").open("w") as log:
                 self.nodes.append(subprocess.Popen([self.program, "node"], cwd=self.folder / party, stderr=log))
         self.run(SELLER, "status --wait")

@@ -10,7 +10,11 @@ use crate::common::{Output, Plan, binary, gridseal, python};
 #[track_caller]
 pub fn walk(script: &str, arguments: &[&str]) {
     let script = format!("{}/tests/browser/{script}", env!("CARGO_MANIFEST_DIR"));
-    let walked = Command::new(python()).arg(script).args(arguments).output();
+    let walked = Command::new(python())
+        .envs([crate::common::time_zone()])
+        .arg(script)
+        .args(arguments)
+        .output();
     let walked = walked.expect("Python runs");
     assert!(
         walked.status.success(),

@@ -16,7 +16,7 @@ const NOON: &str = "--at 2025-06-01T12:00";
 fn paste(directory: &Path, line: &str) -> String {
     let output = Command::new("sh")
         .args(["-c", line])
-        .envs([installed()])
+        .envs([installed(), crate::common::time_zone()])
         .current_dir(directory)
         .stdin(Stdio::null())
         .output()

@@ -12,7 +12,7 @@ fn shell(directory: &Path, line: &str) -> String {
     let mut command = Command::new("sh");
     command
         .args(["-c", line])
-        .envs([installed()])
+        .envs([installed(), crate::common::time_zone()])
         .current_dir(directory);
     let output = command.stdin(Stdio::null()).output().expect("a shell");
 

@@ -35,4 +35,5 @@ mod signing;
 mod simulated;
 mod study;
 mod study_inputs;
+mod time_zone;
 pub mod up;

@@ -35,11 +35,20 @@ pub fn installed() -> (String, std::ffi::OsString) {
     ("PATH".to_owned(), std::env::join_paths(folders).expect("a PATH"))
 }
 
+/// The variable TZ, because a new cluster gets the machine's zone. It is UTC, unless GRIDSEAL_TEST_ZONE names
+/// another zone, in which the tutorials must work too.
+pub fn time_zone() -> (String, std::ffi::OsString) {
+    (
+        "TZ".to_owned(),
+        std::env::var_os("GRIDSEAL_TEST_ZONE").unwrap_or_else(|| "UTC".into()),
+    )
+}
+
 /// A command that runs [`binary`] outside the clone's root, where it would find the cluster and the keys of
 /// the README's first command.
 pub fn program() -> std::process::Command {
     let mut command = std::process::Command::new(std::path::absolute(binary()).expect("a path"));
-    command.envs([installed()]).current_dir(ELSEWHERE);
+    command.envs([installed(), time_zone()]).current_dir(ELSEWHERE);
     command
 }
 

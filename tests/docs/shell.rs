@@ -138,6 +138,7 @@ impl<'a> Shell<'a> {
             .current_dir(self.cluster.path(""))
             .stdin(Stdio::null());
         bash.env("PATH", path)
+            .envs([crate::common::time_zone()])
             .env("API", self.cluster.api(1))
             .env("PYTHON", python());
         let output = bash.output().expect("bash runs");

@@ -29,7 +29,10 @@ impl FoundingZone {
         }
 
         let zone = self.zone.clone().or_else(of_machine).ok_or_else(|| {
-            Failure::Usage("this machine's time zone has no name; give the new cluster one, as in --zone Europe/Berlin".to_owned())
+            Failure::Usage(
+                "this machine's time zone has no name; give the new cluster one, as in --zone Europe/Berlin"
+                    .to_owned(),
+            )
         })?;
         Ok(Some(zone))
     }
@@ -54,7 +57,10 @@ pub(super) fn set_once(data: &Path, zone: &str) -> Result<(), Failure> {
         ))),
         None => {
             identity::write_time_zone(data, zone)?;
-            errln!("{} Nodes that are running report it after a restart.", notice(zone));
+            errln!(
+                "{} Nodes that are running report it after a restart.",
+                notice(zone)
+            );
             Ok(())
         }
     }
@@ -67,7 +73,8 @@ pub(super) fn notice(zone: &str) -> String {
 /// Reads a zone that bills can name, and returns its IANA name.
 pub(super) fn parse_name(text: &str) -> Result<String, String> {
     let zone = zone::parse(text).map_err(|why| why.to_string())?;
-    name_of(&zone).ok_or_else(|| "expected a zone such as Asia/Kolkata, or whole hours such as UTC+1".to_owned())
+    name_of(&zone)
+        .ok_or_else(|| "expected a zone such as Asia/Kolkata, or whole hours such as UTC+1".to_owned())
 }
 
 /// The name of this machine's zone; `None` if it has only rules.
@@ -75,7 +82,10 @@ pub(super) fn of_machine() -> Option<String> {
     if let Some(variable) = std::env::var_os("TZ") {
         return of_variable(variable.to_str()?);
     }
-    if let Some(zone) = iana_time_zone::get_timezone().ok().and_then(|name| TimeZone::get(&name).ok()) {
+    if let Some(zone) = iana_time_zone::get_timezone()
+        .ok()
+        .and_then(|name| TimeZone::get(&name).ok())
+    {
         return name_of(&zone);
     }
     of_file("/etc/localtime")
@@ -116,7 +126,8 @@ fn name_of(zone: &TimeZone) -> Option<String> {
 }
 
 fn is_utc(zone: &TimeZone) -> bool {
-    zone.to_offset(Timestamp::UNIX_EPOCH).seconds() == 0 && zone.following(Timestamp::UNIX_EPOCH).next().is_none()
+    zone.to_offset(Timestamp::UNIX_EPOCH).seconds() == 0
+        && zone.following(Timestamp::UNIX_EPOCH).next().is_none()
 }
 
 #[cfg(test)]

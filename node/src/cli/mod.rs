@@ -20,6 +20,7 @@ mod endorse;
 mod fault_controller;
 mod fault_wording;
 mod forward;
+mod founding_zone;
 mod help;
 mod import;
 mod invoice;

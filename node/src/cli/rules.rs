@@ -61,8 +61,15 @@ impl FirstRules {
     ///
     /// # Errors
     /// As [`identity::init`].
-    pub(super) fn init(&self, data: &Path, cluster: &Cluster, keeps_log: bool) -> Result<Genesis, Failure> {
-        fixed_settings::found(data, cluster, self.number(), keeps_log).map_err(|error| match error {
+    pub(super) fn init(
+        &self,
+        data: &Path,
+        cluster: &Cluster,
+        keeps_log: bool,
+        time_zone: Option<&str>,
+    ) -> Result<Genesis, Failure> {
+        fixed_settings::found(data, cluster, self.number(), keeps_log, time_zone).map_err(|error| match error
+        {
             IdentityError::Disagreement { .. } => {
                 Failure::Usage(format!("{error}. {}", alternatives(data, cluster)))
             }

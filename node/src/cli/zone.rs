@@ -1,33 +1,91 @@
-//! The option `--zone`, which every command reads as the meter reader does.
+//! The option `--zone`, which every command reads as the meter reader does, and its default.
+
+use std::time::Duration;
 
 use clap::Args;
+use futures::future::join_all;
 use jiff::tz::TimeZone;
+use protocol::request::cluster;
 
 use super::Failure;
+use server::client::{Client, simulated_nodes};
+
+/// How long the other nodes may take to report the zone, if the first has none.
+const OTHERS_TIMEOUT: Duration = Duration::from_secs(1);
 
 // This struct has no doc comment, because clap would put it at the top of the command's help.
 #[derive(Debug, Args)]
 pub(super) struct ZoneOption {
-    /// The time zone of dates and times, such as Europe/Berlin, or UTC+1 for one without summer time.
-    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", default_value = "UTC")]
+    /// The time zone of dates and times, such as Europe/Berlin, or UTC+1 for one without summer time. By
+    /// default the cluster's.
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE")]
     #[arg(allow_hyphen_values = true, value_parser = parse)]
-    zone: TimeZone,
+    zone: Option<TimeZone>,
 }
 
 impl ZoneOption {
+    pub(super) fn given(&self) -> Option<&TimeZone> {
+        self.zone.as_ref()
+    }
+
+    /// The given zone, or else the cluster's.
+    pub(super) async fn or_of_cluster(&self, client: &Client) -> Result<TimeZone, Failure> {
+        match &self.zone {
+            Some(zone) => Ok(zone.clone()),
+            None => of_cluster(client).await,
+        }
+    }
+
+    /// Takes this zone, unless one is given.
+    pub(super) fn default_to(&mut self, zone: TimeZone) {
+        self.zone.get_or_insert(zone);
+    }
+
+    /// The zone, once it has a [default](Self::default_to).
     pub(super) fn get(&self) -> &TimeZone {
-        &self.zone
+        static UTC: TimeZone = TimeZone::UTC;
+        self.zone.as_ref().unwrap_or(&UTC)
     }
 
     /// The name that a proof gets. Released verifiers know only IANA zones.
     pub(super) fn name_for_proof(&self) -> Result<&str, Failure> {
-        self.zone.iana_name().ok_or_else(|| {
+        self.get().iana_name().ok_or_else(|| {
             Failure::Usage(
                 "--zone: a bill's proof can't have this offset; expected a zone such as Asia/Kolkata, or whole hours such as UTC+1"
                     .to_owned(),
             )
         })
     }
+}
+
+/// The zone that the nodes report, or UTC if none does.
+pub(super) async fn of_cluster(client: &Client) -> Result<TimeZone, Failure> {
+    // A simulated cluster has none, and its runs must not depend on this machine's timers.
+    if simulated_nodes().is_some() {
+        return Ok(TimeZone::UTC);
+    }
+
+    let request = cluster::Status::new();
+    let mut name = client.fetch(0, &request).await?.time_zone;
+    if name.is_none() && client.len() > 1 {
+        // A node that was set up or upgraded later than the others may lack it.
+        let ask = |node| tokio::time::timeout(OTHERS_TIMEOUT, client.fetch_local_from(node, &request));
+        let answers = join_all((0..client.len()).map(ask)).await;
+        name = answers
+            .into_iter()
+            .flatten()
+            .flatten()
+            .find_map(|status| status.time_zone);
+    }
+
+    let Some(name) = name else {
+        return Ok(TimeZone::UTC);
+    };
+    parse(&name).map_err(|_| {
+        Failure::Usage(format!(
+            "this build doesn't know the cluster's time zone {name:?}; name another with --zone"
+        ))
+    })
 }
 
 /// Reads an IANA zone or an offset. An offset of whole hours becomes an IANA zone too, such as `Etc/GMT-1`.
@@ -50,7 +108,10 @@ mod tests {
             let zone = parse(&text).expect(&text);
 
             assert_eq!(zone.to_offset(Timestamp::UNIX_EPOCH).seconds(), minutes * 60);
-            assert_eq!(ZoneOption { zone }.name_for_proof().is_ok(), minutes % 60 == 0);
+            assert_eq!(
+                ZoneOption { zone: Some(zone) }.name_for_proof().is_ok(),
+                minutes % 60 == 0
+            );
         }
         for text in ["", "--dry-run", "Berlin", "UTC+15", "Etc/Unknown"] {
             assert!(parse(text).is_err(), "{text}");

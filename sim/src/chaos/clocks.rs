@@ -46,6 +46,7 @@ impl Clocks {
         set(&file, 86_400_000)?;
         Command::new(gridseal)
             .envs(self.env(&file))
+            .env("TZ", "UTC")
             .args(["keys", "init"])
             .current_dir(&folder)
             .output()?;

@@ -115,7 +115,10 @@ impl Layout {
 
     /// Creates the cluster's keys and genesis with `gridseal keys init`.
     pub(super) async fn init_keys(&self) -> io::Result<()> {
+        // Like a simulated cluster, it is in UTC on every machine. Earlier releases know no --zone.
         let words = [
+            "env".as_ref(),
+            "TZ=UTC".as_ref(),
             self.binaries[&1].as_os_str(),
             "keys".as_ref(),
             "init".as_ref(),

@@ -15,6 +15,14 @@ def empty_directory(tmp_path_factory):
         yield
 
 
+@pytest.fixture(scope="session", autouse=True)
+def utc():
+    """Keeps the tests' clusters from getting this machine's time zone."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("TZ", "UTC")
+        yield
+
+
 @pytest.fixture(scope="session")
 def command():
     return lambda *arguments: subprocess.run(["gridseal", *arguments], capture_output=True, text=True, check=False)

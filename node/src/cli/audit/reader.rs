@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use jiff::tz::TimeZone;
 use ledger::crypto::jws::base64url_decode;
 use ledger::{Applied, Digest, Entry, Genesis, Ledger, Role};
 use protocol::request;
@@ -77,6 +78,12 @@ impl Source {
             next: 0,
             resume_after: None,
         })
+    }
+
+    /// The cluster's time zone, if it is stored beside the trusted genesis.
+    pub(in crate::cli) fn time_zone(&mut self) -> Result<Option<TimeZone>, Failure> {
+        let name = identity::load_time_zone(&self.choose_genesis().with_file_name(""))?;
+        Ok(name.and_then(|name| TimeZone::get(&name).ok()))
     }
 
     /// The genesis to trust. It is always a file, because a node's own word for it would prove nothing.

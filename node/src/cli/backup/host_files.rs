@@ -14,7 +14,7 @@ use server::keys::identity::{self, host_certificate};
 /// The backup's directory for certificates that can't keep their path relative to the cluster file.
 const ELSEWHERE: &str = "other-certificates";
 /// The names that have a meaning in a backup.
-const RESERVED: [&str; 12] = [
+const RESERVED: [&str; 13] = [
     "archive",
     "backup.incomplete",
     "backup.json",
@@ -26,6 +26,7 @@ const RESERVED: [&str; 12] = [
     "lost+found",
     "manifest",
     "snapshot",
+    "time-zone",
     ELSEWHERE,
 ];
 

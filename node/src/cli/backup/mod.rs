@@ -242,8 +242,8 @@ unfit.join("; ")
         })
     }
 
-    /// Adds the genesis, the cluster file, the certificates and the manifest, and moves the backup to its
-    /// target.
+    /// Adds the genesis, the time zone, the cluster file, the certificates and the manifest, and moves the
+    /// backup to its target.
     fn finish(
         &self,
         staging: Staging<'_>,
@@ -253,6 +253,10 @@ unfit.join("; ")
     ) -> io::Result<()> {
         let genesis = fs::read(identity::genesis_path(&self.place.data))?;
         staging.add(&identity::genesis_path(&staging.path), &genesis)?;
+        let zone = identity::time_zone_path(&self.place.data);
+        if zone.exists() {
+            staging.add(&identity::time_zone_path(&staging.path), &fs::read(zone)?)?;
+        }
         if let Some(text) = cluster_text {
             staging.add(&disk_source::cluster_file_path(&staging.path), &text)?;
         }

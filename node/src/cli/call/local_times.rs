@@ -17,7 +17,10 @@ enum Local {
 
 /// Whether the meaning of any of these `key=value` depends on a time zone.
 pub(super) fn need_zone(action: &str, parameters: &[String]) -> bool {
-    lacks_zone(action, parameters) || parameters.iter().any(|parameter| local(action, parameter).is_some())
+    lacks_zone(action, parameters)
+        || parameters
+            .iter()
+            .any(|parameter| local(action, parameter).is_some())
 }
 
 /// Makes the parameters mean in the API what they mean in this zone.
@@ -39,14 +42,22 @@ pub(super) fn localize(action: &str, parameters: &mut Vec<String>, zone: &TimeZo
 
 /// Whether the action takes a zone for its period, and gets none. A file of parameters is sent unchanged.
 fn lacks_zone(action: &str, parameters: &[String]) -> bool {
-    let takes_zone = request::find(action).is_some_and(|spec| spec.params.iter().any(|param| param.name == "zone"));
-    let is_other = |parameter: &String| parameter.split_once('=').is_some_and(|(name, _)| name.trim_end_matches(':') != "zone");
+    let takes_zone =
+        request::find(action).is_some_and(|spec| spec.params.iter().any(|param| param.name == "zone"));
+    let is_other = |parameter: &String| {
+        parameter
+            .split_once('=')
+            .is_some_and(|(name, _)| name.trim_end_matches(':') != "zone")
+    };
     takes_zone && !parameters.is_empty() && parameters.iter().all(is_other)
 }
 
 fn local(action: &str, parameter: &str) -> Option<(&'static Param, Local)> {
     let (name, text) = parameter.split_once('=')?;
-    let param = request::find(action)?.params.iter().find(|param| param.name == name)?;
+    let param = request::find(action)?
+        .params
+        .iter()
+        .find(|param| param.name == name)?;
     let takes_days = [schema::DATED, schema::TIME].contains(&param.schema);
     let takes_times = takes_days || (param.unit == Some(Unit::Epoch) && param.schema != schema::PERIOD_EDGE);
 
@@ -82,7 +93,11 @@ mod tests {
         let (action, parameters) = line.split_once(' ').expect("an action");
         let given = Vec::from_iter(parameters.split(' ').map(str::to_owned));
         let mut sent = given.clone();
-        localize(action, &mut sent, &TimeZone::get("Pacific/Auckland").expect("a zone"))?;
+        localize(
+            action,
+            &mut sent,
+            &TimeZone::get("Pacific/Auckland").expect("a zone"),
+        )?;
 
         assert_eq!(need_zone(action, &given), sent != given, "{line}");
         Ok(sent.join(" "))
@@ -91,14 +106,38 @@ mod tests {
     #[test]
     fn only_dates_without_an_offset_are_moved() {
         for (line, sent) in [
-            ("contract.add valid_from=2025-07-01", "valid_from=2025-06-30T12:00:00Z"),
-            ("contract.add valid_until=2025-07-01", "valid_until=2025-07-01T11:59:59.999Z"),
-            ("balancing.setSettlement epoch=2025-07-01T12:00", "epoch=2025-07-01T00:00:00Z"),
-            ("metering.updateReading time=2025-01-01", "time=2024-12-31T11:00:00Z"),
-            ("balancing.bill month=2025-07", "month=2025-07 zone=Pacific/Auckland"),
-            ("balancing.bill from=2025-07-01T06:00 zone=UTC", "from=2025-07-01T06:00 zone=UTC"),
-            ("contract.add valid_from=2025-07-01T00:00+02:00", "valid_from=2025-07-01T00:00+02:00"),
-            ("contract.add valid_from=20250701 assetId=2025-07-01", "valid_from=20250701 assetId=2025-07-01"),
+            (
+                "contract.add valid_from=2025-07-01",
+                "valid_from=2025-06-30T12:00:00Z",
+            ),
+            (
+                "contract.add valid_until=2025-07-01",
+                "valid_until=2025-07-01T11:59:59.999Z",
+            ),
+            (
+                "balancing.setSettlement epoch=2025-07-01T12:00",
+                "epoch=2025-07-01T00:00:00Z",
+            ),
+            (
+                "metering.updateReading time=2025-01-01",
+                "time=2024-12-31T11:00:00Z",
+            ),
+            (
+                "balancing.bill month=2025-07",
+                "month=2025-07 zone=Pacific/Auckland",
+            ),
+            (
+                "balancing.bill from=2025-07-01T06:00 zone=UTC",
+                "from=2025-07-01T06:00 zone=UTC",
+            ),
+            (
+                "contract.add valid_from=2025-07-01T00:00+02:00",
+                "valid_from=2025-07-01T00:00+02:00",
+            ),
+            (
+                "contract.add valid_from=20250701 assetId=2025-07-01",
+                "valid_from=20250701 assetId=2025-07-01",
+            ),
         ] {
             assert_eq!(in_auckland(line).as_deref(), Ok(sent));
         }

@@ -3,6 +3,7 @@
 mod contracts;
 mod help;
 mod labels;
+mod local_times;
 mod numbers;
 mod pipe;
 mod units;
@@ -14,6 +15,7 @@ use std::time::Duration;
 
 use clap::Args;
 use hyper::body::Bytes;
+use jiff::tz::TimeZone;
 use protocol::response::books::metering::{CounterReading, Ignored};
 use protocol::response::books::write::Written;
 use serde::de::IgnoredAny;
@@ -124,6 +126,16 @@ impl Call {
                 check_listening(&nodes).await?;
             }
             clock = Some(EpochClock::fetch(&Client::new(nodes.clone(), call_timeout)).await?);
+        }
+        if local_times::need_zone(&action, &self.parameters) {
+            if self.patience.is_none() {
+                check_listening(&nodes).await?;
+            }
+            let zone = crate::cli::zone::of_cluster(&Client::new(nodes.clone(), call_timeout)).await?;
+            // The API reads dates in UTC itself.
+            if zone != TimeZone::UTC {
+                local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::Usage)?;
+            }
         }
         let no_file = self
             .credentials

@@ -11,7 +11,7 @@ use protocol::{request, schema};
 use crate::cli::support::epoch_clock::{EpochClock, LAST};
 use server::base::quantity::{Quantity, QuantityError};
 
-const EPOCH: &str = "an epoch's number, `last` for the last one that has ended, or a time such as 2026-12-01T12:00+01:00 (UTC without an offset)";
+const EPOCH: &str = "an epoch's number, `last` for the last one that has ended, or a time such as 2026-12-01T12:00+01:00 (without an offset, in the cluster's time zone)";
 
 fn quantity_of(unit: Unit) -> Option<Quantity> {
     match unit {

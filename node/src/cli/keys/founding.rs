@@ -6,6 +6,7 @@ use clap::Args;
 use ledger::state::rules_version::NEWEST;
 use ledger::{Genesis, NodeId};
 
+use crate::cli::founding_zone::{self, UTC};
 use crate::cli::printed_commands::as_called;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::MemberFiles;
@@ -34,6 +35,10 @@ pub(super) struct MakeGenesis {
     /// this, or none.
     #[arg(long)]
     no_log: bool,
+    /// The cluster's time zone, such as Europe/Berlin, in which commands read dates. All parties must give
+    /// the same. On a machine in UTC, that is the default.
+    #[arg(long, visible_alias = "time-zone", value_name = "ZONE", value_parser = founding_zone::parse_name)]
+    zone: Option<String>,
     #[command(flatten)]
     pub(super) place: ClusterPaths,
 }
@@ -70,13 +75,22 @@ impl MakeGenesis {
             .or(self.epoch_minutes.map(|minutes| minutes * 60));
         let data = &self.place.data;
         let epoch_ms = seconds.unwrap_or(EPOCH_SECONDS) * 1000;
-        let genesis = founders.genesis(epoch_ms, rules).keeping_log(!self.no_log);
+        let genesis_in = |zone: &str| founders.genesis(epoch_ms, rules, zone).keeping_log(!self.no_log);
         let file = self.cluster_file();
         let text = founders.cluster_file(epoch_ms);
         let cluster = Cluster::parse("the cards", &text)?;
 
         let founded = identity::genesis_path(data).exists();
-        if founded && identity::load_genesis(data)? != genesis {
+        let existing = founded.then(|| identity::load_genesis(data)).transpose()?;
+        let zone = match (&self.zone, &existing) {
+            (Some(zone), _) => zone.clone(),
+            // An operator may have set the stored zone after the founding.
+            (None, Some(existing)) if *existing == genesis_in(UTC) => UTC.to_owned(),
+            (None, Some(_)) => identity::load_time_zone(data)?.unwrap_or_else(|| UTC.to_owned()),
+            (None, None) => default_zone(data)?,
+        };
+        let genesis = genesis_in(&zone);
+        if existing.is_some_and(|existing| existing != genesis) {
             return Err(at(&identity::genesis_path(data))(format!(
                 "exists and has another fingerprint. If no node has been started with it, delete it and {} and try again",
                 file.display()
@@ -136,8 +150,10 @@ impl MakeGenesis {
         }
         files.write()?;
         if !founded {
+            identity::write_time_zone(data, &zone)?;
             identity::write_genesis(data, &genesis)?;
             errln!("{}", fixed_settings::notice(&genesis));
+            errln!("{}", founding_zone::notice(&zone));
             if seconds.is_none() {
                 errln!(
                     "warning: that epoch length is the default. For another, every party deletes {} and {} before it starts its node, and \
@@ -156,6 +172,22 @@ impl MakeGenesis {
         }
         Ok(())
     }
+}
+
+/// The zone of a founding without `--zone`. This machine's would differ from those of parties elsewhere, and
+/// UTC would begin this party's days at the wrong hour.
+fn default_zone(data: &Path) -> Result<String, Failure> {
+    let local = founding_zone::of_machine();
+    let is_founder = cards::node_key(data).is_some();
+    if !is_founder || local.as_deref() == Some(UTC) {
+        return Ok(UTC.to_owned());
+    }
+
+    Err(Failure::Usage(format!(
+        "agree on the cluster's time zone with the other parties, and name it, as in --zone {}. If they founded it without one, give \
+         --zone UTC",
+        local.as_deref().unwrap_or("Europe/Berlin")
+    )))
 }
 
 fn warn_of_card(card: &Card, id: NodeId, problem: &str) {

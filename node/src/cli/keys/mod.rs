@@ -14,6 +14,7 @@ use ledger::query::certificate::Proof;
 use protocol::request;
 use serde_json::json;
 
+use super::founding_zone::FoundingZone;
 use super::printed_commands::as_called;
 use super::rules::FirstRules;
 use super::support::{cards, client, cluster_file, fixed_settings, member_files};
@@ -42,8 +43,8 @@ enum Action {
     /// genesis.json.
     ///
     /// It prints the settings that can't be changed later, and overwrites nothing; `up` does this
-    /// automatically. If nodes run on several machines, give each one genesis.json, peers.key, its own
-    /// node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
+    /// automatically. If nodes run on several machines, give each one genesis.json, time-zone, peers.key,
+    /// its own node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
     /// One machine creates all keys, so parties that don't trust each other use `keys card` and
     /// `keys genesis` instead.
     Init(Init),
@@ -75,6 +76,8 @@ struct Init {
     place: ClusterPaths,
     #[command(flatten)]
     rules: FirstRules,
+    #[command(flatten)]
+    zone: FoundingZone,
     /// Keep the whole log on every node, for `gridseal audit`. This can't be changed later.
     #[arg(long)]
     keep_log: bool,
@@ -177,7 +180,14 @@ impl Keys {
                 let (cluster, _) = cluster_file::of(&init.place)?;
                 let data = init.place.data;
                 let is_new = !identity::genesis_path(&data).exists();
-                let genesis = fixed_settings::found(&data, &cluster, init.rules.number(), init.keep_log)?;
+                let zone = init.zone.of_new_cluster(&data)?;
+                let genesis = fixed_settings::found(
+                    &data,
+                    &cluster,
+                    init.rules.number(),
+                    init.keep_log,
+                    zone.as_deref(),
+                )?;
                 if is_new && cluster.is_shipped() {
                     errln!("{}", as_called(NO_CLUSTER_FILE));
                 }
@@ -188,6 +198,7 @@ impl Keys {
                     )));
                 }
                 init.rules.check(&data, genesis.rules().unwrap_or(1))?;
+                init.zone.apply(&data)?;
                 outln!("cluster {} in {}", genesis.cluster(), data.display());
                 Ok(())
             }

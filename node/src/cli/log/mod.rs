@@ -60,6 +60,12 @@ impl Command {
 
     async fn show(mut self) -> Result<(), Failure> {
         let mut reader = self.source.open()?;
+        // The log may come from a disk, so no node is asked.
+        if self.zone.given().is_none()
+            && let Some(zone) = self.source.time_zone()?
+        {
+            self.zone.default_to(zone);
+        }
         let calendar = Calendar {
             zone: self.zone.get().clone(),
             epoch_ms: reader.genesis.epoch_ms,

@@ -122,6 +122,9 @@ impl Join {
         if let Some(notice) = listening {
             errln!("{notice}");
         }
+        if let Some(zone) = statuses.iter().find_map(|status| status.time_zone.as_deref()) {
+            identity::write_time_zone(data, zone)?;
+        }
         if !identity::genesis_path(data).exists() {
             identity::write_genesis(data, &genesis)?;
         }

@@ -36,7 +36,7 @@ use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
 use server::keys::identity::host_certificate;
-use server::keys::identity::{Identity, gateway_key_path, load_lineage, node_dir};
+use server::keys::identity::{Identity, gateway_key_path, load_lineage, load_time_zone, node_dir};
 use server::start::{Home, NodeConfig, NodeOptions, StartError};
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must
@@ -205,6 +205,7 @@ impl Node {
         let home = Home {
             lineage: load_lineage(data, &identity.genesis)?,
             directory: Some(Arc::new(FileDisk::new(self.directory()))),
+            time_zone: load_time_zone(data)?,
         };
 
         Ok(Settings {

@@ -65,7 +65,8 @@ impl List {
         refusals::needs(Role::Reader, self.asset.as_deref());
 
         let client = self.connection.connect(TIMEOUT).await?;
-        let calendar = Calendar::new(EpochClock::fetch(&client).await?, self.zone.get().clone());
+        let zone = self.zone.or_of_cluster(&client).await?;
+        let calendar = Calendar::new(EpochClock::fetch(&client).await?, zone);
         let all = ppas::of(&client, self.asset.as_deref()).await?;
         if all.is_empty()
             && let Some(asset) = &self.asset

@@ -60,7 +60,8 @@ impl<'a> Session<'a> {
         refusals::needs(Role::Operator, None);
 
         let client = options.connection.connect(TIMEOUT).await?;
-        let calendar = Calendar::new(EpochClock::fetch(&client).await?, options.zone.get().clone());
+        let zone = options.zone.or_of_cluster(&client).await?;
+        let calendar = Calendar::new(EpochClock::fetch(&client).await?, zone);
         let rights = KeyRights::read(&client).await?;
         let session = Session {
             options,

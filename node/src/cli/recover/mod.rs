@@ -204,6 +204,11 @@ impl Recover {
             .map_err(at(&path))
             .inspect_err(|_| drop(fs::remove_dir_all(&draft)))?;
 
+        if !identity::time_zone_path(data).exists()
+            && let Some(zone) = identity::load_time_zone(from)?
+        {
+            identity::write_time_zone(data, &zone)?;
+        }
         if !identity::genesis_path(data).exists() {
             let text = fs::read_to_string(&genesis_file).map_err(at(&genesis_file))?;
             member_files::replace(&identity::genesis_path(data), &text).map_err(at(data))?;

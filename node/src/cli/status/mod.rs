@@ -251,6 +251,10 @@ impl Findings {
         if let Some(time) = problems::time(&statuses) {
             outln!("{time}");
         }
+        let zone = statuses.iter().find_map(|status| status.time_zone.as_deref());
+        if let Some(zone) = zone.filter(|zone| *zone != "UTC") {
+            text::say(&format!("The cluster's time zone is {zone}."));
+        }
 
         for (node, why) in reports
             .iter()

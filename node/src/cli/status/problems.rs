@@ -57,6 +57,7 @@ pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off:
         problems.extend(unknown_key(status, &members));
     }
     problems.extend(members.iter().copied().find_map(refusing_values));
+    problems.extend(time_zones(&members));
     // The sealing policy may come from a log entry that a lagging node lacks.
     let mut current = members.clone();
     current.retain(|status| status.applied != 0 && !stuck.contains(&status.node));
@@ -315,6 +316,34 @@ fn sealing(statuses: &[&Status]) -> Vec<Problem> {
         Problem::new(node, Failure::Refused, &what, remedy)
     };
     known().filter(|(_, seal)| *seal != usual).map(problem).collect()
+}
+
+/// The nodes whose time zone is not the most common one of those that have any.
+fn time_zones(statuses: &[&Status]) -> Vec<Problem> {
+    let alike = |zone: &str| {
+        statuses
+            .iter()
+            .filter(|status| status.time_zone.as_deref() == Some(zone))
+            .count()
+    };
+    let named = statuses
+        .iter()
+        .filter_map(|status| Some((status.node, status.time_zone.as_deref()?)));
+    let Some((example, usual)) = named.rev().max_by_key(|(_, zone)| alike(zone)) else {
+        return Vec::new();
+    };
+
+    let mut problems = Vec::new();
+    for status in statuses {
+        let zone = status.time_zone.as_deref().unwrap_or("UTC");
+        if zone != usual {
+            let what = format!("has the time zone {zone}, but node {example} has {usual}");
+            let remedy = "dates depend on which node answers; give all nodes the same file `time-zone` in their data directory, and \
+                          restart those whose file changed";
+            problems.push(Problem::new(status.node, Failure::Refused, &what, remedy));
+        }
+    }
+    problems
 }
 
 fn behind(status: &Status, all: &[&Status]) -> Problem {

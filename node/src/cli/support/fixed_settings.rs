@@ -8,18 +8,20 @@ use ledger::Genesis;
 use meters::EPOCH_SECONDS;
 
 use super::local_nodes;
+use crate::cli::founding_zone;
 use server::base::config::Cluster;
 use server::base::seams::{Clock as _, SystemClock};
 use server::errln;
 use server::keys::identity::{self, IdentityError, os_entropy};
 
 /// Loads the genesis in `data`. If there is none, founds a cluster, and says on standard error what can't be
-/// changed later.
+/// changed later. `time_zone` is that of a new cluster.
 pub(in crate::cli) fn found(
     data: &Path,
     cluster: &Cluster,
     rules: u32,
     keeps_log: bool,
+    time_zone: Option<&str>,
 ) -> Result<Genesis, IdentityError> {
     let is_new = !identity::genesis_path(data).exists();
     if is_new
@@ -35,6 +37,10 @@ pub(in crate::cli) fn found(
         });
     }
     let had_keys = identity::admin_key_path(data).exists();
+    // The genesis comes last, because it marks the founding as complete.
+    if let Some(zone) = time_zone {
+        identity::write_time_zone(data, zone)?;
+    }
     let genesis = identity::init(
         data,
         cluster,
@@ -47,6 +53,9 @@ pub(in crate::cli) fn found(
         return Ok(genesis);
     }
     errln!("{}", notice(&genesis));
+    if let Some(zone) = time_zone {
+        errln!("{}", founding_zone::notice(zone));
+    }
     // A `Cluster` doesn't tell stated values from defaults. The built-in file states both.
     if !cluster.is_shipped()
         && let Ok(text) = gridseal_table::toml_file::read(&cluster.source)

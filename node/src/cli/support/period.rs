@@ -11,7 +11,7 @@ use protocol::request::balancing::Bill;
 use super::client::Connection;
 use super::epoch_clock::{EpochClock, LAST};
 use super::sealing::EpochList;
-use crate::cli::zone::ZoneOption;
+use crate::cli::zone::{self, ZoneOption};
 use crate::cli::{Failure, text};
 use server::bill::Period;
 use server::client::Client;
@@ -43,12 +43,16 @@ pub(in crate::cli) struct PeriodOptions {
 
 impl PeriodOptions {
     /// Replaces `last` and `--at` by numbers, so that the period stays the same while the command runs.
-    /// `last` means the same as in `call`.
+    /// `last` means the same as in `call`. A period that has no zone yet gets the cluster's.
     pub(in crate::cli) async fn resolve_last(
         &mut self,
         connection: &Connection,
         timeout: Duration,
     ) -> Result<(), Failure> {
+        if self.zone.given().is_none() {
+            let client = connection.connect(timeout).await?;
+            self.zone.default_to(zone::of_cluster(&client).await?);
+        }
         if let Some(at) = self.at.take() {
             let clock = EpochClock::fetch(&connection.connect(timeout).await?).await?;
             self.from = Some(single_epoch(&at, self.zone.get(), clock)?.first.get().to_string());

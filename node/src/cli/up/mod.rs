@@ -24,6 +24,7 @@ use super::children::{Children, Recipe};
 use super::demo::live::{self, Live};
 use super::demo::market::{self, StreetMarket};
 use super::fault_controller::FaultController;
+use super::founding_zone::FoundingZone;
 use super::node::log_filter;
 use super::printed_commands::{self, as_called, quoted};
 use super::support::poll::Poll;
@@ -86,6 +87,8 @@ pub(super) struct Up {
     pub(super) once: bool,
     #[command(flatten)]
     rules: rules::FirstRules,
+    #[command(flatten)]
+    zone: FoundingZone,
     /// Found a development cluster that doesn't keep its whole action log. That saves disk space, but the log
     /// can't be read or audited.
     #[arg(long)]
@@ -138,9 +141,10 @@ impl Up {
             (cluster, file)
         };
         outln!("Cluster file: {}. Data: {}.", cluster.source, data.display());
-        let genesis = self
-            .rules
-            .init(data, &cluster, cluster.development && !self.no_log)?;
+        let zone = self.zone.of_new_cluster(data)?;
+        let keeps_log = cluster.development && !self.no_log;
+        let genesis = self.rules.init(data, &cluster, keeps_log, zone.as_deref())?;
+        self.zone.apply(data)?;
         if self.no_log && genesis.keeps_log() {
             errln!(
                 "--no-log is for a new cluster; this one keeps its log. To start over, choose a new directory with --data DIR."

@@ -128,6 +128,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
         let home = Home {
             lineage: site.lineages[&id].clone(),
             directory: Some(Arc::new(site.directories[&id].mount())),
+            time_zone: None,
         };
         let mut config = site.setup.config(id);
         if site.recovered_on == Some(id) {

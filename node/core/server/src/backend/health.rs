@@ -46,6 +46,8 @@ pub struct Health {
     pub recent_elections: usize,
     /// The `[timing]` settings that this node runs with.
     pub timing: Timing,
+    /// The cluster's time zone according to this node's data directory.
+    pub(crate) time_zone: Option<String>,
     /// Why the cluster takes no new values, if so.
     pub refusing_values: Option<String>,
     /// For each key and error code: the key, the code and the number of refusals.

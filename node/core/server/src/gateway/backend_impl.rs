@@ -247,6 +247,7 @@ impl Backend for Gateway {
             broken_link: self.inner.majority.broken_link(),
             changing: status.voters.len() > 1 || status.membership_at > status.committed,
             timing: self.inner.timing,
+            time_zone: self.inner.time_zone.clone(),
             refusing_values: self.why_values_are_refused(),
             refused_keys: self.inner.refusal_counts.list(),
             actors: *self.inner.backlog.results.lock(),

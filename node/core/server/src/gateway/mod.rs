@@ -191,6 +191,7 @@ pub(crate) struct Inner {
     pub(crate) alarms: Alarms,
     pub(crate) notices: Notices,
     pub(crate) timing: Timing,
+    pub(crate) time_zone: Option<String>,
     pub(crate) host: Mutex<HostStatus>,
     /// See [`Gateway::report_member_api`].
     pub(crate) joined_apis: Mutex<std::collections::BTreeMap<ledger::NodeId, String>>,

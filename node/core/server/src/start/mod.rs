@@ -67,6 +67,8 @@ pub struct Home {
     /// The directory in which the node records that it has run. Without it, only its peers notice that it has
     /// lost its disk.
     pub directory: Option<Arc<dyn Disk>>,
+    /// The IANA name of the cluster's time zone, which the node only reports.
+    pub time_zone: Option<String>,
 }
 
 /// The settings that have a default, unlike those of [`NodeConfig`].

@@ -189,6 +189,7 @@ fn new_gateway(
         notices: state.notices.clone(),
         lineage: setup.home.lineage.clone(),
         timing: cluster.timing,
+        time_zone: setup.home.time_zone.clone(),
         host: Default::default(),
         joined_apis: Default::default(),
         unendorsed: Default::default(),

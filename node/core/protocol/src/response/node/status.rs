@@ -102,6 +102,8 @@ pub struct Status {
     pub damaged_files: u64,
     /// The last entry of this node's log, which may be uncommitted.
     pub last_entry: LastEntry,
+    /// The IANA name of the cluster's time zone, in which commands read dates; null if this node has none.
+    pub time_zone: Option<String>,
 }
 
 impl Status {

@@ -244,9 +244,15 @@ impl Founders {
         (1..).zip(&self.0)
     }
 
-    /// The genesis, which is the same on every machine.
-    pub fn genesis(&self, epoch_ms: u64, rules: u32) -> Genesis {
-        let digests: Vec<u8> = self.0.iter().flat_map(|card| card.digest().0).collect();
+    /// The genesis, which is the same on every machine. `time_zone` goes into its salt, so that parties who
+    /// name different zones get different fingerprints.
+    pub fn genesis(&self, epoch_ms: u64, rules: u32, time_zone: &str) -> Genesis {
+        let mut digests: Vec<u8> = self.0.iter().flat_map(|card| card.digest().0).collect();
+        // The cards of a cluster that was founded without a zone must still give its genesis.
+        if time_zone != "UTC" {
+            digests.extend(time_zone.as_bytes());
+        }
+
         let genesis = Genesis {
             salt: digest("cards", &digests).0,
             created: self
@@ -315,7 +321,7 @@ mod tests {
 
     #[test]
     fn the_order_of_the_cards_does_not_matter_but_every_name_does() {
-        let genesis = |parties| founders(parties).expect("distinct").genesis(900_000, 2);
+        let genesis = |parties| founders(parties).expect("distinct").genesis(900_000, 2, "UTC");
         let first = genesis(&[("a", 1), ("b", 2), ("c", 3)]);
         assert_eq!(first, genesis(&[("c", 3), ("a", 1), ("b", 2)]));
         assert_ne!(

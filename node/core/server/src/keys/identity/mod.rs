@@ -3,6 +3,7 @@
 //! ```text
 //! DATA/genesis.json         the genesis, human-readable; new nodes get a copy
 //! DATA/generation.json      the generation, once the cluster has been recovered
+//! DATA/time-zone            the cluster's time zone; new nodes get a copy
 //! DATA/gateway.key          signs automatic seals, and unsigned requests in a development cluster
 //! DATA/admin.key            signs changes of membership and of audit rules
 //! DATA/peers.key            the shared secret that authenticates peers
@@ -20,6 +21,7 @@ pub mod card;
 mod generation;
 pub mod host_certificate;
 mod key_file;
+mod time_zone;
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -37,6 +39,7 @@ use self::key_file::write_new;
 pub use self::key_file::{
     Fill, create_private_dir, earlier_key_paths, ensure_key, os_entropy, read_key, renew_key,
 };
+pub use self::time_zone::{load_time_zone, time_zone_path, write_time_zone};
 use crate::base::config::Cluster;
 
 /// A node's id and keys, and its cluster's genesis.

@@ -34,7 +34,10 @@ pub fn load_time_zone(data: &Path) -> Result<Option<String>, IdentityError> {
         Some(name) => Ok(Some(name.to_owned())),
         None => Err(IdentityError::file(
             &path,
-            format!("expected the name of a time zone, such as Europe/Berlin, found {:?}", text.trim()),
+            format!(
+                "expected the name of a time zone, such as Europe/Berlin, found {:?}",
+                text.trim()
+            ),
         )),
     }
 }
@@ -45,5 +48,10 @@ pub fn load_time_zone(data: &Path) -> Result<Option<String>, IdentityError> {
 /// The file can't be written.
 pub fn write_time_zone(data: &Path, name: &str) -> Result<(), IdentityError> {
     let path = time_zone_path(data);
-    replace(&path, &path.with_extension("next"), format!("{name}\n").as_bytes(), 0o644)
+    replace(
+        &path,
+        &path.with_extension("next"),
+        format!("{name}\n").as_bytes(),
+        0o644,
+    )
 }

@@ -98,6 +98,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         quarantine: health.is_quarantined.then(|| quarantine.to_owned()),
         damaged_files: health.unrepaired_files,
         last_entry: health.last_entry,
+        time_zone: health.time_zone.clone(),
         checkpoints: Checkpoints {
             required: health.checkpoints.required,
             certified: health.checkpoints.certified,
