@@ -102,7 +102,7 @@ pub(super) async fn run(setup: &Setup, members: u64, options: &BillingOptions) -
     let mut all_s = 0.0;
     for member in 0..sample {
         let (one_s, _) = time(&format!(
-            "bill bench/member/H{member} --month {MONTH} --out H{member}"
+            "bill bench/member/H{member} --month {MONTH} --wait --out H{member}"
         ))
         .await?;
         all_s += one_s * members as f64 / sample as f64;
@@ -125,13 +125,16 @@ fn write(dir: &Path, members: u64, days: u64) -> io::Result<u64> {
         "name = 'bench'\ntime_zone = 'UTC'\ncurrency = 'EUR'\n\
          files = [{{ path = 'meters.csv', layout = {{ counter = false, columns = {{ start = 'start', '*_load_Wh' = {{}}, '*_pv_Wh' = {{}} }} }} }}]\n\
          [operation]\nfrom = '{MONTH}-01'\nuntil = '{MONTH}-{days:02}'\n\
-         [[tariff]]\nname = 'standard'\nbuy = '30 ct'\nsell = '7 ct'\nmonthly_community = '2 EUR'\nvat = '19 %'\n\
+         [[tariff]]\nname = 'standard'\nbuy = '30 ct'\nsell = '7 ct'\nmonthly_community = '2 EUR'\nvat = '19 %'\nvat_community = '19 %'\n\
          [sharing]\nkey = 'dynamic'\nprice = 'supply-demand'\nvat = true\n"
     );
     let mut out = BufWriter::new(File::create(dir.join("meters.csv"))?);
     write!(out, "start")?;
     for member in 0..members {
-        community += &format!("[[member]]\nname = 'H{member}'\n");
+        let direction = if member.is_multiple_of(4) { "both" } else { "drawn" };
+        community += &format!(
+            "[[member]]\nname = 'H{member}'\nmeters = [{{ id = 'H{member}', direction = '{direction}' }}]\n"
+        );
         write!(out, ",H{member}_load_Wh")?;
         if member.is_multiple_of(4) {
             write!(out, ",H{member}_pv_Wh")?;
