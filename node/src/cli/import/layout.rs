@@ -33,15 +33,15 @@ pub(super) struct Layout {
     /// The unit of the values.
     #[arg(long, value_name = "UNIT", value_parser = ["Wh", "kWh", "MWh", "Ws", "W", "kW", "MW"])]
     unit: Option<String>,
-    /// The direction of the energy.
+    /// The direction of the energy, where the file names none. It doesn't say which columns count.
     #[arg(long, value_name = "WAY", value_parser = ["drawn", "fed-in"])]
     flow: Option<String>,
     /// The length of an interval.
     #[arg(long, value_name = "MINUTES", value_parser = clap::value_parser!(u16).range(1..=1440))]
     step_minutes: Option<u16>,
-    /// The numbers are a counter's readings.
-    #[arg(long)]
-    counter: bool,
+    /// The numbers are a counter's readings. With --counter=false, each is the amount of one interval.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    counter: Option<bool>,
     /// A counter's highest plausible power; a steeper rise is not counted. By default it is derived from the
     /// readings.
     #[arg(long, value_name = "KW", allow_negative_numbers = true)]
@@ -71,9 +71,9 @@ pub(super) struct Layout {
     /// Read only by a saved or known layout, or a standard format.
     #[arg(long)]
     strict: bool,
-    /// Refuse every guess, and print a draft layout with the open points instead.
-    #[arg(long)]
-    no_guess: bool,
+    /// Stop at a guess, and print a draft layout with the open points. An import always does.
+    #[arg(id = "no_guess", long = "no-guess")]
+    _no_guess: bool,
 }
 
 /// A layout keeps the zone as it was written.
@@ -95,7 +95,6 @@ impl Layout {
         given.options.meter = given.options.meter.or(base.options.meter);
         given.options.usual_zone = base.options.usual_zone;
         given.strict = base.strict;
-        given.no_guess |= base.no_guess;
         Ok(given)
     }
 
@@ -106,7 +105,6 @@ impl Layout {
         counters.max_kw = self.max_kw.or(counters.max_kw);
         counters.restarts = self.restarts.or(counters.restarts);
         counters.count_at = self.count_at.or(counters.count_at);
-        layout.no_guess |= self.no_guess;
         layout.hold = self.hold.then_some(true).or(layout.hold);
         layout.inclusive_end = self.inclusive_end.or(layout.inclusive_end);
         layout.time_format = self.time_format.clone().or(layout.time_format.take());
@@ -132,8 +130,8 @@ impl Layout {
         if let Some(minutes) = self.step_minutes {
             said.insert("step_minutes".to_owned(), i64::from(minutes).into());
         }
-        if self.counter {
-            said.insert("counter".to_owned(), true.into());
+        if let Some(is_counter) = self.counter {
+            said.insert("counter".to_owned(), is_counter.into());
         }
         let said: Options = Value::Table(said)
             .try_into()
