@@ -25,6 +25,9 @@ pub(super) fn need_zone(action: &str, parameters: &[String]) -> bool {
 
 /// Makes the parameters mean in the API what they mean in this zone.
 pub(super) fn localize(action: &str, parameters: &mut Vec<String>, zone: &TimeZone) -> Result<(), String> {
+    if *zone == TimeZone::UTC {
+        return Ok(());
+    }
     if lacks_zone(action, parameters) {
         parameters.extend(zone.iana_name().map(|name| format!("zone={name}")));
     }

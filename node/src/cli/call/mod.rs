@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use clap::Args;
 use hyper::body::Bytes;
-use jiff::tz::TimeZone;
 use protocol::response::books::metering::{CounterReading, Ignored};
 use protocol::response::books::write::Written;
 use serde::de::IgnoredAny;
@@ -132,10 +131,7 @@ impl Call {
                 check_listening(&nodes).await?;
             }
             let zone = crate::cli::zone::of_cluster(&Client::new(nodes.clone(), call_timeout)).await?;
-            // The API reads dates in UTC itself.
-            if zone != TimeZone::UTC {
-                local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::Usage)?;
-            }
+            local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::Usage)?;
         }
         let no_file = self
             .credentials
