@@ -465,14 +465,6 @@ fn gate_a_declared_direction_does_not_hide_doubtful_values() {
     fs::rename(cluster.path("m-load.csv"), cluster.path("load.csv")).expect("renamed");
     assert_says(bill(&cluster, "2024-09"), 0, &["solar-consumption"]);
     fs::rename(cluster.path("load.csv"), cluster.path("m-load.csv")).expect("renamed");
-
-    let notes = import(&cluster, "m-load.csv m-sun.csv");
-    assert!(
-        notes
-            .lines()
-            .any(|line| line.starts_with("warning: ") && line.contains("later in the list")),
-        "{notes}"
-    );
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod contracts;
 mod help;
 mod labels;
+mod local_times;
 mod numbers;
 mod pipe;
 mod units;
@@ -130,6 +131,13 @@ impl Call {
                 check_listening(&nodes).await?;
             }
             clock = Some(EpochClock::fetch(&Client::new(nodes.clone(), call_timeout)).await?);
+        }
+        if local_times::need_zone(&action, &self.parameters) {
+            if self.patience.is_none() {
+                check_listening(&nodes).await?;
+            }
+            let zone = crate::cli::zone::of_cluster(&Client::new(nodes.clone(), call_timeout)).await?;
+            local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::Usage)?;
         }
         let no_file = self
             .credentials

@@ -1,0 +1,141 @@
+//! The values of all files for a range of epochs, with energy that several files describe counted once.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use meters::Value;
+use meters::overlap::{Amount, Channel};
+
+/// A value in a window.
+#[derive(Clone, Copy)]
+pub struct Entry {
+    /// The quarter-hour.
+    pub epoch: u64,
+    /// Watt-hours; negative if fed in.
+    pub drawn: i64,
+    /// Its place in [`Window::meters`].
+    pub meter: usize,
+    pub(crate) source: u32,
+    /// Its position in the files.
+    pub(crate) order: u32,
+    /// When it was issued, in Unix seconds; 0 if its format doesn't say.
+    pub(crate) issued: u32,
+    pub(crate) estimated: bool,
+}
+
+/// A channel, and the place of its file.
+pub(crate) struct Source {
+    pub(crate) channel: Channel,
+    pub(crate) file: usize,
+}
+
+/// A value that another file's value has displaced.
+pub(crate) struct Displaced {
+    pub(crate) entry: Entry,
+    pub(crate) winner: Entry,
+    /// Whether more than the order of the files' names speaks against it.
+    pub(crate) is_outranked: bool,
+}
+
+/// The values of a range of epochs.
+#[derive(Default)]
+pub struct Window {
+    /// Sorted by epoch and meter.
+    pub entries: Vec<Entry>,
+    /// Ids in the form that the ledger gives new ones.
+    pub meters: Vec<Arc<str>>,
+    /// Values left out because an earlier file has them, too.
+    pub repeated: u64,
+    pub(crate) sources: Vec<Source>,
+    /// Sorted like `entries`.
+    pub(crate) displaced: Vec<Displaced>,
+    /// Whether the files are those that a community's file lists, and so are always imported together.
+    pub(crate) is_listed: bool,
+}
+
+/// An id in the form that the ledger gives new ones.
+pub fn tidy(id: &str) -> Cow<'_, str> {
+    protocol::input::ids::normalized(id).map_or(Cow::Borrowed(id), Cow::Owned)
+}
+
+impl Entry {
+    fn value(&self, channel: &Channel) -> Value {
+        Value {
+            meter: Arc::clone(&channel.meter),
+            label: Arc::clone(&channel.label),
+            epoch: self.epoch,
+            drawn: self.drawn,
+            estimated: self.estimated,
+            line: 0,
+        }
+    }
+
+    /// Whether both are of the same meter and epoch.
+    pub fn is_same_cell(&self, other: &Self) -> bool {
+        (self.epoch, self.meter) == (other.epoch, other.meter)
+    }
+}
+
+impl Window {
+    /// A window without files, in which one meter has an unlabelled 0 in each of these ascending epochs.
+    pub fn of_zeros(meter: &str, epochs: impl Iterator<Item = u64>) -> Self {
+        let mut channel = Channel::labelled("");
+        channel.meter = tidy(meter).into();
+        let zero = |epoch| Entry {
+            epoch,
+            drawn: 0,
+            meter: 0,
+            source: 0,
+            order: 0,
+            issued: 0,
+            estimated: true,
+        };
+        Self {
+            entries: epochs.map(zero).collect(),
+            meters: vec![Arc::clone(&channel.meter)],
+            sources: vec![Source { channel, file: 0 }],
+            ..Self::default()
+        }
+    }
+
+    /// The series that have values in these epochs.
+    pub fn channels(&self) -> impl Iterator<Item = &Channel> {
+        self.sources.iter().map(|source| &source.channel)
+    }
+
+    /// The displaced values of this entry's meter and epoch.
+    pub(crate) fn displaced(&self, cell: &Entry) -> impl Iterator<Item = &Displaced> {
+        let is_before = |other: &Displaced| (other.entry.epoch, other.entry.meter) < (cell.epoch, cell.meter);
+        let start = self.displaced.partition_point(is_before);
+        let rest = self.displaced[start..].iter();
+        rest.take_while(|other| other.entry.is_same_cell(cell))
+    }
+
+    pub(crate) fn file(&self, entry: &Entry) -> usize {
+        self.sources[entry.source as usize].file
+    }
+
+    /// The series of a value.
+    pub fn channel(&self, entry: &Entry) -> &Channel {
+        &self.sources[entry.source as usize].channel
+    }
+
+    pub(crate) fn amount(&self, entry: &Entry) -> Amount<'_> {
+        Amount {
+            channel: self.channel(entry),
+            drawn: entry.drawn,
+        }
+    }
+
+    pub(crate) fn amounts(&self, entries: &[Entry]) -> Vec<Amount<'_>> {
+        entries.iter().map(|entry| self.amount(entry)).collect()
+    }
+
+    /// The values in the order of the files.
+    pub fn into_values(mut self, sink: &mut dyn FnMut(Value)) {
+        self.entries.sort_unstable_by_key(|entry| entry.order);
+        for entry in &self.entries {
+            sink(entry.value(self.channel(entry)));
+        }
+    }
+}
