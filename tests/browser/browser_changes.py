@@ -140,6 +140,8 @@ def corrections(page, cluster):
     expect(button).to_have_text("Trade and seal")
     trade(page, "school", "1", "20", "1 kWh for 20 ct")
     page.set_viewport_size({"width": 360, "height": 740})
+    page.reload()
+    all_agree(page, "1 kWh for 20 ct")
     fits(page)
     cluster.look(page, "phone")
     page.set_viewport_size({"width": 1100, "height": 800})

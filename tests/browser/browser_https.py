@@ -28,7 +28,7 @@ def seller(page, url, token, folder):
 def buyer(page, url, token, folder):
     """A buyer sees its own share, and none of the neighbours."""
     page.goto(f"{url}/#token={token}")
-    page.get_by_role("link", name="coop/ann").click()
+    page.get_by_role("region", name="Your assets").get_by_role("link", name="coop/ann").click()
     shows(page, ("1a", "shared 20 %", "roof2 kWh", "40 ct"), ("the grid3 kWh",), side="Purchases")
     expect(page.get_by_role("main")).not_to_contain_text("carl")
     for button, name in [("Invoice (HTML)", "ann.invoice.html"), ("Proof of this invoice", "ann.proof.json")]:

@@ -76,7 +76,7 @@ def operator(page: Page, given):
 def admin(page: Page, given):
     paste(page, given["tokens"]["admin"])
     actions = page.get_by_role("table", name="Actions that lack your signature")
-    expect(actions.locator("code")).to_have_text(f"gridseal approve {given['digest']} --key FILE")
+    expect(actions.locator("code").last).to_have_text(f"gridseal approve {given['digest']} --key FILE")
     expect(page.get_by_role("region", name="Your assets")).to_contain_text("may read no asset")
 
 

@@ -247,7 +247,7 @@ def lists(page: Page, url: str) -> None:
         page.get_by_role("link", name="Contracts", exact=True).click()
         expect(page.get_by_role("heading", level=1)).to_have_text("Contracts")
         row = page.get_by_role("row").filter(has_text="a-first")
-        expect(row.get_by_role("cell")).to_have_text(["a-firstmatched", "barn → shop", "active", "5 kWh", "20.5"])
+        expect(row.get_by_role("cell")).to_have_text(["a-firstas_available", "barn → shop", "active", "5 kWh", "20.5"])
         fits(page)
         row.get_by_role("link", name=asset).click()
         expect(page.get_by_role("heading", level=1)).to_have_text(asset)
