@@ -87,10 +87,11 @@ async fn a_program_trades_seals_and_verifies_its_bill() {
 
 #[tokio::test]
 async fn a_program_learns_of_an_unknown_outcome() {
-    let cluster = Plan::nodes(1).start();
-    cluster.pause(1);
+    // It takes the request, and never responds.
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let address = listener.local_addr().expect("bound").to_string();
 
-    let client = Client::new([cluster.api(1)], Duration::from_secs(1));
+    let client = Client::new([address], Duration::from_secs(1));
     let unanswered = client.write(0, &SealEpoch::new(EPOCH), "seal").await;
     assert!(matches!(unanswered, Err(Error::NoAnswer(_))), "{unanswered:?}");
 }
