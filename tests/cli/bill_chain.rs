@@ -199,17 +199,14 @@ fn a_billed_period_under_another_name_stops_with_both_remedies() {
         buyer.send(last + 1, 7);
         // The total includes a replaced bill, which was never sent.
         assert_eq!(buyer.paid, total, "{name}");
-
-        let causes = buyer.stops(
-            &format!("{again}2"),
-            &[if last == 3 && place == 0 {
-                cause
-            } else {
-                "repeated-period"
-            }],
-        );
-        assert_eq!(causes[0]["isReplaceable"], false, "{name}");
     }
+
+    // A bill that another continues was sent.
+    let mut ann = Buyer::new(cluster, "ann");
+    ann.send(0, 1);
+    ann.send(2, 3);
+    let causes = ann.stops(&format!("{}-again", ann.saving(0, 1)), &["repeated-period"]);
+    assert_eq!(causes[0]["remedies"].as_array().map(Vec::len), Some(1));
 }
 
 #[test]

@@ -314,12 +314,7 @@ impl Seller {
             }
             if !self.pages.is_empty() && self.slips(8) {
                 let place = self.below(self.pages.len());
-                let old = &self.pages[place].call;
-                call.number = old.number;
-                // With the same name too, it is the command that wrote that page.
-                if (&old.proof, &old.buyer) == (&call.proof, &call.buyer) {
-                    call.out.clone_from(&old.out);
-                }
+                call.number = self.pages[place].call.number;
             }
 
             self.invoice(call.clone());
@@ -352,7 +347,15 @@ impl Seller {
         }
     }
 
-    fn invoice(&mut self, call: Call) {
+    fn invoice(&mut self, mut call: Call) {
+        // Under another name, the command that wrote a page would write a copy.
+        let mut written = self.pages.iter().map(|page| &page.call);
+        if let Some(old) = written
+            .find(|old| (old.number, &old.proof, &old.buyer) == (call.number, &call.proof, &call.buyer))
+        {
+            call.out.clone_from(&old.out);
+        }
+
         self.depth += 1;
         assert!(self.depth < MAX_DEPTH, "the advice goes in circles");
 

@@ -7,6 +7,9 @@ use causes::Command;
 use proofs::epoch_text;
 use server::bill::Period;
 
+/// The value of `--since` that stands for no earlier bills.
+pub(super) const NONE: &str = "none";
+
 /// Makes the commands that bill one asset.
 pub(in crate::cli) struct BillCommands<'a> {
     pub(in crate::cli) asset: &'a str,

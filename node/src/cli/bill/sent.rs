@@ -6,14 +6,12 @@ use books::bills::{self, Findings, Reconciliation, Sent, Source};
 use server::bill::{Bill, Period, Proof};
 use server::client::Client;
 
+use super::commands::NONE;
 use super::fetch::fetch;
 use super::wording::Wording;
 use super::{advice, invalid, request_for};
 use crate::cli::support::seal_right;
 use crate::cli::{Failure, text};
-
-/// The value of `--since` that stands for no earlier bills.
-pub(super) const NONE: &str = "none";
 
 /// Where the sent bills are, given `--since` and `--out`.
 pub(super) fn source(since: Option<&Path>, out: Option<&Path>) -> Result<Option<Source>, Failure> {

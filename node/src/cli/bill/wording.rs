@@ -9,7 +9,7 @@ use formatting::{abridged_list, list, short_decimal};
 use protocol::id_text::quoted_id;
 use server::bill::Period;
 
-use super::commands::BillCommands;
+use super::commands::{BillCommands, NONE};
 use crate::cli::Failure;
 
 /// The number of counterparties that a message names.
@@ -198,11 +198,7 @@ impl Wording<'_> {
         let command = self
             .commands
             .correction(period, folder_of(path).unwrap_or(Path::new(".")));
-        let since = if was_billed {
-            path
-        } else {
-            Path::new(super::sent::NONE)
-        };
+        let since = if was_billed { path } else { Path::new(NONE) };
         Remedy::new(
             "Give --since the folder of all your bills. Unless one of them has charged that, first run",
         )

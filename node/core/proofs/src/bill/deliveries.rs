@@ -8,7 +8,7 @@ use ledger::{AssetId, ContractId};
 
 use super::check::Invalid;
 use super::figures::Figures;
-use super::proof::Proof;
+use super::proof::{Proof, Sealed};
 
 /// All that the billed asset buys from one counterparty, or sells to it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,6 +16,38 @@ use super::proof::Proof;
 pub struct Account {
     pub counterparty: AssetId,
     pub buys: bool,
+}
+
+/// What some seals show of contracts.
+#[derive(Default)]
+struct Traces<'a> {
+    /// Those that were valid when an epoch was last sealed.
+    listed: BTreeSet<&'a ContractId>,
+    delivering: BTreeSet<&'a ContractId>,
+    /// Those whose deliveries a backdated end has taken back.
+    ended: BTreeSet<&'a ContractId>,
+}
+
+impl<'a> Traces<'a> {
+    fn add(&mut self, sealed: &'a Sealed) {
+        let contracts = sealed.seal.contracts.iter();
+        let valid = contracts.filter(|served| served.reason != Some(Reason::Ended));
+        let listed = BTreeSet::from_iter(valid.map(|served| &served.contract));
+
+        for (contract, energy_wh) in sealed.net_deliveries_wh() {
+            if energy_wh != 0 {
+                self.delivering.insert(contract);
+            } else if !listed.contains(contract) {
+                self.ended.insert(contract);
+            }
+        }
+        self.listed.extend(listed);
+    }
+
+    /// A backdated end changes no seal of an idle epoch, so those still list the contract.
+    fn in_force(&self) -> BTreeSet<&'a ContractId> {
+        &(&self.listed - &self.ended) | &self.delivering
+    }
 }
 
 impl Proof {
@@ -72,23 +104,18 @@ impl Proof {
     /// even while those are idle, but a counterparty's shows only through its deliveries.
     #[doc(hidden)]
     pub fn contracts_in_force(&self) -> BTreeMap<Month, BTreeSet<&ContractId>> {
-        let mut by_month = BTreeMap::<_, BTreeSet<_>>::new();
         let Ok(clock) = self.period.clock(self.genesis.epoch_ms) else {
-            return by_month;
+            return BTreeMap::new();
         };
 
+        let mut by_month = BTreeMap::<_, Traces<'_>>::new();
         for sealed in self.seals() {
-            let Some(day) = clock.day(sealed.seal.epoch.get()) else {
-                continue;
-            };
-            let in_force = by_month.entry(Month::of(day)).or_default();
-
-            let listed = sealed.seal.contracts.iter();
-            let valid = listed.filter(|served| served.reason != Some(Reason::Ended));
-            in_force.extend(valid.map(|served| &served.contract));
-            in_force.extend(sealed.delivering());
+            if let Some(day) = clock.day(sealed.seal.epoch.get()) {
+                by_month.entry(Month::of(day)).or_default().add(sealed);
+            }
         }
-        by_month
+        let months = by_month.into_iter();
+        months.map(|(month, traces)| (month, traces.in_force())).collect()
     }
 
     /// The number of recoveries before it.

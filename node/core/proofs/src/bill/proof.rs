@@ -156,8 +156,8 @@ impl Sealed {
         self.statements.iter().map(|Encoded(statement)| statement)
     }
 
-    /// The contracts that have delivered energy, after all corrections.
-    pub(super) fn delivering(&self) -> impl Iterator<Item = &ContractId> {
+    /// What the asset has sold under each contract that has statements, after all corrections.
+    pub(super) fn net_deliveries_wh(&self) -> BTreeMap<&ContractId, i128> {
         let mut net_wh = BTreeMap::<_, i128>::new();
         for statement in self.statements() {
             if let Kind::Contract { contract, .. } = &statement.kind {
@@ -165,8 +165,7 @@ impl Sealed {
                 *net_wh.entry(contract).or_default() += sign * statement.energy.wide();
             }
         }
-        net_wh.retain(|_, energy_wh| *energy_wh != 0);
-        net_wh.into_keys()
+        net_wh
     }
 }
 
