@@ -4,7 +4,7 @@ use std::fs;
 
 use ledger::Role;
 use ledger::crypto::jws::base64url_decode;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::common::Output;
 use crate::common::parties::{Parties, Party};
@@ -55,7 +55,7 @@ pub fn approve_all(parties: &[&Party]) {
     }
 }
 
-/// Books a value in a month's first quarter-hour. It is old, so all who trade in that epoch must agree.
+/// Books a value in a month's first epoch. It is old, so all who trade in that epoch must agree.
 fn book(parties: &Parties, meter: &str, month: u32, value: &str) {
     let [coop, factory, grid] = &parties.all;
     let command = format!("book {meter} --at 2021-0{month}-01T00:00 {value} --key own.key");
@@ -113,8 +113,11 @@ fn bill(party: &Party, asset: &str, month: u32, name: &str) {
     );
 }
 
+/// An epoch is a day, and from January to April 2021 the meters have energy only on each month's first.
 fn trading() -> Parties {
-    let parties = Parties::start("");
+    let mut parties = Parties::found_with("", &["--epoch-minutes", "1440"]);
+    parties.all.iter_mut().for_each(Party::spawn);
+    parties.all.iter_mut().for_each(Party::wait_ready);
     let [coop, factory, grid] = &parties.all;
     for (party, scope) in [(coop, "coop/"), (factory, "factory/"), (grid, "grid/")] {
         parties.grant(&party.key("own.key"), Role::Operator, scope);
@@ -133,6 +136,17 @@ fn trading() -> Parties {
             ),
         );
         signed(buyer, &format!("approve {ppa}"));
+    }
+    for (meter, label) in [
+        ("coop/roof", "feed-in"),
+        ("factory/plant", "consumption"),
+        ("grid/depot", "consumption"),
+    ] {
+        let zero = |day| json!({"meterId": meter, "epoch": day, "drawn": 0, "label": label});
+        let zeros = Value::from_iter((18_628..18_748).map(zero));
+        fs::write(grid.dir.join("zeros.json"), zeros.to_string()).expect("a file");
+        signed(grid, "call balancing.setSettlements @zeros.json");
+        approve_all(&[coop, factory, grid]);
     }
     for month in 1..=3 {
         book(&parties, "coop/roof", month, "--fed-in 5000kWh");

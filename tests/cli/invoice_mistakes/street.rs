@@ -101,6 +101,9 @@ impl Street {
             ROOF,
             &format!("ppa add {id} --seller {ROOF} --buyer {buyer} --energy 900kWh {terms}"),
         );
+        if let Street::OwnKeys(_) = self {
+            self.agree(buyer, &format!("approve {id}"));
+        }
     }
 
     pub(super) fn book(&self, meter: &str, epochs: impl Iterator<Item = u64>, drawn_wh: impl Fn(u64) -> i64) {
