@@ -360,7 +360,7 @@ fn a_community_battery_plans_against_what_other_agreements_leave() {
 fn a_plan_that_may_not_be_optimal_costs_no_more_than_an_idle_battery_or_own_bill() {
     // The plan stores `a`'s energy at the members' mean feed-in price, though `a` would get 28 ct for it.
     let values = meters(&[
-        ("a", &[(0, 600), (0, 0)]),
+        ("a", &[(0, 1_000), (0, 0)]),
         ("b", &[(0, 0), (600, 0)]),
         ("c", &[(0, 9_000), (0, 0)]),
     ]);

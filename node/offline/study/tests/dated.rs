@@ -138,7 +138,11 @@ pub const MOVE: &str =
 /// Returns the members' use in kWh and the warnings about meters, which must be the same from files and from
 /// a table.
 fn used(ben: &str, rest: &str, meters: &str) -> (Vec<i64>, Vec<String>) {
-    let (study, folder) = folder::study(&community("", ben, rest), &[("m.csv", meters)]).expect("it runs");
+    used_in(&community("", ben, rest), meters)
+}
+
+fn used_in(community: &str, meters: &str) -> (Vec<i64>, Vec<String>) {
+    let (study, folder) = folder::study(community, &[("m.csv", meters)]).expect("it runs");
     let mut source = Source::read(&folder.path().join("community.toml")).expect("read");
     source.meters = Some(
         MeterTable::read(&[folder.path().join("m.csv")], "", Some("Europe/Berlin"), false)
@@ -179,7 +183,9 @@ fn an_exchanged_meter_leaves_no_gap() {
         .replace("Ben,2025-06-07 2", "New,2025-06-07 2");
     let ben = "meters = [{ id = 'Ben', until = '2025-06-07 10:00' }, { id = 'New', from = 2025-06-07T10:00:00, until = '9999-12-31' }]";
     assert_eq!(used(ben, "", &values), (vec![0, 48, 48], vec![]));
-    let (kwh, warnings) = used(&ben.replace("10:00", "12:00"), "", &values);
+
+    let late = community("", &ben.replace("10:00", "12:00"), "");
+    let (kwh, warnings) = used_in(&format!("accept = ['missing-values']\n{late}"), &values);
     assert_eq!(kwh, [0, 48, 46]);
     assert!(
         warnings[0].starts_with("Ben (Ben): 8 quarter-hours missing, 7 June 10:00–12:00"),

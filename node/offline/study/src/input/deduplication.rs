@@ -337,6 +337,13 @@ impl Deduplicator {
         Some(first..last + 1)
     }
 
+    /// Whether any value of a meter, in watt-hours drawn, meets a condition.
+    pub(crate) fn has_value(&self, meter: &str, condition: impl Fn(i32) -> bool) -> bool {
+        let sources = self.meters.get(meter).into_iter().flatten();
+        let mut values = sources.flat_map(|source| source.series.values());
+        values.any(|(_, drawn)| condition(drawn))
+    }
+
     /// The course of a meter's feed-in: in each epoch, the most that any file and channel has.
     pub(crate) fn feed_ins(&self, meter: &str, epochs: &Range<u64>) -> FeedIns {
         let mut energy_wh = vec![0; epochs.clone().count()];

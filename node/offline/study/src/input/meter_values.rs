@@ -300,7 +300,20 @@ impl MeterValues {
         readings: &Deduplicator,
     ) {
         let period = self.epochs();
-        let gaps = covered.gaps_by_direction(meter, epochs);
+        let mut gaps = covered.gaps_by_direction(meter, epochs);
+        if gaps.drawn.is_empty() && gaps.fed_in.is_empty() {
+            return;
+        }
+
+        // As in bills, a column of nothing but zeros is a direction that the meter doesn't have.
+        let draws = readings.has_value(meter, |drawn| drawn > 0);
+        let feeds_in = readings.has_value(meter, |drawn| drawn < 0);
+        if feeds_in && !draws {
+            gaps.drawn.clear();
+        } else if draws && !feeds_in {
+            gaps.fed_in.clear();
+        }
+
         self.gaps.add(community, member, meter, gaps, || {
             readings.feed_ins(meter, &period)
         });
