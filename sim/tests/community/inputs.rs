@@ -76,9 +76,9 @@ fn only_an_earlier_runs_output_is_replaced() {
         "scenario noon.toml --out .",
         "sweep noon.toml --out .",
         "scenario bare.toml --html report.html",
-        "run --log notes.txt",
-        "raft --log notes.txt",
-        "disaster --history notes.txt",
+        "run --seed 1 --log notes.txt",
+        "raft --seed 1 --log notes.txt",
+        "disaster --seed 1 --history notes.txt",
         "exhaust --nodes 3 --only intact --out .",
         "shrink bare.toml --out notes.txt",
     ] {
