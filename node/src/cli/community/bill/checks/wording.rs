@@ -18,7 +18,7 @@ fn message(cause: &Cause) -> String {
             billed_wh,
             day,
         } => format!(
-            "the grid operator gives {member} {} kWh from the community, and this run {} (on the days that differ, from {day})",
+            "the grid operator gives member {member} {} kWh from the community, and this run {} (on the days that differ, from {day})",
             kwh(*stated_wh),
             kwh(*billed_wh)
         ),
