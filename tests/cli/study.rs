@@ -9,7 +9,7 @@ pub(super) const NEIGHBOURS: &str = r#"
 name = "Neighbours"
 time_zone = "Europe/Vienna"
 grid_co2 = "400 g/kWh"
-files = [{ path = "meters.csv" }]
+files = [{ path = "meters.csv", layout = { counter = false } }]
 
 [[tariff]]
 name = "standard"

@@ -103,7 +103,7 @@ fn one_registers_file_leaves_the_other_cleared() {
 fn estimates_refill_cleared_values_and_a_files_own_estimate_of_0_stays_one() {
     let node = Node::start();
     node.import(&["--seal"], &[&message(5, true, 0)]);
-    let feed_in = table("Einspeisung (kWh)", &["1,000", "1,000"]);
+    let feed_in = table("Einspeisung (kWh)", &["1,0", "1,0"]);
     node.import(&["--seal", "--meter", LOCATION], &[&feed_in]);
     assert_eq!(
         node.billed(LOCATION, 2),

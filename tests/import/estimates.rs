@@ -64,7 +64,7 @@ fn across_files_a_measured_value_wins_and_then_the_one_issued_later() {
 #[test]
 fn an_estimate_is_billed_as_one_and_replaces_no_measured_value_unless_asked() {
     let node = Node::start();
-    let other_label = table("Verbrauch (kWh)", &["3,000", "3,000"]);
+    let other_label = table("Verbrauch (kWh)", &["3,0", "3,0"]);
     let (asked, named) = (&["--replace-measured"][..], &["--meter", LOCATION][..]);
     let estimate = |kwh| message(5, true, kwh);
     let measured = |kwh| message(6, false, kwh);

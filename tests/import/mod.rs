@@ -17,7 +17,7 @@ use self::quantities::{Counts, Metered};
 use crate::common::{Cluster, Output, Plan};
 
 const DAY: &str = "\
-Zählpunkt;Datum;Zeit von;Zeit bis;Verbrauch [kWh]
+Zählpunkt;Datum;Zeit von (Europe/Vienna);Zeit bis;Verbrauch [kWh]
 AT0020000000000000000000000099902;01.06.2026;00:00;00:15;0,1
 AT0020000000000000000000000099902;01.06.2026;00:15;00:30;0,25
 ";
@@ -30,7 +30,14 @@ fn table(headings: &str, rows: &[&str]) -> String {
     let time = |quarter: usize| format!("04.03.2025 {:02}:{:02}", quarter / 4, quarter % 4 * 15);
     let rows = rows.iter().enumerate();
     let rows = rows.map(|(quarter, cells)| format!("{};{};{cells}\n", time(quarter), time(quarter + 1)));
-    rows.fold(format!("Von;Bis;{headings}\n"), |text, row| text + &row)
+    rows.fold(format!("Von (Europe/Vienna);Bis;{headings}\n"), |text, row| {
+        text + &row
+    })
+}
+
+/// The same file with times that name no zone.
+fn without_zone(text: &str) -> String {
+    text.replace(" (Europe/Vienna)", "")
 }
 
 fn write(folder: &std::path::Path, name: &str, text: &str) -> String {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::quantities::Metered;
-use super::{DAY, Node, table, write};
+use super::{DAY, Node, table, without_zone, write};
 use crate::common::{Output, gridseal};
 
 #[test]
@@ -37,7 +37,16 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
         code == 2 && stderr.contains("\ntime_zone = \"?\"") && stderr.contains("\nstamp = \"?\""),
         "{stderr}"
     );
-    let Output { code, stderr, .. } = gridseal(&["import", "--dry-run", "--time-zone", "UTC", &unclear]);
+    let Output { code, stderr, .. } = gridseal(&[
+        "import",
+        "--dry-run",
+        "--time-zone",
+        "UTC",
+        "--stamp",
+        "start",
+        "--counter=false",
+        &unclear,
+    ]);
     assert_eq!(code, 0, "{stderr}");
 
     let bad = file(
@@ -72,9 +81,16 @@ fn a_dry_run_says_what_a_file_means_and_asks_where_it_could_mean_two_things() {
 fn an_import_and_its_dry_run_total_overlapping_files_once() {
     const TOTAL: &str = "In total, 9 kWh were drawn and 0.75 kWh fed in.";
     let headings = "Bezug (kWh);Einspeisung (kWh)";
-    let first = table(headings, &["3,0;0,5", "1,0;0,0"]);
-    let corrected = table(headings, &["3,0;0,5", "2,0;0,0", "4,0;0,25"]);
-    let options = ["--meter", "mill", "--zone", "-06:00"];
+    let first = without_zone(&table(headings, &["3,0;0,5", "1,0;0,0"]));
+    let corrected = without_zone(&table(headings, &["3,0;0,5", "2,0;0,0", "4,0;0,25"]));
+    let options = [
+        "--meter",
+        "mill",
+        "--zone",
+        "-06:00",
+        "--accept",
+        "conflicting-files",
+    ];
 
     let folder = tempfile::tempdir().expect("a folder");
     let paths =
@@ -155,7 +171,7 @@ fn what_is_missing_or_too_much_is_named() {
 fn text_from_a_file_sends_no_commands_to_the_terminal() {
     let folder = tempfile::tempdir().expect("a folder");
     let rows = ["A\u{1b}[7mB\u{9b};20,25;3", "A\u{1b}[7mB\u{9b};20,25;3"];
-    let text = table("Zählpunkt;Verbrauch kWh;\u{1b}[31mTemperatur", &rows);
+    let text = table("Zählpunkt;Verbrauch kWh;\u{1b}[31m Temperatur", &rows);
     let file = write(folder.path(), "a\u{1b}[2J.csv", &text);
     let missing = file.replace(".csv", ".txt");
     for (path, expected) in [(&file, 0), (&missing, 2)] {
@@ -168,7 +184,7 @@ fn text_from_a_file_sends_no_commands_to_the_terminal() {
 #[test]
 fn the_summary_names_both_years_and_what_was_skipped() {
     let folder = tempfile::tempdir().expect("a folder");
-    let text = "Von;Bis;Verbrauch (kWh);Blindarbeit (kvarh)\n30.03.2023 12:00;30.03.2023 12:15;0,100;0,5\n\
+    let text = "Von (Europe/Vienna);Bis;Verbrauch (kWh);Blindarbeit (kvarh)\n30.03.2023 12:00;30.03.2023 12:15;0,100;0,5\n\
                 30.03.2025 12:00;30.03.2025 12:15;0,200;0,5\n";
     let Output { code, stderr, .. } =
         gridseal(&["import", "--dry-run", &write(folder.path(), "a.csv", text)]);
@@ -221,7 +237,7 @@ fn a_saved_layout_serves_strict_imports_and_studies() {
 fn a_saved_layout_leaves_its_guesses_open() {
     let folder = tempfile::tempdir().expect("a folder");
     let (day, layout) = (
-        write(folder.path(), "day.csv", DAY),
+        write(folder.path(), "day.csv", &without_zone(DAY)),
         folder.path().join("layout.toml").display().to_string(),
     );
     let run = |options: &[&str], expected, words: &str| {

@@ -190,7 +190,7 @@ fn an_import_with_the_role_metering_finds_its_own_values() {
         let (meter, from, to) = (n / 6, clock(n % 6), clock(n % 6 + 1));
         format!("AT002000000000000000000000009990{meter};01.06.2026;{from};{to};0,1\n")
     };
-    let file = "Zählpunkt;Datum;Zeit von;Zeit bis;Verbrauch [kWh]\n".to_owned()
+    let file = "Zählpunkt;Datum;Zeit von (Europe/Vienna);Zeit bis;Verbrauch [kWh]\n".to_owned()
         + &(0..30).map(row).collect::<String>();
     std::fs::write(coop.dir.join("day.csv"), file).expect("written");
     for (new, known) in [(30, 0), (0, 30)] {

@@ -6,8 +6,8 @@ use study::{MeterTable, Source};
 use crate::folder::{self, column};
 use crate::terms::{PPA, assert_bills, community, meters, run};
 
-pub const SERIES: &str =
-    "[[series]]\nname = 'spot'\npath = 'prices/*.csv'\ncolumn = 'price'\nunit = 'ct/kWh'\n";
+pub const SERIES: &str = "[[series]]\nname = 'spot'\npath = 'prices/*.csv'\ncolumn = 'price'\nunit = 'ct/kWh'\n\
+     layout = { time_zone = 'Europe/Berlin' }\n";
 
 /// A day of June 2025 whose price is the hour less 11 ct: -1, 0, 1 and 2 ct while the sun shines.
 pub fn prices(day: u32) -> String {

@@ -44,6 +44,12 @@ fn used(study: &Study) -> Vec<i64> {
     accounts.iter().map(|account| account.used).collect()
 }
 
+/// [`COMMUNITY`] with what the files of [`meter`] leave open.
+fn with_layout() -> String {
+    let layout = "layout = { flow = 'drawn', dates = 'day-first', time_zone = 'Europe/Vienna' }";
+    COMMUNITY.replace("\"*.csv\"", &format!("'*.csv', {layout}"))
+}
+
 #[test]
 fn the_same_download_counts_once_and_a_conflicting_one_is_refused() {
     let anna = meter("571313174000000001", &[(9, "0,848"), (10, "1,140")]);
@@ -55,13 +61,13 @@ fn the_same_download_counts_once_and_a_conflicting_one_is_refused() {
         ("anna-more.csv", &*more),
         ("ben.csv", &*ben),
     ];
-    let (study, _) = study(COMMUNITY, &files).expect("it runs");
+    let (study, _) = study(&with_layout(), &files).expect("it runs");
     assert_eq!(used(&study), [2_388, 1_200]);
     assert_eq!(study.values.missing, [""; 0]);
 
     let other = anna.replace("1,140", "1,240");
     refused(
-        COMMUNITY,
+        &with_layout(),
         &[("anna.csv", &anna), ("anna (1).csv", &other), ("ben.csv", &ben)],
         &[
             "anna.csv",
@@ -82,7 +88,7 @@ fn hours_without_values_are_named() {
         "571313174000000002",
         &[(9, "0,4"), (10, "0,4"), (11, "0,4"), (12, "0,4"), (13, "0,4")],
     );
-    let (study, folder) = study(COMMUNITY, &[("anna.csv", &anna), ("ben.csv", &ben)]).expect("it runs");
+    let (study, folder) = study(&with_layout(), &[("anna.csv", &anna), ("ben.csv", &ben)]).expect("it runs");
     assert_eq!(
         study.values.missing,
         ["Anna: 12 quarter-hours missing, 11 June 10:00–13:00, counted as 0"]
@@ -106,7 +112,7 @@ fn a_month_without_sun_is_no_gap() {
         .expect("Anna's part");
     let community = community.replace(
         "*.csv\" }",
-        "*.csv\", layout = { meter = \"571313174000000001\", stamp = \"start\" } }",
+        "*.csv\", layout = { meter = \"571313174000000001\", stamp = \"start\", counter = false, time_zone = \"Europe/Vienna\" } }",
     );
     let (study, _) = study(&community, &[("12.csv", &winter), ("1.csv", &spring)]).expect("it runs");
     assert_eq!(
@@ -121,7 +127,7 @@ fn members_without_values_stop_the_study() {
     let ben = meter("571313174000000002", &[(9, "0,4")]);
     let excel = ben.replace("571313174000000002", "5,71313E+17");
     refused(
-        COMMUNITY,
+        &with_layout(),
         &[("anna.csv", &anna), ("ben.csv", &excel)],
         &[
             "community.toml: line 19: ",
@@ -131,7 +137,7 @@ fn members_without_values_stop_the_study() {
     );
     let ben = ben.replace("-2026 ", "-2025 ");
     refused(
-        COMMUNITY,
+        &with_layout(),
         &[("anna.csv", &anna), ("ben.csv", &ben)],
         &[
             "overlap with no other",

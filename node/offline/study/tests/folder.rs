@@ -48,15 +48,23 @@ pub fn community(members: &[&str], tariff: &str) -> String {
 
 /// A meter file with each member's watt-hours used and produced, from 1 June 2026 10:00 UTC on.
 pub fn meters(members: &[(&str, &[(i64, i64)])]) -> String {
-    let mut rows = vec!["meter,start,consumption (Wh),production (Wh)\n".to_owned()];
+    // A single time doesn't show how long a row lasts.
+    let has_ends = members.iter().all(|(_, quarters)| quarters.len() <= 1);
+    let time = |place: i64| jiff::Timestamp::from_second(1_780_308_000 + place * 900).expect("a time");
+
+    let times = if has_ends { "start,end" } else { "start" };
+    let mut text = format!("meter,{times},consumption (Wh),production (Wh)\n");
     for (name, quarters) in members {
-        let quarters = (0..).zip(*quarters);
-        rows.extend(quarters.map(|(place, (used, made))| {
-            let start = jiff::Timestamp::from_second(1_780_308_000 + place * 900).expect("a time");
-            format!("{name},{start},{used},{made}\n")
-        }));
+        for (place, (used, made)) in (0..).zip(*quarters) {
+            let end = if has_ends {
+                format!(",{}", time(place + 1))
+            } else {
+                String::new()
+            };
+            text += &format!("{name},{}{end},{used},{made}\n", time(place));
+        }
     }
-    rows.concat()
+    text
 }
 
 /// There is no study, and the user reads all these words.

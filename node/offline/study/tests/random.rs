@@ -12,7 +12,7 @@ pub const EPOCH: u64 = 1_978_128;
 /// What the community as described comes to when its members use and produce these watt-hours.
 pub fn traded(members: &[(u64, u64)], rest: &str) -> Outcome {
     let (mut described, mut heading, mut row) = (
-        "name = 'drawn'\ngrid_co2 = '380 g/kWh'\nfiles = [{ path = 'meters.csv' }]\n\
+        "name = 'drawn'\ngrid_co2 = '380 g/kWh'\nfiles = [{ path = 'meters.csv', layout = { step_minutes = 15 } }]\n\
          [[tariff]]\nname = 't'\nbuy = '30 ct'\nsell = '6 ct'\n"
             .to_owned(),
         "start".to_owned(),

@@ -37,7 +37,7 @@ fn six_decimals_and_zeros_are_read_exactly() {
     let file = "start,end,price\n2026-06-01 10:00,2026-06-01 11:00,0\n2026-06-01 11:00,2026-06-01 11:15,-0.000001\n\
                 2026-06-01 11:15,2026-06-01 12:00,0.123457\n";
     let prices = column(
-        &run(SPOT, "EUR/kWh", "", file).expect("it runs"),
+        &run(SPOT, "EUR/kWh", "layout.time_zone = 'UTC'", file).expect("it runs"),
         "quarters",
         "buy_price",
     );
@@ -119,7 +119,7 @@ fn cents_in_any_spelling_contradict_whole_euros() {
 #[test]
 fn local_times_with_a_clock_change_and_decimal_commas_are_read() {
     let text = community(&["Ann"], SPOT).replace("UTC", "Europe/Berlin")
-        + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'Preis [ct/kWh]'\nunit = 'ct/kWh'\nlayout = { stamp = 'start' }";
+        + "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'Preis [ct/kWh]'\nunit = 'ct/kWh'\nlayout = { stamp = 'start', time_zone = 'Europe/Berlin' }";
     // The first hour of each file, in Unix time, and its hours on the clock.
     for (first, day, hours) in [
         (1_792_882_800, "25.10.2026", [1, 2, 2, 3]),
@@ -256,12 +256,18 @@ fn prices_are_not_shifted_because_they_begin_at_one_o_clock() {
 
 #[test]
 fn the_interval_of_a_series_may_change_but_a_gap_stays_an_error() {
+    let lasting = |minutes: u32| {
+        format!(
+            "layout.accepted = ['values last {minutes} minutes where the rows are regularly that far apart']"
+        )
+    };
     for (first, end) in [(0, 96), (-960, 48), (-8_000, 400)] {
         let file = numbered("start", 0, (first..44).step_by(4).chain(44..end));
-        assert_eq!(cents("", &file), Ok(4 * 40 + 44 + 45 + 46 + 47), "{first}");
+        let billed = cents(&lasting(60), &file).or_else(|_| cents(&lasting(15), &file));
+        assert_eq!(billed, Ok(4 * 40 + 44 + 45 + 46 + 47), "{first}");
     }
     let file = numbered("start", 0, (0..44).chain((44..96).step_by(2)));
-    assert_eq!(cents("", &file), Ok(40 + 41 + 42 + 43 + 2 * (44 + 46)));
+    assert_eq!(cents(&lasting(30), &file), Ok(40 + 41 + 42 + 43 + 2 * (44 + 46)));
     let file = numbered("start", 0, (0..41).chain(44..96));
     assert!(
         cents("", &file)
@@ -310,6 +316,19 @@ fn export(heading: &str, row: &str) -> String {
             .replace('>', &format!("{:02}", hour + 1));
         file + &row.replace('#', &(10 * hour).to_string()) + "\n"
     })
+}
+
+#[test]
+fn prices_without_a_heading_need_a_stamp() {
+    let file = export("", "2026-06-01T<:00:00Z,>:00,London,#");
+    let asked = billed("EUR", ("column 4", "EUR/MWh"), &file).expect_err("a question");
+    assert!(asked.contains("stamp = \"start\""), "{asked}");
+
+    let series = "[[series]]\nname = 'spot'\npath = 'p.csv'\ncolumn = 'column 4'\nunit = 'EUR/MWh'\nlayout.stamp = 'start'";
+    let values = meters(&[("Ann", &[(1_000, 0); 8])]);
+    let files = [("m.csv", values.as_str()), ("p.csv", &file)];
+    let (study, _) = folder::study(&(community(&["Ann"], SPOT) + series), &files).expect("a study");
+    assert_eq!(study.variants[0].1.accounts[0].bill / 10_000, 4 * 21);
 }
 
 #[test]
@@ -377,8 +396,7 @@ fn exports_of_prices_are_read_in_their_own_zone() {
         ),
         ("Price", "MTU,@", "01.06.2026 <:00 - 01.06.2026 >:00 (CEST),#", 12),
         ("Price", "MTU,@", "01.06.2026 <:00 - 01.06.2026 >:00 (UTC),#", 10),
-        ("price", "time,@,unit", "2026-06-01 <:00,#,EUR/MWh", 10),
-        ("column 4", "", "2026-06-01T<:00:00Z,>:00,London,#", 10),
+        ("price", "start,@,unit", "2026-06-01T<:00Z,#,EUR/MWh", 10),
     ] {
         let file = export(&heading.replace('@', column), row);
         assert_eq!(

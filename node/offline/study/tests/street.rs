@@ -8,7 +8,7 @@ const COMMUNITY: &str = r#"
 name = "Three houses"
 time_zone = "Europe/Vienna"
 grid_co2 = "400 g/kWh"
-files = [{ path = "meters.csv", layout = { stamp = "start" } }]
+files = [{ path = "meters.csv", layout = { counter = false, stamp = "start" } }]
 
 [[tariff]]
 name = "standard"
@@ -145,11 +145,11 @@ fn errors_name_the_line_and_the_remedy() {
             &["line 28: ", "mid-market, supply-demand, bill-sharing"],
         ),
         (
-            ", layout = { stamp = \"start\" }",
+            ", stamp = \"start\"",
             "",
             &[
                 "meters.csv: line 1: Datum could be",
-                "set in the file's `layout` these lines",
+                "set in the file's `layout` stamp = ",
                 "stamp = \"?\"  # \"start\" or \"end\"",
             ],
         ),
