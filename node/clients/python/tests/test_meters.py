@@ -97,9 +97,13 @@ def test_a_doubtful_frame_is_refused(config, day, change, words):
         gridseal.study(config, change(day))
 
 
-def test_gaps_count_as_zero_and_a_members_meters_add_up(config, day):
+def test_accepted_gaps_count_as_zero_and_a_members_meters_add_up(config, day):
     config["member"].pop()
     config["member"][0]["meters"] = ["House_01", "House_20"]
+    with pytest.raises(gridseal.StudyError, match="missing-values"):
+        gridseal.study(config, day.drop([5, 6]))
+
+    config["accept"] = ["missing-values"]
     with pytest.warns(gridseal.StudyWarning, match=r"House_01 \(House_01\): 2 quarter-hours missing, 9 June 01:15"):
         results = gridseal.study(config, day.drop([5, 6]))
     own = day.drop([5, 6]).query("meter in ['House_01', 'House_20']")
