@@ -76,7 +76,7 @@ pub enum Error {
     },
     /// The results would replace or delete files that no study has written.
     #[error(
-        "{}: the results would replace or delete {}, which no study has written; nothing was written. Choose another \
+        "{}: the results would replace or delete {}, which no study has written or which you have changed since; nothing was written. Choose another \
          folder for the results, or move what is yours",
         folder.display(),
         formatting::list(names)

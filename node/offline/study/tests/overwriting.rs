@@ -46,10 +46,13 @@ fn earlier_results_are_replaced_even_if_their_run_failed_halfway() {
         study.write(folder.path()).expect("written");
     }
 
-    // The manifest doesn't list this one.
-    fs::write(folder.path().join("used_series.csv"), "mine").expect("written");
-    assert!(matches!(
-        study.write(folder.path()),
-        Err(Error::ForeignFiles { .. })
-    ));
+    // The manifest has another digest for the first, and doesn't list the second.
+    let own = ["members.csv", "used_series.csv"];
+    for name in own {
+        fs::write(folder.path().join(name), "mine").expect("written");
+    }
+    let Err(Error::ForeignFiles { names, .. }) = study.write(folder.path()) else {
+        panic!("it wasn't refused");
+    };
+    assert_eq!(names, ["used_series.csv", "members.csv"]);
 }

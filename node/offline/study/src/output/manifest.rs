@@ -143,6 +143,16 @@ impl Manifest {
         self.add(folder, &format!("{name}.parquet"))
     }
 
+    /// Returns the digest of the report without the paragraph that certification has added. `own_digest` is
+    /// the manifest's.
+    pub(crate) fn report_digest(&self, folder: &Path, own_digest: &str) -> io::Result<String> {
+        let mut report = read(folder, REPORT)?;
+        if let Some(certified) = &self.certified {
+            report = report.replacen(&certified.notice(own_digest), NO_NOTICE, 1);
+        }
+        Ok(digest::of_bytes(report.as_bytes()))
+    }
+
     pub(crate) fn text(&self) -> String {
         serde_json::to_string_pretty(self).expect("all keys are text") + "\n"
     }

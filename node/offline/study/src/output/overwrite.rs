@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::manifest::{self, Manifest};
 use super::{line_quarters, used_series, used_trades};
 use crate::input::community::trades::USED_TABLE;
-use crate::{Error, Study};
+use crate::{Error, Study, digest};
 
 /// Lists the files of a run while it writes them and they have no manifest, so that the next run can replace
 /// those of an interrupted one.
@@ -56,17 +56,16 @@ impl Claim {
         let names = listed.iter().chain(&unlisted).chain(&trades);
         check_inputs(study, &Vec::from_iter(names.map(|name| folder.join(name))))?;
 
-        let earlier = earlier_results(folder);
-        if used_trades::exists(study) {
+        let earlier = Earlier::read(folder);
+        if used_trades::exists(study) || earlier.lists(&trades[0]) {
             listed.extend(trades);
         }
-        if earlier.is_empty() {
-            listed.extend(unlisted);
-        }
-        let foreign = listed
-            .iter()
-            .filter(|name| !earlier.contains(*name) && folder.join(name).is_file());
-        let foreign = Vec::from_iter(foreign.cloned());
+        // In a study's folder, a file with such a name is taken to be left over from an older run.
+        unlisted.retain(|name| !earlier.exists() || earlier.lists(name));
+        listed.extend(unlisted);
+
+        let is_foreign = |name: &&String| folder.join(name).is_file() && !earlier.wrote(name);
+        let foreign = Vec::from_iter(listed.iter().filter(is_foreign).cloned());
         if !foreign.is_empty() {
             return Err(Error::ForeignFiles {
                 folder: folder.to_owned(),
@@ -74,8 +73,7 @@ impl Claim {
             });
         }
 
-        let claimed = BTreeSet::from_iter(earlier.into_iter().chain(listed));
-        manifest::write(folder, UNFINISHED, &Vec::from_iter(claimed).join("\n"))?;
+        manifest::write(folder, UNFINISHED, &listed.join("\n"))?;
         Ok(Claim {
             marker: folder.join(UNFINISHED),
         })
@@ -91,17 +89,53 @@ fn table_files(table: &str) -> [String; 2] {
     ["csv", "parquet"].map(|extension| format!("{table}.{extension}"))
 }
 
-/// The names of the files that the last study in a folder has written.
-fn earlier_results(folder: &Path) -> BTreeSet<String> {
-    let unfinished = manifest::read(folder, UNFINISHED).unwrap_or_default();
-    let mut names = BTreeSet::from_iter(unfinished.lines().map(str::to_owned));
+/// What the last study in a folder has written.
+struct Earlier<'a> {
+    folder: &'a Path,
+    /// The files of an interrupted run.
+    unfinished: BTreeSet<String>,
+    manifest: Option<Manifest>,
+    manifest_digest: String,
+}
 
-    let text = manifest::read(folder, manifest::FILE).unwrap_or_default();
-    if let Ok(Manifest { files, .. }) = serde_json::from_str(&text) {
-        names.extend(files.into_keys());
-        names.insert(manifest::FILE.to_owned());
+impl<'a> Earlier<'a> {
+    fn read(folder: &'a Path) -> Self {
+        let unfinished = manifest::read(folder, UNFINISHED).unwrap_or_default();
+        let text = manifest::read(folder, manifest::FILE).unwrap_or_default();
+        Earlier {
+            folder,
+            unfinished: unfinished.lines().map(str::to_owned).collect(),
+            manifest: serde_json::from_str(&text).ok(),
+            manifest_digest: digest::of_bytes(text.as_bytes()),
+        }
     }
-    names
+
+    fn exists(&self) -> bool {
+        self.manifest.is_some() || !self.unfinished.is_empty()
+    }
+
+    fn lists(&self, name: &str) -> bool {
+        self.manifest
+            .as_ref()
+            .is_some_and(|manifest| manifest.files.contains_key(name))
+    }
+
+    /// Whether a file is as that study left it.
+    fn wrote(&self, name: &str) -> bool {
+        if self.unfinished.contains(name) {
+            return true;
+        }
+        let Some(manifest) = &self.manifest else {
+            return false;
+        };
+
+        let found = match name {
+            manifest::FILE => return true,
+            manifest::REPORT => manifest.report_digest(self.folder, &self.manifest_digest),
+            _ => digest::of_file(&self.folder.join(name)),
+        };
+        found.is_ok_and(|found| manifest.files.get(name) == Some(&found))
+    }
 }
 
 fn check_inputs(study: &Study, outputs: &[PathBuf]) -> Result<(), Error> {

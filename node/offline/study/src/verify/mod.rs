@@ -89,7 +89,7 @@ impl Results {
                 ));
             }
             let found = match name.as_str() {
-                manifest::REPORT => self.report_digest(),
+                manifest::REPORT => self.manifest.report_digest(&self.folder, &self.digest),
                 _ => digest::of_file(&self.folder.join(name)),
             };
             if found.map_err(|error| format!("{name}: {error}"))? != *listed {
@@ -118,15 +118,6 @@ impl Results {
         }
         tables::check_sums(&self.folder)?;
         Ok(self.manifest.files.len())
-    }
-
-    /// Returns the digest of the report without the paragraph that certification has added.
-    fn report_digest(&self) -> std::io::Result<String> {
-        let mut report = manifest::read(&self.folder, manifest::REPORT)?;
-        if let Some(certified) = &self.manifest.certified {
-            report = report.replacen(&certified.notice(&self.digest), manifest::NO_NOTICE, 1);
-        }
-        Ok(digest::of_bytes(report.as_bytes()))
     }
 
     /// Checks that the seals include the manifest's digest.
