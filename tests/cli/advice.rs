@@ -213,7 +213,12 @@ fn a_bill_that_waits_for_a_seal_first_says_that_automatic_sealing_is_off() {
     laptop.run("book", &format!("ann --drawn 1kWh {NOON}"));
 
     let said = laptop.run("bill", &format!("ann {NOON} --wait --timeout 3; test $? = 1"));
-    assert!(said.starts_with("Automatic sealing is off"), "{said}");
+    assert!(
+        said.contains(
+            "\nAutomatic sealing is off, so this bill waits until somebody seals its period.\nWaiting"
+        ),
+        "{said}"
+    );
     assert!(
         said.contains("seal --from 2025-06-01T12:00Z --to 2025-06-01T12:15Z"),
         "{said}"

@@ -40,7 +40,13 @@ fn bill(cluster: &Cluster, month: &str, out: &str, more: &[&str]) -> Output {
         "--out",
         &path(cluster, out),
     ];
-    cluster.cli(&[&arguments, more].concat())
+    // These tests keep several versions of a month in one folder.
+    let since: &[&str] = if more.contains(&"--since") {
+        &[]
+    } else {
+        &["--since", "none"]
+    };
+    cluster.cli(&[&arguments, since, more].concat())
 }
 
 pub(super) fn verify(cluster: &Cluster, names: &[&str]) -> Output {
@@ -386,8 +392,7 @@ fn a_meter_with_a_gap_is_named_and_a_value_of_zero_is_no_gap() {
         cluster.ok(1, "balancing.setSettlement", &value);
     }
     trade(&cluster, &[1], &[NOVEMBER, NOVEMBER + 1, NOVEMBER + 2], 400);
-    let warning =
-        ["arning: meter pump has no value in 1 of 3 sealed epochs, first at 2026-11-01 00:15+01:00."];
+    let warning = ["Note: meter pump has no value in 1 of 3 sealed epochs, first at 2026-11-01 00:15+01:00."];
     // Without a PPA, no gap can change the amount.
     assert_says(bill(&cluster, "2026-11", "nov", &[]), 0, &["due: 0.00"]);
     assert_says(verify(&cluster, &["nov.proof.json"]), 0, &warning);

@@ -131,7 +131,8 @@ fn a_gap_is_reported_exactly_if_its_meter_decides() {
         book(cluster, &owner, 0..2, -1);
         book(cluster, &partner, 1..3, 1);
         for billed in [&owner, &partner] {
-            let found = diagnosis(cluster, billed).to_string();
+            let request = json!({"assetId": billed, "from": FIRST, "to": FIRST + 3, "draft": true});
+            let found = cluster.ok(1, "balancing.bill", &request)["bill"]["causes"].to_string();
             let mentions = [&owner, &partner]
                 .map(|meter| found.matches(&format!(r#"{meter}\" are missing in 2 "#)).count());
             assert_eq!(mentions, deciding.map(usize::from), "{found}");
@@ -591,7 +592,8 @@ fn force_replaces_earlier_bills_and_no_meter_file() {
     seal(cluster);
 
     for (kept, written) in [("csv", "txt"), ("txt", "csv")] {
-        let name = path(cluster, kept);
+        fs::create_dir(cluster.path(kept)).expect("a folder");
+        let name = path(cluster, &format!("{kept}/mill"));
         let save = |to: &str, options: &[&str]| {
             cluster.cli(
                 &[

@@ -17,12 +17,14 @@ fn all_commands_read_an_offset_as_a_zone() {
     ] {
         let at = format!("2025-07-0{day}T{time} --zone {zone}");
         for line in [
-            format!("ppa add p{day} --seller roof --buyer b{day} --energy 4kWh --price 20ct --from {at}"),
-            format!("book roof --fed-in 1kWh --at {at}"),
+            format!(
+                "ppa add p{day} --seller roof{day} --buyer b{day} --energy 4kWh --price 20ct --from {at}"
+            ),
+            format!("book roof{day} --fed-in 1kWh --at {at}"),
             format!("book b{day} --drawn 1kWh --at {at}"),
             format!("seal --at {at}"),
             format!("ppa list --zone {zone}"),
-            format!("import --clear roof --month 2025-01 --zone {zone}"),
+            format!("import --clear roof{day} --month 2025-01 --zone {zone}"),
         ] {
             let Output { code, stderr, .. } = super::invoices::run(cluster, &line);
             assert!(code != 2, "{line}: {stderr}");

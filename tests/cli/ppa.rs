@@ -125,7 +125,7 @@ fn an_hour_has_four_quarters_and_its_versions_outlast_a_restart() {
     cluster.kill9(1);
     cluster.restart(1);
     let advice = says(&cluster, &format!("{change} start"), 0, " seal --from");
-    assert!(advice.contains("their folder as --since"), "{advice}");
+    assert!(advice.contains("save your next bill in their folder"), "{advice}");
     says(&cluster, printed(&advice, "seal"), 0, "4 of 4");
     says(
         &cluster,

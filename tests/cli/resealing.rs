@@ -61,9 +61,12 @@ fn on_day(cluster: &Cluster, arguments: &[&str]) -> Output {
     cluster.cli(&[arguments, &["--from", "2024-03-01", "--to", "2024-03-01"]].concat())
 }
 
+/// The day's last 26 epochs have no values.
+const ACCEPT: &str = "--accept=missing-values";
+
 #[track_caller]
 fn await_amount(cluster: &Cluster, asset: &str, amount: &str) {
-    let bill = on_day(cluster, &["bill", asset, "--wait", "--timeout", "90"]);
+    let bill = on_day(cluster, &["bill", asset, "--wait", "--timeout=90", ACCEPT]);
     assert_says(bill, 0, &[&format!("Amount due: {amount} ")]);
 }
 
@@ -110,9 +113,8 @@ fn a_held_firm_contract_is_visible_and_is_sealed_once_it_can_be() {
     cluster.status_shows(0, &["1 asset is held", "\"factory\": approval_missing"]);
     assert_says(
         on_day(&cluster, &["bill", "wind"]),
-        0,
+        1,
         &[
-            "NOT FINAL",
             "held partners: \"factory\"",
             "audit.approve assetId=factory epoch=",
         ],
@@ -156,34 +158,30 @@ fn gate_without_automatic_sealing_a_bill_is_not_final_until_its_period_is_sealed
 
     wait_archived(&cluster, 1, "statements");
     move_meter(&cluster, "new", MARCH + 60);
-    let Output { code, stdout, stderr } = on_day(&cluster, &["bill", "old", "--out", &out]);
+    let Output { code, stdout, stderr } = on_day(&cluster, &["bill", "old", "--draft", "--out", &out]);
     assert!(
-        code == 0 && stdout.contains("Covers 60 of 96") && stderr.contains("not final"),
+        code == 0 && stdout.contains("Covers 60 of 96") && stdout.contains("NOT FINAL"),
         "{stdout}{stderr}"
     );
     assert_says(
         verify(&cluster, &["old.proof.json", "old.html"]),
-        0,
-        &["VALID BUT NOT FINAL"],
+        1,
+        &["not final"],
     );
     let [proof, genesis] = ["old.proof.json", "data/genesis.json"].map(|name| path(&cluster, name));
     let verify_with = |option| gridseal(&["verify", &proof, "--genesis", &genesis, option]);
-    assert_says(
-        verify_with("--json"),
-        0,
-        &["\"confirmed\": true", "\"final\": false"],
-    );
+    assert_says(verify_with("--json"), 1, &["\"valid\": false"]);
     assert_says(verify_with("--strict"), 1, &["not final"]);
 
     assert_says(on_day(&cluster, &["seal"]), 0, &["10 of 96 epochs"]);
     await_amount(&cluster, "new", "2.00");
     assert_says(
         cluster.cli(&["bill", "new", "--month", "2999-01"]),
-        0,
-        &["the period hasn't ended"],
+        1,
+        &["period-not-ended"],
     );
     assert_says(
-        on_day(&cluster, &["bill", "old", "--strict"]),
+        on_day(&cluster, &["bill", "old", "--strict", ACCEPT]),
         0,
         &["Amount due: 12.00"],
     );

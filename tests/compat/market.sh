@@ -65,8 +65,8 @@ deliver 13 13 700
 deliver 1 1 800
 bill roof corrected --since first.proof.json
 bill fair fair
-at node bill shop --from $((first + 13)) --to $((first + 13)) --out unfinished
-jq -e '.format == "gridseal-bill/4"' node/unfinished.proof.json
+at node bill shop --from $((first + 13)) --to $((first + 13)) --draft --out unfinished
+jq -e '.format == "gridseal-bill/6"' node/unfinished.proof.json
 market clearing assetId=roof epoch="$first" >node/fill.json
 {
     period="\"marketId\": \"fair\", \"from\": $first, \"to\": $((first + 12))"

@@ -16,6 +16,9 @@ use crate::common::{Output, eventually};
 /// The first epoch with values, 2024-06-01T10:00Z. It is archived in a group.
 pub(super) const FIRST: u64 = 1_908_040;
 
+/// The recordings have values for only a few epochs of the periods that they bill.
+const ACCEPT: &str = "--accept missing-values";
+
 /// Replaces the addresses in the parties' cluster files with free ones.
 pub(super) fn relocate(parties: &[Party]) {
     let mut text = fs::read_to_string(parties[0].dir.join("cluster.toml")).expect("the cluster file");
@@ -111,7 +114,7 @@ fn continue_trading([_, factory, grid]: &[Party; 3], recoveries: u64) {
     let period = "--from 2024-06-01 --to 2024-06-01 --zone Europe/Vienna";
     let bill = run(
         factory,
-        &format!("bill factory/plant {period} {since} --key work.key --out new --format csv"),
+        &format!("bill factory/plant {period} {since} {ACCEPT} --key work.key --out new --format csv"),
     );
     // 1 kWh less at 0.40.
     assert!(
@@ -172,7 +175,7 @@ fn both_parties_change_a_ppa_with_stored_versions() {
         let bill = run(
             factory,
             &format!(
-                "bill factory/mill --month 2024-06 {since} --wait --key work.key --out new --format csv"
+                "bill factory/mill --month 2024-06 {since} {ACCEPT} --wait --key work.key --out new --format csv"
             ),
         );
         // Two epochs of 0.8 kWh, at 0.10 instead of 0.35.

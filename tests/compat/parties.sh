@@ -4,8 +4,8 @@ source "$(dirname "$0")/common.sh"
 parties=(coop factory grid)
 
 majority() { admin coop "$@" && admin factory "$@"; }
-bill() { at factory bill factory/plant --key work.key --zone Europe/Vienna --from 2024-06-01 --to 2024-06-01 "$@"; }
-mill_bill() { at factory bill factory/mill --key work.key --month 2024-06 "$@"; }
+bill() { at factory bill factory/plant --key work.key --zone Europe/Vienna --from 2024-06-01 --to 2024-06-01 --accept missing-values "$@"; }
+mill_bill() { at factory bill factory/mill --key work.key --month 2024-06 --accept missing-values "$@"; }
 change() { at "$1" ppa change wind --key work.key "${@:2}"; }
 complete() { local text && text=$(bill && mill_bill) && ! grep -E 'not sealed|not certified|await' <<<"$text"; }
 
@@ -153,7 +153,7 @@ book 15 15 1500
 call coop contract.cancel contractId=sun valid_from=2024-06-01
 bill --since ../documents/first.proof.json --out ../documents/corrected
 bill --since ../documents/first.proof.json --format json >documents/corrected.json
-call factory balancing.bill assetId=factory/plant month=2024-06 >documents/response.json
+call factory balancing.bill assetId=factory/plant month=2024-06 accept:='["missing-values"]' >documents/response.json
 mill_bill --wait --since ../documents/versions.proof.json --out ../documents/repriced
 # This version stays pending.
 change coop --price 99ct
@@ -269,7 +269,7 @@ await call upgraded balancing.proof assetId=flat epoch=$((first + 2))
 
 # A bill that isn't final, because a cancellation was backdated into it.
 call upgraded contract.cancel contractId=roof-shop valid_from=$((first + 2))
-at upgraded bill roof --from 2024-06-01 --to 2024-06-01 --out ../documents/unfinished/bill
+at upgraded bill roof --from 2024-06-01 --to 2024-06-01 --draft --out ../documents/unfinished/bill
 cp upgraded/data/genesis.json documents/unfinished
 record_books upgraded 2 roof shop flat >upgraded/said.jsonl
 stop KILL

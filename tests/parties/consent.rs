@@ -192,14 +192,14 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
         "only proposed",
     );
     let bill = format!("bill factory/plant {period}");
-    says(factory, &bill, 0, "the offered PPA `coop/band` awaits approval");
+    says(factory, &bill, 1, "awaits-approval");
     says(coop, "ppa list", 0, "or for third parties");
     let list = coop.ok(&["ppa", "list", "--key", "data/admin.key"]);
     assert!(list.contains("may read no PPA"), "{list}");
 
     // It is backdated, so the seller under `sun` must agree too.
     let asked = says(factory, "approve coop/band", 0, "waits for");
-    says(factory, &bill, 0, "the PPA `coop/band` awaits approval");
+    says(factory, &bill, 1, "awaits-approval");
     says(coop, &approval(&asked), 0, "in effect from");
     let change = "ppa change coop/band --price 30ct --from 2021-01-01T12:15";
     let asked = says(coop, change, 0, "not in effect yet");

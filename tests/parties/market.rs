@@ -186,16 +186,10 @@ fn clearings_last_and_a_recovery_voids_open_books() {
                 json!({"assetId": asset, "epoch": first}),
             );
             let (from, to) = (format!("--from={first}"), format!("--to={}", first + 1));
-            party.ok(&["bill", asset, &from, &to, "--out=bill", "--force", "--key", KEY]);
-            let out = party.ok(&[
-                "verify",
-                "bill.proof.json",
-                "bill.csv",
-                "--genesis=data/genesis.json",
-            ]);
+            let draft = party.ok(&["bill", asset, &from, &to, "--draft", "--key", KEY]);
             assert!(
-                out.contains(&format!("Amount due: {due} ")) && out.contains("VALID BUT NOT FINAL"),
-                "{out}"
+                draft.contains(&format!(": {due} ")) && draft.contains("NOT FINAL"),
+                "{draft}"
             );
         }
     };

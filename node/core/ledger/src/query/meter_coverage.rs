@@ -172,8 +172,10 @@ impl Ledger {
             // An asset below a member is there for its meter, even before that has reported, unless it is a
             // group.
             for &asset in own.iter().filter(|asset| Some(**asset) != top) {
-                if coverage(asset) == Coverage::NoMeter && self.assets.get(asset).downstream.is_empty() {
-                    missing.insert(self.assets.id(asset));
+                let id = self.assets.id(asset);
+                let is_group = !self.assets.get(asset).downstream.is_empty();
+                if coverage(asset) == Coverage::NoMeter && !is_group && !self.has_reported(id) {
+                    missing.insert(id);
                 }
             }
 

@@ -56,7 +56,8 @@ fn unsealed(
         let terms = ppa.stored.terms_in(*epoch);
         let cap_wh = cap(terms, 0, ppa.delivered_wh);
         let delivers = cap_wh >= terms.load_min.wide().max(1);
-        delivers && !observations.is_booked(*epoch) && !awaited.contains(epoch)
+        let is_pending = awaited.contains(epoch) || case.ledger.is_held(*epoch);
+        delivers && !observations.is_booked(*epoch) && !is_pending
     };
     let ended = ppa.active.within(case.ended());
     ended

@@ -31,6 +31,8 @@ struct Side {
     is_active: bool,
     /// Whether a PPA has delivered its surplus at any time. A roof may get a new buyer in a dark month.
     has_sold: bool,
+    /// Whether it both buys and sells. Its own values then don't limit its PPAs.
+    resells: bool,
 }
 
 pub(super) fn of(case: &Case<'_>, sides: &Sides<'_>, observations: &Observations) -> Vec<Found> {
@@ -61,7 +63,7 @@ pub(super) fn of(case: &Case<'_>, sides: &Sides<'_>, observations: &Observations
         let has_only_zeros = |side: &&AssetId| {
             surveyed
                 .get(side)
-                .is_some_and(|side| !side.is_active && !side.with_values.is_empty())
+                .is_some_and(|side| !side.resells && !side.is_active && !side.with_values.is_empty())
         };
         if let Some(side) = ppa.deciding_sides().find(has_only_zeros) {
             findings.push(Finding::OnlyZeros { side: side.clone() });
@@ -88,8 +90,10 @@ fn mistakes(case: &Case<'_>, ppa: &ActivePpa<'_>, surveyed: &BTreeMap<&AssetId, 
     // A house may sell although it mostly draws energy, so any surplus clears a seller.
     let seller = surveyed.get(ppa.seller).filter(|side| side.is_active);
     let buyer = surveyed.get(ppa.buyer).filter(|side| side.is_active);
-    let wrong_seller = seller.filter(|side| !side.has_sold && goes_only(side.drawn, side.fed_in));
-    let wrong_buyer = buyer.filter(|side| ppa.depends_on(ppa.buyer) && goes_only(side.fed_in, side.drawn));
+    let wrong_seller =
+        seller.filter(|side| !side.resells && !side.has_sold && goes_only(side.drawn, side.fed_in));
+    let wrong_buyer =
+        buyer.filter(|side| !side.resells && ppa.depends_on(ppa.buyer) && goes_only(side.fed_in, side.drawn));
 
     // For a buyer the sum decides, because a plant that was named as the buyer still draws a little at night.
     let seller_only_drew = seller.is_some_and(|side| !side.has_sold && !side.fed_in.has_prevailed);
@@ -107,20 +111,21 @@ fn mistakes(case: &Case<'_>, ppa: &ActivePpa<'_>, surveyed: &BTreeMap<&AssetId, 
     of_seller.into_iter().chain(of_buyer).collect()
 }
 
-/// The sides of these PPAs whose meters were all observed. A reseller is left out, because its energy comes
-/// from its PPAs.
+/// The sides of these PPAs whose meters were all observed.
 fn survey<'a>(
     case: &Case<'a>,
     sides: &Sides<'_>,
     observations: &Observations,
     ppas: &[&ActivePpa<'a>],
 ) -> BTreeMap<&'a AssetId, Side> {
-    let mut ids = BTreeSet::from_iter(ppas.iter().flat_map(|ppa| [ppa.seller, ppa.buyer]));
-    ids.retain(|id| !sides.resellers.contains(*id));
+    let ids = BTreeSet::from_iter(ppas.iter().flat_map(|ppa| [ppa.seller, ppa.buyer]));
 
     let mut surveyed = BTreeMap::new();
     for id in &ids {
-        surveyed.extend(Side::of(case, id, observations).map(|side| (*id, side)));
+        if let Some(mut side) = Side::of(case, id, observations) {
+            side.resells = sides.resellers.contains(*id);
+            surveyed.insert(*id, side);
+        }
     }
 
     // A firm sale needs no surplus.

@@ -47,9 +47,18 @@ pub(super) fn is_night(shape: &MeterShape, gap: &Range<u64>, time: Time) -> bool
 fn is_like_adjacent_nights(shape: &MeterShape, gap: &Range<u64>, time: Time) -> bool {
     let drift = (MAX_DRIFT_MS / time.epoch_ms).min((gap.end - gap.start) / 4);
     let core = gap.start + drift..gap.end - drift;
+    let length = core.end - core.start;
+    let day = time.epochs_per_day();
 
-    let around = around(shape, &core, time.epochs_per_day(), 1);
-    around.total_wh > 0 && around.early_wh + around.late_wh == 0
+    // A day on which the plant was off, or isn't recorded, shows nothing.
+    let has_energy = |epochs: Range<u64>| shape.feed_ins(epochs).next().is_some();
+    let has_run_around = |start: &u64| {
+        let end = start + length;
+        has_energy(start.saturating_sub(day / 2)..*start) && has_energy(end..end + day / 2)
+    };
+    let starts = [core.start.checked_sub(day), Some(core.start + day)];
+    let starts = Vec::from_iter(starts.into_iter().flatten().filter(has_run_around));
+    !starts.is_empty() && !starts.into_iter().any(|start| has_energy(start..start + length))
 }
 
 /// Whether the gap can have lost only a trace of energy, judging by the weeks before and after it.

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use formatting::counted;
 use ledger::ContractId;
 use protocol::request;
-use protocol::response::books::diagnosis::Diagnosis;
+use protocol::response::books::diagnosis::{Cause, Diagnosis};
 
 use super::bill::{asset_and_period, failure};
 use super::bill_wording::Wording;
@@ -20,6 +21,21 @@ pub(crate) const ROUTES: &[Route] =
             .scope(ReadScope::Asset)
             .refusals(&["root_not_sealable"]),
     ];
+
+/// Keeps the nearest meter of each flaw, and counts the others.
+fn abridged(mut causes: Vec<Cause>) -> Vec<Cause> {
+    for code in ["missing_values", "cleared_values", "estimated_values"] {
+        let Some(first) = causes.iter().position(|cause| cause.code == code) else {
+            continue;
+        };
+        let others = causes.extract_if(first + 1.., |cause| cause.code == code).count();
+        if others > 0 {
+            causes[first].message +=
+                &format!(". The same holds for {}", counted(others as u64, "more meter"));
+        }
+    }
+    causes
+}
 
 async fn respond(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let (asset, period) = asset_and_period(&request)?;
@@ -42,7 +58,7 @@ async fn respond(request: ApiRequest) -> Result<ApiResponse, ApiError> {
             by_ppa.sort_by_cached_key(|(id, _)| age(id));
             let listed = by_ppa.into_iter().map(|(id, causes)| Diagnosis {
                 contract_id: id.to_string(),
-                causes,
+                causes: abridged(causes),
                 active: diagnosis.active.contains(id),
                 checked_before: diagnosis.checked_before,
             });
