@@ -153,7 +153,7 @@ fn a_bill_with_a_missing_meter_is_read_and_corrected() {
             let line = format!("verify {files} --json --genesis data/genesis.json");
             let output = nodes[0].run(&Vec::from_iter(line.split(' ')));
             let verdict: serde_json::Value = output.stdout.parse().expect("JSON");
-            assert_eq!(verdict["final"], false, "{verdict}");
+            assert!(output.code == 1 && verdict["final"] == false, "{verdict}");
 
             start(nodes);
             let ([node], epoch) = (&*nodes, FIRST + 13);

@@ -192,7 +192,7 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
         "only proposed",
     );
     let bill = format!("bill factory/plant {period}");
-    says(factory, &bill, 1, "awaits-approval");
+    says(factory, &bill, 0, "the offered PPA `coop/band` awaits approval");
     says(coop, "ppa list", 0, "or for third parties");
     let list = coop.ok(&["ppa", "list", "--key", "data/admin.key"]);
     assert!(list.contains("may read no PPA"), "{list}");

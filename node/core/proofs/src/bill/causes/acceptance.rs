@@ -64,11 +64,15 @@ impl Proof {
     }
 
     /// Makes this bill carry the corrections since an earlier one. What that has accepted for its period
-    /// stays accepted.
+    /// stays accepted, unless it has grown.
     pub fn continue_from(&mut self, mut since: Since) {
         let current = since.current.as_mut().unwrap_or(self);
-        for name in &since.earlier.accepted {
-            if current.has_cause(name) {
+        let earlier = &since.earlier;
+        let is_known = |cause: &Cause| earlier.causes().iter().any(|known| known.includes(cause));
+
+        for name in &earlier.accepted {
+            let mut named = current.causes().iter().filter(|cause| cause.kind.name() == name);
+            if current.has_cause(name) && named.all(is_known) {
                 current.accept(name);
             }
         }

@@ -103,6 +103,22 @@ impl Cause {
         }
     }
 
+    /// Whether `other` is this cause or a part of it. Never for other meters and PPAs, whose extent is hidden.
+    pub(super) fn includes(&self, other: &Cause) -> bool {
+        let is_named = self.meter.is_some() || self.contract.is_some();
+        let has_subject =
+            self.kind == other.kind && self.meter == other.meter && self.contract == other.contract;
+        let has_labels = self.labels.is_empty()
+            || (!other.labels.is_empty() && other.labels.iter().all(|label| self.labels.contains(label)));
+        let has_epochs = match (self.epochs, other.epochs) {
+            (Some(all), Some(part)) => {
+                part.count <= all.count && all.first <= part.first && part.last <= all.last
+            }
+            (all, part) => all == part,
+        };
+        is_named && has_subject && has_labels && has_epochs
+    }
+
     /// The cause as an invoice between these parties states it, which names only them and these PPAs.
     #[must_use]
     pub fn between(&self, parties: [&str; 2], contracts: &[&str]) -> Cause {

@@ -128,6 +128,39 @@ fn a_corrected_periods_cause_counts_if_that_has_changed_and_no_sent_bill_accepte
 }
 
 #[test]
+fn an_acceptance_passes_neither_to_more_epochs_nor_to_another_meter() {
+    let cluster = community();
+    let wider = Cause {
+        epochs: Some(Epochs {
+            count: 2,
+            first: 1,
+            last: 2,
+        }),
+        ..gap()
+    };
+    let elsewhere = Cause {
+        meter: Some(id("roof")),
+        ..gap()
+    };
+
+    for (cause, is_accepted) in [(gap(), true), (wider, false), (elsewhere, false)] {
+        let mut earlier = with_gap(cluster.proof("ann", (1, 2), &[]));
+        earlier.accept(MISSING);
+
+        let mut proof = cluster.proof("ann", (1, 2), &[]);
+        proof.set_findings(Findings {
+            causes: vec![cause],
+            estimates: Vec::new(),
+        });
+        proof.continue_from(Since {
+            earlier,
+            current: None,
+        });
+        assert_eq!(proof.accepted().contains(MISSING), is_accepted);
+    }
+}
+
+#[test]
 fn an_invoice_names_only_its_two_parties() {
     assert_eq!(gap().between(["house", "ann"], &[]), gap());
     assert_eq!(

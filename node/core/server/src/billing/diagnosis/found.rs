@@ -113,7 +113,9 @@ pub(crate) enum Waiting {
     RivalChange,
     /// The PPA itself, which was only offered to the billed side.
     Offered,
-    /// A new PPA that would compete with it.
+    /// A new PPA that would compete with it, and that the billed side has signed.
+    SignedRival,
+    /// One that the billed side was only asked to approve.
     NewRival,
 }
 

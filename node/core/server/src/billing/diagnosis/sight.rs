@@ -212,7 +212,9 @@ fn cause_of(found: &Found, sight: &dyn Sight) -> Option<Cause> {
         Finding::NotEnded(epochs) => about_ppa(Kind::PeriodNotEnded, Some(epochs)),
         Finding::Unchecked => Cause::new(Kind::Unchecked),
         Finding::Waiting(Waiting::Signed | Waiting::Change) => about_ppa(Kind::AwaitsApproval, None),
-        Finding::Waiting(Waiting::RivalChange) => about_hidden_ppa(Kind::AwaitsApproval),
+        Finding::Waiting(Waiting::RivalChange | Waiting::SignedRival) => {
+            about_hidden_ppa(Kind::AwaitsApproval)
+        }
         Finding::BeforeFirstPpa(epochs) => about_ppa(Kind::BeforeFirstPpa, Some(epochs)),
         Finding::UnsealedFirm(epochs) => about_ppa(Kind::UnsealedFirmPpa, Some(epochs)),
         Finding::SwappedParties => about_ppa(Kind::SwappedParties, None),

@@ -103,10 +103,12 @@ fn add_pending_actions<'a>(
             } else if (is_asked || has_signed)
                 && let Some(stop) = stops.get(&terms.asset).or(stops.get(&terms.partner))
             {
-                let waiting = if is_new {
-                    Waiting::NewRival
-                } else {
+                let waiting = if !is_new {
                     Waiting::RivalChange
+                } else if has_signed {
+                    Waiting::SignedRival
+                } else {
+                    Waiting::NewRival
                 };
                 of_rivals.push(sides.found_at(case, *stop, Finding::Waiting(waiting)));
             }

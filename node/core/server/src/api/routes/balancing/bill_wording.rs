@@ -116,7 +116,8 @@ impl<'a> Wording<'a> {
             Kind::PeriodNotEnded => advice("Wait until it has ended, or end it with --to last"),
             Kind::AwaitsApproval => vec![
                 Remedy::new(
-                    "Have it approved or withdrawn, and then seal the period. To see what waits, run",
+                    "Have it approved or withdrawn, and then seal the period. If you won't approve it, accept this cause, \
+                     which bills the terms in force. To see what waits, run",
                 )
                 .run(Command::new("ppa list"))
                 .run(Command::new("pending")),
