@@ -327,7 +327,10 @@ fn gate_a_direction_is_expected_if_it_is_declared_or_has_been_seen() {
     let cluster = elm(&STATED[1..]);
     import(&cluster, "m-flat.csv m-load.csv");
     // The same energy under a second label is no second direction.
-    import(&cluster, "other.csv --layout layout.toml");
+    import(
+        &cluster,
+        "other.csv --layout layout.toml --replace-label Consumption",
+    );
     for (from, to, words) in [
         (
             "'R'",
@@ -404,8 +407,8 @@ fn gate_doubtful_files_stop_an_import_or_give_a_warning() {
     write(&cluster, fix, &DAYS[..1], noon("3000", "100"));
     assert_says(
         run(&cluster, "community import"),
-        2,
-        &["3000 Wh in", "m-fix.csv, but another"],
+        1,
+        &["conflicting-files: m-fix.csv and m-flat.csv differ in 10 values"],
     );
     edit(
         &cluster,
