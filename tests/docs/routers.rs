@@ -67,7 +67,7 @@ on villa; gridseal verify bought.proof.json ../house.html --genesis data/genesis
 const RECOVERED: &str = r"
 on barn; gridseal member add ../coop.card --id 2
 on villa; gridseal member add ../coop.card --id 2
-gridseal bill villa/house --from ${day}T12:00 --to ${day}T12:30 --wait --out again
+gridseal bill villa/house --from ${day}T12:00 --to ${day}T12:30 --wait --since none --out again
 gridseal verify again.proof.json ../house.html --genesis data/genesis.json | grep 'Invoice 2 for 0.60 EUR'
 ";
 
