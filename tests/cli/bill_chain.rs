@@ -207,6 +207,9 @@ fn a_billed_period_under_another_name_stops_with_both_remedies() {
     ann.send(2, 3);
     let causes = ann.stops(&format!("{}-again", ann.saving(0, 1)), &["repeated-period"]);
     assert_eq!(causes[0]["remedies"].as_array().map(Vec::len), Some(1));
+    says(cluster, &ann.saving(0, 1), 0, "Amount due: 2.00");
+    ann.correct(0, 3000);
+    says(cluster, &format!("{} --force", ann.saving(0, 1)), 2, "builds on");
 }
 
 #[test]
@@ -300,7 +303,8 @@ fn the_folder_survives_repetitions_copies_and_mistakes() {
 
     for (first, last, options, code, expected) in [
         (2, 3, "sent --out ./sent/ann2", 0, "with corrections: 2.00"),
-        (0, 1, "sent --out sent/ann0 --force", 2, "builds on"),
+        (0, 1, "sent --out sent/ann0", 0, "Kept sent/ann0.proof.json"),
+        (0, 0, "sent --out sent/ann0 --force", 2, "builds on"),
         (1, 2, "sent", 2, "doesn't overlap"),
         (4, 5, "sent --out elsewhere", 0, "charged again"),
         (4, 5, "snet", 2, "no such proof or folder"),

@@ -220,9 +220,9 @@ fn missing_values_stop_a_final_run_or_are_named_and_billed_later() {
     let ben = read(&cluster, "invoices/2016-01/2016-01-0002-ben.html");
     assert!(ben.contains("other members' meters are missing") && !ben.contains("pump"));
     assert_says(
-        verify(&cluster, "invoices/2016-01 --strict"),
-        1,
-        &["values were missing"],
+        verify(&cluster, "invoices/2016-01 --json"),
+        0,
+        &["values were missing", "\"complete\": false"],
     );
 
     // With all values, a month costs Ann 2.40 and Ben 0.60.

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use ::causes::{Accepted, Cause as _, Report};
-use books::bills::{self, NewBill, SaveOptions, Sent};
+use books::bills::{self, NewBill, SaveOptions, Sent, SentError};
 use clap::Args;
 use jiff::tz::TimeZone;
 use ledger::Role;
@@ -130,7 +130,11 @@ impl Command {
 
         let mut sent = None;
         if let Some(source) = source {
-            sent = Some(self.read_sent(&client, source).await?);
+            let genesis = client.fetch(0, &cluster::Genesis::new()).await?;
+            match self.read_sent(source, &genesis.cluster.0.to_string(), genesis.epoch_ms) {
+                Ok(bills) => sent = Some((bills, genesis.epoch_ms)),
+                Err(error) => return self.repeat(&client, error).await,
+            }
         }
         self.period.resolve_last(&self.connection, TIMEOUT).await?;
 
@@ -166,12 +170,37 @@ impl Command {
         print(bill.render(self.format()))
     }
 
-    /// Reads the sent bills, and takes their zone as the default. Also returns the length of an epoch.
-    async fn read_sent(&mut self, client: &Client, source: bills::Source) -> Result<(Sent, u64), Failure> {
-        let genesis = client.fetch(0, &cluster::Genesis::new()).await?;
+    /// A bill that another continues can't be replaced, but its command can be repeated while its period is
+    /// unchanged. That shows the saved bill.
+    async fn repeat(&mut self, client: &Client, error: SentError) -> Result<(), Failure> {
+        let SentError::BuiltOn { replaced, .. } = &error else {
+            return Err(error.into());
+        };
+        let saved = bills::read_proof(replaced, self.limit.get())?;
+        if let Ok(zone) = TimeZone::get(&saved.period.zone) {
+            self.period.default_to_zone(zone);
+        }
+        self.period.resolve_last(&self.connection, TIMEOUT).await?;
+        if self.draft || self.period.period(saved.genesis.epoch_ms)? != saved.period {
+            return Err(error.into());
+        }
+
+        let (today, bill) = self.await_bill(client, None).await?;
+        if !bill.is_final() || today.proof.has_changed_since(&saved).map_err(invalid)? {
+            return Err(error.into());
+        }
+        text::note(&format!(
+            "Kept {}, whose period is unchanged.",
+            replaced.display()
+        ));
+        print(Bill::of(&saved).map_err(invalid)?.render(self.format()))
+    }
+
+    /// Reads the sent bills, and takes their zone as the default.
+    fn read_sent(&mut self, source: bills::Source, cluster: &str, epoch_ms: u64) -> Result<Sent, SentError> {
         let new = NewBill {
             asset: &self.spellings(),
-            cluster: &genesis.cluster.0.to_string(),
+            cluster,
             out: self.out.as_deref(),
         };
         let sent = Sent::read(source, &new, self.limit.get())?;
@@ -189,11 +218,11 @@ impl Command {
             ));
         }
 
-        let zone = sent.zone(|zone| self.period.period_in(zone, genesis.epoch_ms));
+        let zone = sent.zone(|zone| self.period.period_in(zone, epoch_ms));
         if let Some(zone) = zone.and_then(|name| TimeZone::get(name).ok()) {
             self.period.default_to_zone(zone);
         }
-        Ok((sent, genesis.epoch_ms))
+        Ok(sent)
     }
 
     /// The bill that follows the sent ones, with its own causes and with theirs.

@@ -83,11 +83,11 @@ pub(super) struct Verify {
     /// terms aren't bound. Its sender may have left epochs out.
     #[arg(long)]
     allow_unconfirmed: bool,
-    /// Accept no cause, as by default. Also refuse a community's invoice whose issuer has accepted missing
-    /// values.
+    /// The default, and the opposite of --accept.
     #[arg(long, conflicts_with = "accept")]
     strict: bool,
     /// Print {"valid": …, "verdict" or "error": …}, with any "causes"; for valid results also "certified",
+    /// for a community's invoices "complete",
     /// for valid bills "confirmed" and "final", and with a seller's invoice "compared".
     #[arg(long)]
     json: bool,
@@ -231,16 +231,11 @@ impl Verify {
             Err(error) => return self.print(Err(error.into()), &[]),
         };
 
-        if self.strict
-            && run
-                .invoices
-                .values()
-                .any(|proved| proved.proof.invoice.is_incomplete)
-        {
-            let message = "--strict: the run was made although values were missing";
-            return self.print(Err(Failure::Refused(message.to_owned())), &[]);
-        }
-        self.print(Ok(bill_verdicts::community(&run)), &[])
+        let is_complete = run
+            .invoices
+            .values()
+            .all(|proved| !proved.proof.invoice.is_incomplete);
+        self.print(Ok(bill_verdicts::community(&run)), &[("complete", is_complete)])
     }
 
     /// Checks the bill's proof at this place among the files' texts, and the others against it.

@@ -18,4 +18,4 @@ pub(crate) use chain::Version;
 pub use reconcile::{Findings, Reconciliation};
 pub use saving::{SaveError, SaveOptions, Saved, folder_for, is_saved_in, name_of, save, unused_name};
 pub(crate) use sent::proofs_up_to;
-pub use sent::{Continuation, Earlier, NewBill, Sent, SentError, Source};
+pub use sent::{Continuation, Earlier, NewBill, Sent, SentError, Source, read_proof};

@@ -110,7 +110,7 @@ impl Sent {
     }
 
     fn read_named(&mut self, file: &Path, new: &NewBill<'_>) -> Result<(), FileError> {
-        let proof = read(file, self.limit)?;
+        let proof = read_proof(file, self.limit)?;
         let cluster = proof.genesis.cluster().to_string();
         if cluster != new.cluster || !new.asset.contains(&proof.asset.to_string()) {
             return Err(at(file)(format!(
@@ -216,7 +216,7 @@ impl Sent {
             return Ok(None);
         };
 
-        let mut own = read(&bill.file, self.limit)?;
+        let mut own = read_proof(&bill.file, self.limit)?;
         let corrected = own.since.take().and_then(|since| since.current);
         let proof = if own.period.range() == charge.epochs {
             Some(own)
@@ -305,13 +305,17 @@ pub(crate) fn proofs_up_to(
             return None;
         }
 
-        let proof = read(&file, limit).ok()?;
+        let proof = read_proof(&file, limit).ok()?;
         let fits = proof.genesis == newest.genesis && versions.contains(&Version::of(&proof));
         fits.then_some((file, proof))
     })
 }
 
-fn read(file: &Path, limit: InputLimit) -> Result<Proof, FileError> {
+/// Reads a proof without checking it.
+///
+/// # Errors
+/// The file has none.
+pub fn read_proof(file: &Path, limit: InputLimit) -> Result<Proof, FileError> {
     verify::bill::parse(&limit.read(file, 0)?).map_err(at(file))
 }
 
