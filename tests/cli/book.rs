@@ -30,9 +30,9 @@ fn book(cluster: &Cluster, words: &str, code: i32, expected: &str) {
 #[test]
 fn a_value_counts_once_before_and_after_an_import() {
     let cluster = Plan::nodes(1).start();
-    for (meter, option, heading, sign) in [
-        ("ann", "--drawn", "Verbrauch", 1),
-        ("roof", "--fed-in", "production", -1),
+    for (meter, option, label, heading, sign) in [
+        ("ann", "--drawn", "consumption", "Verbrauch", 1),
+        ("roof", "--fed-in", "feed-in", "production", -1),
     ] {
         let file = format!("start,{heading} (kWh)\n2025-06-01 12:00,0.4\n2025-06-01 12:15,0.5\n");
         std::fs::write(cluster.path(&format!("{meter}.csv")), file).expect("a file");
@@ -45,7 +45,7 @@ fn a_value_counts_once_before_and_after_an_import() {
         );
         says(
             &cluster,
-            &format!("import {meter}.csv --zone UTC"),
+            &format!("import {meter}.csv --zone UTC --replace-label {label}"),
             0,
             "1 changed",
         );

@@ -27,7 +27,12 @@ fn every_party_gets_the_same_files_and_holds_only_its_own_secrets() {
         names.sort();
         assert_eq!(
             names,
-            ["admin.key", "genesis.json", &format!("node-{}", party.id)]
+            [
+                "admin.key",
+                "genesis.json",
+                &format!("node-{}", party.id),
+                "time-zone"
+            ]
         );
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::plan::Conflicts;
+use crate::conflicts::Conflicts;
 use crate::stored::Total;
 use crate::window::{Displaced, Entry, Window};
 

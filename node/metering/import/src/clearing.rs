@@ -5,7 +5,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::plan::{Change, Conflicts};
+use crate::conflicts::Conflicts;
+use crate::plan::Change;
 use crate::registers;
 use crate::stored::{Stored, Total};
 use crate::window::Entry;

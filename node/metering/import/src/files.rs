@@ -8,7 +8,7 @@ use std::sync::Arc;
 use meters::overlap::{Channels, Fate, Verdict, compare, precedence};
 use meters::{Report, Value};
 
-use crate::plan::Conflicts;
+use crate::conflicts::Conflicts;
 use crate::window::{Displaced, Entry, Source, Window, tidy};
 
 /// Values in memory at once.

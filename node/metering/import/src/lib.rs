@@ -8,6 +8,7 @@
 
 mod cause;
 pub mod clearing;
+mod conflicts;
 mod files;
 mod plan;
 mod registers;
@@ -19,8 +20,9 @@ mod tests;
 mod window;
 
 pub use cause::{Cause, Extent, Findings, Reversal};
+pub use conflicts::Conflicts;
 pub use files::{Counts, Files, Namesakes, Overruled, Precedence, are_namesakes, ranges};
-pub use plan::{Change, Conflicts, LabelFate, Planner, Question, Source};
+pub use plan::{Change, LabelFate, Planner, Question, Source};
 pub use shares::{Adjoining, PartialChange, Shares};
 pub use stored::{Stored, Total};
 pub use window::{Entry, Window, tidy};

@@ -31,7 +31,7 @@ impl Value {
         }
     }
 
-    /// Meter files use these labels too, so a later import corrects the value. A forwarder's labels would
+    /// Meter files use these labels too, so a later import can correct the value. A forwarder's labels would
     /// pass for its totals.
     pub fn default_label(self) -> &'static str {
         match self.flow {

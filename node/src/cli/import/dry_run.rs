@@ -16,8 +16,8 @@ use server::base::output;
 /// Bytes that are printed at once.
 const ENOUGH: usize = 64 * 1024;
 
-/// Compares the files, if they may overlap. With `json`, prints a line for each
-/// value. `preview` has all values of the files, and its average day is shown in `zone`.
+/// Compares the files, if they may overlap. With `json`, prints a line for each value. `preview` has all values
+/// of the files, and its average day is shown in `zone`.
 pub(super) fn run(
     sources: &Sources<'_>,
     counts: &Counts,

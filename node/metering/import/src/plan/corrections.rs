@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use meters::overlap::{Amount, Channel};
 
-use super::{Change, Conflicts};
+use super::Change;
 use crate::cause::Reversal;
+use crate::conflicts::Conflicts;
 use crate::stored::{Stored, Total};
 use crate::window::Window;
 

@@ -10,20 +10,10 @@ use meters::overlap::{Amount, Channel, Comparison, Fate, Verdict, compare, prece
 
 use self::corrections::{last_amount, reversals};
 use crate::cause::Findings;
+use crate::conflicts::Conflicts;
 use crate::registers;
 use crate::stored::{Stored, Total};
 use crate::window::{Entry, Window};
-
-/// What the user has said about values that differ.
-#[derive(Clone, Debug, Default)]
-pub struct Conflicts {
-    /// Whether estimates replace measured values.
-    pub replace_measured: bool,
-    /// The labels whose energy adds to the files'.
-    pub keep_label: Vec<String>,
-    /// The labels whose energy the files correct.
-    pub replace_label: Vec<String>,
-}
 
 /// One total to send.
 pub struct Change<'a> {
