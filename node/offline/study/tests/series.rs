@@ -94,6 +94,9 @@ fn cents_in_any_spelling_contradict_whole_euros() {
         "Price (cent EUR/kWh)",
         "Preis in Cent",
         "price_ct",
+        "priceCents",
+        "price_ctkwh",
+        "Price (0.01 EUR/kWh)",
         "Ár (eurócent/kWh)",
     ] {
         let error = study_with(heading, "EUR/kWh").expect_err(heading);
@@ -107,7 +110,17 @@ fn cents_in_any_spelling_contradict_whole_euros() {
             "{heading}"
         );
     }
-    for heading in ["Hinta (€/kWh)", "Price/kWh", "Central price", "Price CT"] {
+    for heading in [
+        "Hinta (€/kWh)",
+        "Price/kWh",
+        "Central price",
+        "Price CT",
+        "Price CT (EUR/kWh)",
+        "Price GR (EUR/kWh)",
+        "Hal price",
+        "Hinta (euroa/kWh)",
+        "Price (net/kWh)",
+    ] {
         assert_eq!(
             study_with(heading, "EUR/kWh"),
             Ok(400 * (1_000_100 - 205_000)),

@@ -39,7 +39,11 @@ const SIGNS: &[(&str, &str)] = &[
 /// Hundredths of a currency, as headings write them.
 const CENTS: &str = "ct cts ctm cent cents centen centi centů centów centavo centavos centime centimes centesimi cent€ cént céntimo \
     céntimos cêntimo cêntimos centimo centimos snt sentti senttiä senti ¢ c€ ct€ cts€ €c €ct €cent €cents ec eurc eurct eurcent \
-    eurocent eurocents øre öre ører rappen pence gr grosz groszy hal bani";
+    eurocent eurocents øre öre ører rappen pence grosz groszy";
+/// Hundredths of one currency, which elsewhere are places or other words.
+const LOCAL_CENTS: &[(&str, &str)] = &[("gr", "PLN"), ("hal", "CZK"), ("bani", "RON"), ("bani", "MDL")];
+/// A word before `/kWh` with one of these in it is taken for cents.
+const CENT_STEMS: [&str; 5] = ["cent", "cént", "sent", "цент", "λεπτ"];
 const SYMBOLS: &str = "€£$₺₴₽₹¥₩₪₱³";
 
 /// What a file shows of its currency, if it doesn't contradict the community's.
@@ -62,31 +66,67 @@ fn words(text: &str) -> Vec<&str> {
         .collect()
 }
 
-/// The same words with `ct` for each spelling of cents, which may be followed by its currency: `cent EUR`.
-fn with_plain_cents<'a>(words: &[&'a str]) -> Vec<&'a str> {
+fn is_cents(word: &str, own_currency: &str) -> bool {
+    let is_own = |code: &str| {
+        currencies(&format!("({own_currency})"))
+            .iter()
+            .any(|(_, own)| has(own, code))
+    };
+    let is_local = |(name, code): &(&str, &str)| *name == word && is_own(code);
+    has(CENTS, word) || LOCAL_CENTS.iter().any(is_local)
+}
+
+/// A caption in lower case, with joined words apart and `ct` for a factor of a hundredth.
+fn spelled_out(caption: &str) -> String {
+    let mut text = caption
+        .replace("Cent", " Cent")
+        .replace("Ct", " Ct")
+        .to_lowercase();
+    for energy in ["kwh", "mwh"] {
+        text = text.replace(&format!("t{energy}"), &format!("t/{energy}"));
+    }
+    for factor in ["0.01", "0,01", "1/100"] {
+        for before in ['(', '[', ' '] {
+            text = text.replace(&format!("{before}{factor} "), &format!("{before}ct "));
+        }
+    }
+    text
+}
+
+/// The words of `text` with `ct` for each spelling of cents, which may be followed by its currency: `cent EUR`.
+fn with_plain_cents<'a>(text: &'a str, own_currency: &str) -> Vec<&'a str> {
     let mut plain = Vec::new();
-    for word in words {
-        let follows_cents = matches!(plain.last(), Some(&("ct" | "c")));
-        if has(CENTS, word) {
-            plain.push("ct");
-        } else if !(follows_cents && has("€ eur euro d de", word)) {
+    // A bracket separates a place from the unit: `CT (EUR/MWh)`.
+    for part in text.split(['(', '[']) {
+        let mut follows_cents = false;
+        for word in words(part) {
+            let is_currency = has("€ eur euro d de", word) || word.eq_ignore_ascii_case(own_currency);
+            if follows_cents && is_currency {
+                continue;
+            }
+
+            let word = if is_cents(word, own_currency) { "ct" } else { word };
+            follows_cents = matches!(word, "ct" | "c");
             plain.push(word);
         }
     }
     plain
 }
 
-/// The word in a heading that may name cents, if no known unit was found in it: any money in `(…/kWh)`, or
-/// cents by themselves.
-fn possible_cents<'a>(heading: &str, words: &[&'a str]) -> Option<&'a str> {
+/// The word in a heading that may name cents, if no known unit was found in it.
+fn possible_cents<'a>(heading: &str, words: &[&'a str], own_currency: &str) -> Option<&'a str> {
     // In capitals, it is more likely a place or a time zone.
-    let is_cents = |word: &str| has(CENTS, word) && word.len() > 2 || word == "ct" && !heading.contains("CT");
-    let heading = heading.to_lowercase().replace(' ', "").replace('[', "(");
-    let is_money = |word: &str| heading.contains(&format!("({word}/kwh"));
+    let stands_alone = |word: &str| {
+        is_cents(word, own_currency) && word.len() > 2 || word == "ct" && !heading.contains("CT")
+    };
+    let heading = heading.to_lowercase().replace(' ', "");
+    let is_per_energy = |word: &str| {
+        CENT_STEMS.iter().any(|stem| word.contains(stem)) && heading.contains(&format!("{word}/kwh"))
+    };
     words
         .iter()
         .copied()
-        .find(|word| is_cents(word) || is_money(word))
+        .find(|word| stands_alone(word) || is_per_energy(word))
 }
 
 /// The words of a caption that name money, each with the currencies that it may stand for.
@@ -155,7 +195,7 @@ pub(super) fn check(
     };
     let mut found = Currency::Unstated;
     for (place, caption) in captions.iter().enumerate() {
-        let mut text = caption.to_lowercase().replace('₂', "2");
+        let mut text = spelled_out(caption).replace('₂', "2");
         for (word, meaning) in [
             ("co2eq", ""),
             ("co2e", ""),
@@ -210,7 +250,7 @@ pub(super) fn check(
                 .filter(|measure| place == 0 || measure.0 == own.0)?;
             Some((measure, unit))
         };
-        match with_plain_cents(&words).windows(2).find_map(unit) {
+        match with_plain_cents(&text, own_currency).windows(2).find_map(unit) {
             Some((stated, _)) if stated == own => break,
             Some((_, unit)) => return refuse(caption, format!("write unit = {unit:?}, or correct the file")),
             None => {}
@@ -220,7 +260,7 @@ pub(super) fn check(
         if place == 0
             && own.0 == Measure::Price
             && !is_in_cents
-            && let Some(word) = possible_cents(caption, &words)
+            && let Some(word) = possible_cents(caption, &words, own_currency)
         {
             let remedy = format!(
                 "write unit = \"ct/kWh\" if {word:?} is a hundredth of {own_currency}, or else correct the heading"
