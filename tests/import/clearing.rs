@@ -37,7 +37,7 @@ fn clearing_and_importing_again_bills_the_right_file_alone() {
     // The last value is within the tolerance for rounding of a cleared 0.
     let right = table("Verbrauch (kWh)", &["2,0000", "0,0000", "0,0011"]);
     for heading in ["Verbrauch", "Bezug", "Einspeisung"] {
-        let options = ["--seal", "--meter", heading];
+        let options = ["--seal", "--counter=false", "--meter", heading];
         let wrong = table(&format!("{heading} (kWh)"), &["0,000", "3,000", "4,000", "5,000"]);
         let notes = node.import(&options, &[&wrong]).notes;
         assert!(notes.contains(&format!("\"{heading}\" ({heading})")), "{notes}");

@@ -2,6 +2,7 @@
 
 mod accounted;
 mod assumed;
+mod at_once;
 mod batteries;
 mod cases;
 mod coarse;

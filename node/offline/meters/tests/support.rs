@@ -80,7 +80,7 @@ pub(crate) fn read(name: &str, bytes: &[u8], layout: &str) -> Read {
     read
 }
 
-/// Reads a file as the commands do. The error is the draft layout of its question.
+/// Reads a file with guesses, unless `layout` forbids them. The error is the draft layout of its question.
 #[track_caller]
 pub(crate) fn read_or_draft(name: &str, bytes: &[u8], layout: &str) -> Result<Read, String> {
     let given = guessing(layout);

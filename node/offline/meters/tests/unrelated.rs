@@ -88,6 +88,11 @@ impl Table {
             whole.iter_mut().zip(circuit).for_each(|(whole, wh)| *whole += wh);
         }
 
+        // The house's solar plant hides that the circuits are behind the meter.
+        if random.random_bool(0.3) {
+            whole[ROWS / 3..ROWS / 2].iter_mut().for_each(|wh| *wh /= 10);
+        }
+
         let mut columns = parts_of(&whole, names, random);
         let pattern = CIRCUITS.choose(random).expect("a pattern");
         for (index, wh) in circuits.into_iter().enumerate() {
@@ -133,6 +138,13 @@ impl Table {
         let mut parts = self.columns.iter().filter(|column| column.counts);
         let takes_sum = parts.all(|part| draft.contains(&format!("columns.{:?} = \"ignore\"", part.heading)));
         let is_sum = |column: &Column| SUMS.iter().any(|name| column.heading == format!("{name} (Wh)"));
+        // Where it has taken the sum, the parts have no further energy.
+        let is_taken =
+            |column: &Column| draft.contains(&format!("columns.{:?} = {{ flow = \"drawn\"", column.heading));
+        let has_sum = self
+            .columns
+            .iter()
+            .any(|column| is_sum(column) && is_taken(column));
 
         let complete = |line: &str| {
             let key = line.split(" = ").next().unwrap_or_default();
@@ -141,7 +153,7 @@ impl Table {
                 .iter()
                 .find(|column| key == format!("columns.{:?}", column.heading));
             let answer = match column {
-                Some(column) if column.counts || takes_sum && is_sum(column) => "'drawn'",
+                Some(column) if column.counts && !has_sum || takes_sum && is_sum(column) => "'drawn'",
                 Some(_) => "'ignore'",
                 None => usual.get(key).unwrap_or(&"true"),
             };
@@ -296,6 +308,34 @@ fn unknown_columns_never_add_up_however_many_there_are() {
 }
 
 #[test]
+fn a_numbered_total_is_not_added_to_its_parts() {
+    for (name, count, percent) in [
+        ("Production", 3, 96),
+        ("Production", 17, 100),
+        ("Production", 70, 100),
+        ("Load CT", 3, 60),
+    ] {
+        let mut random = StdRng::seed_from_u64(count);
+        let mut parts = Vec::from_iter((1..count).map(|_| amounts(&mut random, 0..400)));
+        let total = parts[0]
+            .iter()
+            .zip(&parts[1])
+            .map(|(one, other)| (one + other) * percent / 100);
+        parts.push(total.collect());
+
+        let numbered = |(wh, number)| unrelated(&format!("{name} {number}"), wh);
+        let columns = parts.into_iter().zip(1..).map(numbered).collect();
+        let text = Table {
+            columns,
+            energy_wh: 0,
+        }
+        .text();
+        let draft = import(&text, "time_zone = 'UTC'\nstamp = 'start'").expect_err(name);
+        assert!(draft.contains(&format!("{name} {count} (Wh)")), "{draft}");
+    }
+}
+
+#[test]
 fn phases_tariffs_and_peers_add_up_without_a_question() {
     for (names, sign) in [
         (&["Import L1", "Import L2", "Import L3"][..], 1),
@@ -308,7 +348,6 @@ fn phases_tariffs_and_peers_add_up_without_a_question() {
             1,
         ),
         (&["Import peak", "Import off-peak"], 1),
-        (&["Wallbox A consumption", "Wallbox B consumption"], 1),
         (&["Inverter 1 yield", "Inverter 2 yield", "Inverter 3 yield"], -1),
     ] {
         let mut random = StdRng::seed_from_u64(1);

@@ -202,7 +202,7 @@ fn counters_give_their_differences() {
     single.assert_note("two readings");
     let falling = message(&register("1-1:1.8.0", &["220:0.3", "220:0.25"]));
     assert_refused(&falling, "--counter=false");
-    assert_eq!(read(falling, "--counter=false").sum(), 550);
+    assert_eq!(read(falling, "counter = false").sum(), 550);
 }
 
 #[test]

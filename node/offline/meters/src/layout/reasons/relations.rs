@@ -6,15 +6,13 @@ use crate::heading::Heading;
 use crate::layout::companion::accumulates;
 use crate::layout::shape::{LIKELY_COUNTER, Trend};
 
-/// With more series than this, each is only compared with the sum of all others. That never lets columns add
-/// up, which takes headings that show their parts.
-pub(super) const MAX_PAIRED: usize = 16;
+/// With more series than this, each is only compared with the sum of all others. A caller must not add up more
+/// just because no contradiction was found.
+pub(in crate::layout) const MAX_PAIRED: usize = 16;
 /// The share of their energy by which two series may differ and still be the same.
 const TOLERANCE: f64 = 0.005;
-/// The share by which the sensors of circuits may exceed those of their supply.
-const SENSOR_TOLERANCE: f64 = 0.05;
-/// A supply is measured in at most this many columns.
-const MAX_PHASES: usize = 3;
+/// The share of its parts' energy that a total may lack, as an inverter's output does.
+const MAX_LOSS: f64 = 0.1;
 /// Rounding explains at most one part in this many of the energy, however coarse the numbers are.
 const ROUNDING_DIVISOR: f64 = 20.0;
 /// A figure that repeats over this many rows, and is more than this many times their mean, is taken for the
@@ -239,24 +237,21 @@ impl<'a> Family<'a> {
     }
 }
 
-/// Whether a few of these curves may measure the supply of all others, as an energy monitor's first channels
-/// do: they then have at least as much in every row.
-pub(super) fn may_be_nested(curves: &[Curve]) -> bool {
-    let contains_rest = |supply: &[&Curve], rest: &[&Curve]| {
-        let rounding: f64 = curves.iter().map(|curve| curve.digit).sum();
-        let in_row = |row: usize| Curve::sum_in_row(supply, row).zip(Curve::sum_in_row(rest, row));
-        let has_energy = rest.iter().any(|curve| curve.sum() > 0.0);
-        let mut rows = (0..supply[0].amounts.len()).filter_map(in_row);
-        has_energy && rows.all(|(supply, rest)| rest <= supply * (1.0 + SENSOR_TOLERANCE) + rounding)
-    };
+/// Whether no row has energy in more than one curve, as with tariffs.
+pub(super) fn take_turns(curves: &[Curve]) -> bool {
+    let rows = curves.first().map_or(0, |curve| curve.amounts.len());
+    let has_energy = |curve: &Curve, row: usize| curve.amounts[row].is_some_and(|amount| amount > 0.0);
+    (0..rows).all(|row| curves.iter().filter(|curve| has_energy(curve, row)).count() <= 1)
+}
 
-    let in_order = Vec::from_iter(curves);
-    let mut by_energy = in_order.clone();
-    by_energy.sort_by_cached_key(|curve| std::cmp::Reverse(curve.sum() as i64));
-    let last_first = Vec::from_iter(curves.iter().rev());
-    [in_order, last_first, by_energy].iter().any(|curves| {
-        (1..curves.len().min(MAX_PHASES + 1)).any(|count| contains_rest(&curves[..count], &curves[count..]))
-    })
+/// Whether one of these generators has enough energy to be the total of some others.
+pub(super) fn may_be_nested(curves: &[Curve]) -> bool {
+    let mut energies = Vec::from_iter(curves.iter().map(Curve::sum).filter(|energy| *energy > 0.0));
+    energies.sort_by(f64::total_cmp);
+    match energies[..] {
+        [smallest, second, .., largest] => largest >= (smallest + second) * (1.0 - MAX_LOSS),
+        _ => false,
+    }
 }
 
 /// Finds the curves and the families that are the sum of other curves, and returns the indices of each. The

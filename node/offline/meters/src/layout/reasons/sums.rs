@@ -218,14 +218,16 @@ impl<'a> Review<'a> {
         Err(self.ask(sum, &finding))
     }
 
-    /// Whether the columns are numbered things that stand side by side. Generators and phases do, but one load
-    /// may be behind another.
+    /// Whether the columns are numbered things that stand side by side. Phases and tariffs do, and generators
+    /// unless one may be a total. Any load may be behind another, which a generator can hide.
     fn are_peers(&self, sum: &[&Series], curves: &[Curve]) -> bool {
         let headings = Vec::from_iter(sum.iter().map(|one| self.heading(one)));
         let Some(kind) = Heading::counted_kind(&headings) else {
             return false;
         };
-        kind == PHASE || sum[0].quantity == Some(Quantity::Made) || !relations::may_be_nested(curves)
+        kind == PHASE
+            || relations::take_turns(curves)
+            || sum[0].quantity == Some(Quantity::Made) && !relations::may_be_nested(curves)
     }
 
     /// A heading like `circuit1_load` names a meter. Beside a column that names none, it may as well name a

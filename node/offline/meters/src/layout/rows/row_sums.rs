@@ -10,14 +10,12 @@ use crate::heading::Heading;
 use crate::layout::Notes;
 use crate::layout::candidate::Candidate;
 use crate::layout::descriptors::Descriptors;
-use crate::layout::reasons::relations::{self, Curve, Repeats};
+use crate::layout::reasons::relations::{self, Curve, MAX_PAIRED, Repeats};
 use crate::layout::registers::{Registers, RowMeaning, RowType};
 use crate::layout::suggest::{self, quoted};
 
 /// Registers with fewer sampled values may agree by chance.
 const MIN_ROWS: usize = 12;
-/// Sums whose numbers are compared. The meters of a file have the same kinds of register.
-const MAX_COMPARED: usize = 8;
 
 /// A type of row in a sum.
 #[derive(Clone, Copy)]
@@ -72,7 +70,8 @@ pub(super) fn review(
     }
 
     sums.retain(|_, sum| sum.len() > 1);
-    for (number, sum) in sums.values().enumerate() {
+    let mut sampled = None;
+    for sum in sums.values() {
         let headings: Vec<Heading> = sum.keys().map(|label| Heading::read(label)).collect();
         if headings
             .iter()
@@ -85,13 +84,19 @@ pub(super) fn review(
         let mut members: Vec<Member<'_>> = sum.values().copied().collect();
         members.sort_by_key(|member| !member.is_strict);
         let rows: Vec<&RowType> = members.iter().map(|member| member.row).collect();
-        if number < MAX_COMPARED {
-            let curves = curves(table, descriptors, column, &rows);
-            if let Some(finding) = relations::contradiction(&curves, MIN_ROWS, Repeats::Contradict) {
-                let advice = suggest::registers(&rows.iter().map(|row| (row.name(), None)).collect());
-                let point = Point::Registers(rows.iter().map(|row| row.name()).collect());
-                return Err(table.ask(point, finding, advice));
-            }
+        let finding = if rows.len() > MAX_PAIRED {
+            Some(format!(
+                "nothing shows whether the {} registers of a meter add up",
+                rows.len()
+            ))
+        } else {
+            let sampled = sampled.get_or_insert_with(|| Sampled::of(table, descriptors, column));
+            relations::contradiction(&sampled.curves(table, &rows), MIN_ROWS, Repeats::Contradict)
+        };
+        if let Some(finding) = finding {
+            let advice = suggest::registers(&rows.iter().map(|row| (row.name(), None)).collect());
+            let point = Point::Registers(rows.iter().map(|row| row.name()).collect());
+            return Err(table.ask(point, finding, advice));
         }
 
         for Member { row, is_strict } in &members[1..] {
@@ -112,30 +117,41 @@ pub(super) fn review(
     Ok(())
 }
 
-/// The sampled numbers of a column for each of these types of row, aligned by time.
-fn curves(table: &Candidate<'_>, descriptors: &Descriptors, column: usize, types: &[&RowType]) -> Vec<Curve> {
-    let mut by_time = BTreeMap::new();
-    for ((row, time), number) in table
-        .sample
-        .rows
-        .iter()
-        .zip(&table.times)
-        .zip(table.numbers(column))
-    {
-        let own = RowType::of(descriptors, row);
-        if let Some(at) = types.iter().position(|other| **other == own) {
-            by_time.entry(time).or_insert_with(|| vec![None; types.len()])[at] = number;
+/// The sampled numbers of a column by their type of row, each with the index of its row.
+struct Sampled(BTreeMap<RowType, Vec<(usize, Option<f64>)>>);
+
+impl Sampled {
+    fn of(table: &Candidate<'_>, descriptors: &Descriptors, column: usize) -> Self {
+        let mut by_type = BTreeMap::<_, Vec<_>>::new();
+        for (index, (row, number)) in table.sample.rows.iter().zip(table.numbers(column)).enumerate() {
+            by_type
+                .entry(RowType::of(descriptors, row))
+                .or_default()
+                .push((index, number));
         }
+        Self(by_type)
     }
 
-    let curve = |(at, row): (usize, &&RowType)| {
-        Curve::new(
-            row.name(),
-            by_time.values().map(|numbers| numbers[at]).collect(),
-            0.0,
-        )
-    };
-    types.iter().enumerate().map(curve).collect()
+    /// The numbers of these types of row, aligned by time.
+    fn curves(&self, table: &Candidate<'_>, types: &[&RowType]) -> Vec<Curve> {
+        let mut by_time = BTreeMap::new();
+        for (at, row) in types.iter().enumerate() {
+            for (index, number) in self.0.get(*row).into_iter().flatten() {
+                if let Some(time) = table.times.get(*index) {
+                    by_time.entry(time).or_insert_with(|| vec![None; types.len()])[at] = *number;
+                }
+            }
+        }
+
+        let curve = |(at, row): (usize, &&RowType)| {
+            Curve::new(
+                row.name(),
+                by_time.values().map(|numbers| numbers[at]).collect(),
+                0.0,
+            )
+        };
+        types.iter().enumerate().map(curve).collect()
+    }
 }
 
 /// The types whose sampled rows all have a unit of power in the table's only column of units.
