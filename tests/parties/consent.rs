@@ -191,7 +191,7 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
         1,
         "only proposed",
     );
-    let bill = format!("bill factory/plant {period}");
+    let bill = format!("bill factory/plant {period} --accept missing-values");
     says(factory, &bill, 0, "the offered PPA `coop/band` awaits approval");
     says(coop, "ppa list", 0, "or for third parties");
     let list = coop.ok(&["ppa", "list", "--key", "data/admin.key"]);
@@ -210,7 +210,7 @@ fn two_parties_reprice_a_ppa_and_verify_the_bill() {
     says(coop, change, 0, "Nothing was changed");
     says(
         factory,
-        &format!("bill factory/plant {period} --wait --out band"),
+        &format!("{bill} --wait --out band"),
         0,
         "Amount due: 0.50",
     );

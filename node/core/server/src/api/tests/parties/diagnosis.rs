@@ -133,11 +133,12 @@ fn a_seller_who_may_read_its_buyer_learns_what_its_own_bill_says_and_no_more() {
         client.must(&OperatorOfAll.key(), add(beyond));
         report(&client, SELLER, FUTURE + 1, -7, "l");
 
+        // The route names only the nearest meter.
+        assert!(diagnosis(&client, Operator).contains(&lacks(RIVAL)));
+        report(&client, RIVAL, FUTURE + 1, 5, "l");
+
         let found = diagnosis(&client, Operator);
-        assert!(
-            found.contains(&lacks(RIVAL)) && found.contains("of other meters"),
-            "{found}"
-        );
+        assert!(found.contains("of other meters"), "{found}");
         assert!(
             !found.contains("stranger") && !found.contains("beyond"),
             "{found}"
