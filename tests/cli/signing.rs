@@ -260,7 +260,7 @@ fn a_contract_is_confirmed_and_old_values_wait_for_the_buyer() {
     assert!(confirmed.contains("Signed, and in effect"), "{confirmed}");
 
     std::fs::write(cluster.path("day.csv"), DAY).expect("written");
-    let import = format!("import {}", file(&cluster, "day.csv"));
+    let import = format!("import {} --zone Europe/Vienna", file(&cluster, "day.csv"));
     let Output { code, stderr, .. } = run(&cluster, "meter", &format!("{import} --seal"));
     assert!(code == 1 && stderr.contains("`operator` on `*`"), "{stderr}");
     let Output { code, stdout, stderr } = run(&cluster, "meter", &import);
