@@ -20,7 +20,7 @@ fn table(has_row: impl Fn(&str, i64) -> bool) -> MeterTable {
         let sun = 600 - (quarter % DAY - 48).pow(2);
         for (meter, used, made) in [(0, 0, sun), (1, 200, 0)] {
             if used + made > 0 && has_row(&table.ids[meter], quarter) {
-                table.meter.push(meter as i64);
+                table.meter.push(i64::try_from(meter).expect("few meters"));
                 table.epoch.push(FIRST + quarter);
                 table.used.push(used);
                 table.made.push(made);

@@ -155,7 +155,7 @@ pub(super) fn values(count: u64) -> String {
 }
 
 fn names(meters: &BTreeSet<Arc<str>>) -> String {
-    abridged_list(meters.iter().map(|meter| quoted_id(meter)), MAX_METERS)
+    abridged_list(meters.iter().map(quoted_id), MAX_METERS)
 }
 
 fn period(extent: &Extent, clock: &Clock) -> String {

@@ -21,12 +21,12 @@ pub(super) fn measure(directory: &Path, before: Option<Resource>) -> HostStatus 
     let check = |resource, capacity: Option<Capacity>, needed| {
         is_low(capacity?, needed, before == Some(resource)).then_some(resource)
     };
-    let mut host = HostStatus::default();
-    host.disk_free_bytes = disk.map(|disk| disk.free);
-    host.memory_free_bytes = memory.map(|memory| memory.free);
-    // The disk reserve includes the resident memory, because a snapshot or the archive may write that much.
-    host.low_on = check(Resource::Disk, disk, resident).or(check(Resource::Memory, memory, resident / 4));
-    host
+    HostStatus {
+        disk_free_bytes: disk.map(|disk| disk.free),
+        memory_free_bytes: memory.map(|memory| memory.free),
+        // The disk reserve includes the resident memory, because a snapshot or the archive may write that much.
+        low_on: check(Resource::Disk, disk, resident).or(check(Resource::Memory, memory, resident / 4)),
+    }
 }
 
 /// A reserve is at most a quarter of the capacity. A shortage ends a little above it, so that it doesn't
