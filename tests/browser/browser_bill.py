@@ -60,14 +60,15 @@ def slow_bill(page: Page) -> None:
     def hold(route: Route) -> None:
         held.append(route)
 
-    def pass_two_minutes() -> None:
+    def request_and_pass_two_minutes() -> None:
+        with page.expect_request(re.compile("/api/balancing/bill")):
+            offer.get_by_role("button", name="csv").click()
         page.evaluate("() => { const now = performance.now.bind(performance); performance.now = () => now() + 120000 }")
 
     offer = page.get_by_role("region", name="Bill")
     status = offer.get_by_role("status")
     page.route(re.compile("/api/balancing/(bill|diagnosis)"), hold)
-    offer.get_by_role("button", name="csv").click()
-    pass_two_minutes()
+    request_and_pass_two_minutes()
     expect(status).to_have_text(re.compile(r"Preparing the bill \(\d{3} s so far\)"))
 
     held.pop().continue_()
@@ -77,8 +78,7 @@ def slow_bill(page: Page) -> None:
     expect(offer.get_by_role("listitem").first).to_contain_text("are all 0")
 
     page.route("**/healthz", lambda route: route.abort())
-    offer.get_by_role("button", name="csv").click()
-    pass_two_minutes()
+    request_and_pass_two_minutes()
     expect(status).to_have_text("This node is not responding.")
     held.pop().abort()
 
