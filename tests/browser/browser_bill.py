@@ -67,7 +67,8 @@ def slow_bill(page: Page) -> None:
 
     offer = page.get_by_role("region", name="Bill")
     status = offer.get_by_role("status")
-    page.route(re.compile("/api/balancing/(bill|diagnosis)"), hold)
+    # The merit order asks for the diagnosis of a single epoch.
+    page.route(re.compile("/api/balancing/(bill|diagnosis).*month="), hold)
     request_and_pass_two_minutes()
     expect(status).to_have_text(re.compile(r"Preparing the bill \(\d{3} s so far\)"))
 
