@@ -26,6 +26,7 @@ pub(super) fn measure(directory: &Path, before: Option<Resource>) -> HostStatus 
         memory_free_bytes: memory.map(|memory| memory.free),
         // The disk reserve includes the resident memory, because a snapshot or the archive may write that much.
         low_on: check(Resource::Disk, disk, resident).or(check(Resource::Memory, memory, resident / 4)),
+        ..HostStatus::default()
     }
 }
 
