@@ -73,7 +73,9 @@ async fn a_program_trades_seals_and_verifies_its_bill() {
 
     let token = client.token(Duration::from_secs(600)).await.expect("a token");
     let reader: gridseal::client::Client = Client::new([cluster.api(1)], SOON).with_token(token);
-    let request = balancing::Bill::new("shop").month("2024-06");
+    let request = balancing::Bill::new("shop")
+        .from(EPOCH.to_string())
+        .to(EPOCH.to_string());
     let response = reader.fetch(0, &request).await.expect("the bill");
     let bill = Bill::verify(&response.proof, &genesis(&cluster)).expect("a valid proof");
     let rendered: serde_json::Value = serde_json::from_str(&bill.render(Format::Json)).expect("JSON");

@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use ledger::Role;
 use serde_json::json;
 
-use super::{bill, command, has_estimates, meter, trading, work};
+use super::{command, has_estimates, meter, one_sided_bill, trading, work};
 use crate::common::Output;
 use crate::common::parties::Party;
 
@@ -59,7 +59,7 @@ fn totals_beyond_the_budget_wait_and_are_sent_in_parts_that_fit() {
     set_budget(16_000);
     let Output { code, stderr, .. } = run(grid, &config, &[]);
     assert!(code == 0 && stderr.contains("booked 8 total(s)"), "{stderr}");
-    let bill = bill(coop, "coop/roof", first..first + 8);
+    let bill = one_sided_bill(coop, "coop/roof", first..first + 8);
     assert!(bill["fedInKwh"] == "0.640" && !has_estimates(&bill), "{bill}");
 }
 
@@ -105,7 +105,7 @@ fn old_and_refused_totals_wait_until_they_are_released() {
         assert!(stderr.contains(part), "{part} in {stderr}");
     }
     assert_eq!(
-        bill(factory, "factory/roof", recent..recent + 2)["drawnKwh"],
+        one_sided_bill(factory, "factory/roof", recent..recent + 2)["drawnKwh"],
         "0.070"
     );
     assert_eq!(digest(&forward(&[]).stderr), digest(&stderr));
@@ -122,7 +122,7 @@ fn old_and_refused_totals_wait_until_they_are_released() {
     }
     let Output { code, stderr, .. } = forward(&[]);
     assert!(code == 0 && stderr.contains("booked 5 total(s)"), "{stderr}");
-    let bill = bill(coop, "coop/roof", old..old + 3);
+    let bill = one_sided_bill(coop, "coop/roof", old..old + 3);
     assert!(bill["fedInKwh"] == "0.600" && has_estimates(&bill), "{bill}");
 }
 
@@ -141,7 +141,10 @@ fn another_folders_totals_stay_until_they_are_released() {
         code == 1 && stderr.contains("4 total(s) of coop/roof wait"),
         "{stderr}"
     );
-    assert_eq!(bill(coop, "coop/roof", first..first + 4)["fedInKwh"], "2.200");
+    assert_eq!(
+        one_sided_bill(coop, "coop/roof", first..first + 4)["fedInKwh"],
+        "2.200"
+    );
 
     let release = stderr
         .split('`')
@@ -149,5 +152,8 @@ fn another_folders_totals_stay_until_they_are_released() {
         .expect(&stderr);
     let Output { code, stderr, .. } = run(grid, &format!("{release}\n{config}"), &[]);
     assert!(code == 0 && stderr.contains("booked 4 total(s)"), "{stderr}");
-    assert_eq!(bill(coop, "coop/roof", first..first + 4)["fedInKwh"], "0.480");
+    assert_eq!(
+        one_sided_bill(coop, "coop/roof", first..first + 4)["fedInKwh"],
+        "0.480"
+    );
 }

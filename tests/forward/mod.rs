@@ -97,8 +97,19 @@ fn work(party: &Party, command: &str) -> String {
 /// The period of a final bill, which has been verified.
 #[track_caller]
 fn bill(party: &Party, asset: &str, epochs: Range<u64>) -> Value {
+    bill_with(party, asset, epochs, "")
+}
+
+/// Likewise, if the other side of the asset's PPA has no values in these epochs.
+#[track_caller]
+fn one_sided_bill(party: &Party, asset: &str, epochs: Range<u64>) -> Value {
+    bill_with(party, asset, epochs, " --accept missing-values")
+}
+
+#[track_caller]
+fn bill_with(party: &Party, asset: &str, epochs: Range<u64>, options: &str) -> Value {
     let command = format!(
-        "bill {asset} --from {} --to {} --wait --timeout 90 --format json --out bill --force",
+        "bill {asset} --from {} --to {} --wait --timeout 90 --format json --out bill --force{options}",
         epochs.start,
         epochs.end - 1
     );

@@ -48,6 +48,7 @@
 //! - That corrections start from the bill that the recipient received, unless `--since` names its proof.
 //! - What a seller adds to its invoice, such as VAT, a fee and a bank account ([`ppa_invoice`]).
 
+mod acceptance;
 mod causes;
 mod caveats;
 mod check;

@@ -9,7 +9,7 @@ use ledger::query::trust::Trust;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::causes::Reservations;
+use super::acceptance::Reservations;
 use super::caveats::is_of_community;
 use super::check::Checked;
 use super::coverage::{self, Remark, Span};

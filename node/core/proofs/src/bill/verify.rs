@@ -8,7 +8,7 @@ use formatting::decimal;
 use ledger::Genesis;
 use ledger::query::trust::Trust;
 
-use super::causes::Reservations;
+use super::acceptance::Reservations;
 use super::check::{Invalid, check, require};
 use super::coverage;
 use super::details::Days;

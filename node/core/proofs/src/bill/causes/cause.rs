@@ -104,7 +104,7 @@ impl Cause {
     }
 
     /// Whether `other` is this cause or a part of it. Never for other meters and PPAs, whose extent is hidden.
-    pub(super) fn includes(&self, other: &Cause) -> bool {
+    pub(in crate::bill) fn includes(&self, other: &Cause) -> bool {
         let is_named = self.meter.is_some() || self.contract.is_some();
         let has_subject =
             self.kind == other.kind && self.meter == other.meter && self.contract == other.contract;

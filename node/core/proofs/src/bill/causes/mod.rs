@@ -1,16 +1,14 @@
-//! What a node's diagnosis has found about a bill, and which of that the sender has accepted.
+//! What a node's diagnosis has found about a bill.
 //!
 //! The voters confirm the findings, so a sender can't hide them. An acceptance is the sender's own choice,
 //! and isn't signed: whoever adds one only turns a draft into a bill that names its gap.
 
-mod acceptance;
 mod cause;
 mod words;
 
 use ledger::base::canonical::{Canonical as _, Encoder};
 use serde::{Deserialize, Serialize};
 
-pub(super) use self::acceptance::Reservations;
 pub use self::cause::{Cause, Epochs, Estimate, Kind};
 
 /// The part of a diagnosis that goes into a proof. It names only the billed asset's own meters, PPAs and

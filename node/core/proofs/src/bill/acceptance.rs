@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::Findings;
-use super::cause::{Cause, Estimate};
+use super::causes::{Cause, Estimate, Findings};
 use crate::bill::period::Clock;
 use crate::bill::proof::{Proof, Since};
 
@@ -31,7 +30,7 @@ impl Proof {
         &self.accepted
     }
 
-    /// Whether the sender has asked for a draft. A bill with an open cause [is one](super::super::Bill::is_draft)
+    /// Whether the sender has asked for a draft. A bill with an open cause [is one](super::Bill::is_draft)
     /// anyway.
     pub fn is_marked_draft(&self) -> bool {
         self.draft
