@@ -165,7 +165,7 @@ fn any_changed_digit_or_cut_of_a_page_is_refused() {
         assert!(!is_accepted(&page[..place], &ann));
     }
 
-    let newer = page.replace("invoice/1", "invoice/3");
+    let newer = page.replace("invoice/1", "invoice/9");
     assert!(is_page(&newer) && matches!(Invoice::of_page(&newer), Err(PageError::Format(_))));
 }
 
