@@ -124,8 +124,10 @@ fn a_violation_fails_the_sweep_and_removes_earlier_results() {
     let keys = "duration = '2s'\nlying_disks = true\nfault = [{ at = '1700ms', do = 'power-cut', node = 1, loses = 'everything' }]";
     let folder = Folder::with(&[
         ("s.toml", &format!("{SMALL_TRADE}{keys}")),
-        ("s-sweep/summary.csv", "old"),
+        ("sound.toml", &format!("{SMALL_TRADE}duration = '2s'")),
     ]);
+    folder.run("sweep sound.toml --nodes 1 --out s-sweep", 0);
+    assert!(folder.path("s-sweep/summary.csv").exists());
 
     assert_contains(
         &folder.run("sweep s.toml --nodes 1", 1),

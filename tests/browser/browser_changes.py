@@ -164,9 +164,11 @@ def own_node_cut_off(page, cluster):
     expect(page.get_by_text("Seal to see the effect")).to_be_visible()
     page.get_by_role("button", name="Seal again").click()
     shows(page, ("pub2 kWh",), ("dairy1 kWh",), ("the grid0 kWh",))
-    for name, text in [("Table (CSV)", "dairy"), ("Data (JSON)", '"dairy"'), ("Invoice (HTML)", "<html")]:
+    # The month has values in one epoch only.
+    for name, way, text in [("Table (CSV)", "Download a draft", "dairy"), ("Invoice (HTML)", "Accept these causes", "<html")]:
+        page.get_by_role("button", name=name).click()
         with page.expect_download() as download:
-            page.get_by_role("button", name=name).click()
+            page.get_by_role("button", name=way).click()
         assert text in download.value.path().read_text()
     page.get_by_role("button", name="Check this seal").click()
     expect(page.locator("#verdict")).to_contain_text("Verified against")

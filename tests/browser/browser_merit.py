@@ -75,7 +75,9 @@ def reorder(page, url, _folder):
 
 def invoice(page, _url, folder):
     """The invoice has the new order's amounts, and prints on one A4 page."""
-    for button, name in [("Invoice (HTML)", "roof.invoice.html"), ("Proof of this invoice", "roof.proof.json")]:
+    # Only two epochs of the month have values.
+    page.get_by_role("button", name="Invoice (HTML)").click()
+    for button, name in [("Accept these causes", "roof.invoice.html"), ("Proof of this invoice", "roof.proof.json")]:
         with page.expect_download() as download:
             page.get_by_role("button", name=button).click()
         download.value.save_as(folder / name)

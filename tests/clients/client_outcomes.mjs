@@ -81,15 +81,16 @@ test("Retry-After on a 503 delays only the node that sent it", async (context) =
 });
 
 test("the web page takes only a node's response for success", async (context) => {
-  // Its only import needs a browser, and writes don't use it.
-  const source = readFileSync(new URL("../../node/core/server/src/page/base.js", import.meta.url), "utf8").replace(/^import .*/m, "");
+  // Its imports add a token and reword refusals, and one of them needs a browser.
+  const standIns = "const request = (...given) => fetch(...given); const sentence = (text) => text;";
+  const source = standIns + readFileSync(new URL("../../node/core/server/src/page/node.js", import.meta.url), "utf8").replace(/^import .*/gm, "");
   const page = await import(`data:text/javascript,${encodeURIComponent(source)}`);
   const { address } = await serve(context, done, refusal(409, "not_due"), ...Object.values(unacknowledged));
   const realFetch = fetch;
   context.mock.method(globalThis, "fetch", (path, options) => realFetch(`http://${address}${path}`, options));
-  assert.deepEqual(await page.write("balancing.correct", {}), { index: 7 });
-  await assert.rejects(page.write("balancing.correct", {}), { code: "not_due" });
+  assert.deepEqual(await page.command("balancing.correct", {}), { index: 7 });
+  await assert.rejects(page.command("balancing.correct", {}), { code: "not_due" });
   for (const name of Object.keys(unacknowledged)) {
-    await assert.rejects(page.write("balancing.correct", {}), /may have taken effect/, name);
+    await assert.rejects(page.command("balancing.correct", {}), /may have taken effect/, name);
   }
 });

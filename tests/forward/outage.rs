@@ -5,7 +5,7 @@ use std::ops::Range;
 use serde_json::json;
 
 use super::broker::Broker;
-use super::{Forwarder, bill, command, has_estimates, meter, trading};
+use super::{Forwarder, bill, command, has_estimates, meter, one_sided_bill, trading};
 use crate::common::cluster::SOON;
 use crate::common::eventually;
 use crate::common::parties::Party;
@@ -119,7 +119,7 @@ fn external_bills_after_an_outage_equal_those_of_an_undisturbed_site() {
         (9..11, "1.600", true),
         (11..12, "0.920", false),
     ] {
-        let bill = bill(coop, "coop/cut", first + epochs.start..first + epochs.end);
+        let bill = one_sided_bill(coop, "coop/cut", first + epochs.start..first + epochs.end);
         assert!(
             bill["fedInKwh"] == kwh && has_estimates(&bill) == is_estimate,
             "{bill}"
@@ -176,9 +176,12 @@ fn external_queued_readings_without_a_time_keep_their_sum_as_estimates() {
 
     let [coop, _, grid] = &parties.all;
     wait_for_sum(grid, "coop/roof", first..end, -60);
-    assert_eq!(bill(coop, "coop/roof", first..end)["fedInKwh"], "0.060");
+    eventually("the period has ended", SOON, || {
+        (coop.now().get() / 1000 > end).then_some(())
+    });
+    assert_eq!(one_sided_bill(coop, "coop/roof", first..end)["fedInKwh"], "0.060");
     // The queue's energy is spread over the outage, and not booked at its arrival.
-    let outage = bill(coop, "coop/roof", first..restarted);
+    let outage = one_sided_bill(coop, "coop/roof", first..restarted);
     assert!(
         has_estimates(&outage) && outage["fedInKwh"].as_str() > Some("0.011"),
         "{outage}"

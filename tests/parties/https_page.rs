@@ -49,7 +49,7 @@ fn external_a_seller_and_a_buyer_open_a_pool_and_a_bill_over_https() {
         values += &format!("coop/{buyer},{day}T12:00Z,5,0\n");
     }
     fs::write(coop.dir.join("values.csv"), values).expect("written");
-    run(coop, "import values.csv --key work.key");
+    run(coop, "import values.csv --step-minutes 15 --key work.key");
     run(
         coop,
         &format!("bill coop/ann --at {day}T12:00 --wait --key ann.key"),

@@ -110,7 +110,7 @@ fn a_mistake_gets_its_line_and_a_suggestion() {
             "at least 5",
         ),
         ("to bakery", "to bakry", 24, "did you mean \"roof to bakery\"?"),
-        ("0.86", "86ct", 25, "such as `0.96`"),
+        ("0.86", "much", 25, "such as `0.96`"),
     ] {
         let error = RunSpec::parse("s.toml", &EXAMPLE.replacen(right, wrong, 1)).expect_err(wrong);
         assert!(

@@ -1,7 +1,7 @@
 // Offers an asset's bill.
 
 import { readFile } from './api.js'
-import { ZONE, h, moment, section } from './base.js'
+import { ZONE, h, moment, quoted, section } from './base.js'
 import { fileName, save } from './download.js'
 import { showError } from './node.js'
 import { marked } from './wording.js'
@@ -34,8 +34,7 @@ function reservation({ draft, accept }) {
 async function download(assetId, period, ending, choice, onProgress) {
   const kind = DOWNLOADS[ending]
   const stem = `${choice.draft ? 'draft' : 'bill'}-${fileName(assetId)}-${Object.values(period).join('-')}`
-  const accepted = Object.fromEntries((choice.accept ?? []).map((name, at) => [`accept[${at}]`, name]))
-  const parameters = { assetId, ...period, zone: ZONE, format: kind.format, ...choice.draft && { draft: true }, ...accepted }
+  const parameters = { assetId, ...period, zone: ZONE, format: kind.format, ...choice }
   // Not a link: a cluster with private reads needs the reader's token in a header.
   const response = await readFile('balancing.bill', parameters, onProgress)
   const { invoice, proof } = ending === 'invoice.html' ? JSON.parse(await response.text()) : {}
@@ -59,13 +58,11 @@ async function diagnose(assetId, period, onProgress) {
   }
 }
 
-const shellWord = word => /^[\w/.+:,@%=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
-
 /** A cause of a refused bill, with its remedies. */
 function causeFinding({ name, message, remedies }) {
   const remedy = ({ advice, commands }) => [
     ' ', marked(advice), commands.length ? ':' : '.',
-    commands.map(words => [' ', h('code', {}, ['gridseal', ...words].map(shellWord).join(' '))]),
+    commands.map(words => [' ', h('code', {}, ['gridseal', ...words].map(quoted).join(' '))]),
   ]
   return { isBad: true, text: `${name}: ${message}.`, remedies: () => remedies.map(remedy) }
 }

@@ -57,9 +57,15 @@ export const jsonOf = async answer => (await accepted(answer)).json().catch(sile
 
 const pathOf = action => `/api/${action.replace('.', '/')}`
 
+/** A list is sent as `name[0]`, `name[1]` and so on. */
+function queryOf(parameters) {
+  const pairs = ([name, value]) => Array.isArray(value) ? value.map((item, at) => [`${name}[${at}]`, item]) : [[name, value]]
+  return new URLSearchParams(Object.entries(parameters).flatMap(pairs))
+}
+
 /** Sends a read. Without a `signal` it times out, because a machine without power would never answer. */
 export function get(action, parameters, signal = AbortSignal.timeout(READ_MS)) {
-  return request(`${pathOf(action)}?${new URLSearchParams(parameters)}`, { signal }).then(fromNode, silent)
+  return request(`${pathOf(action)}?${queryOf(parameters)}`, { signal }).then(fromNode, silent)
 }
 
 export function post(action, body, signal = AbortSignal.timeout(WRITE_MS)) {
