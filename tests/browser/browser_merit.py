@@ -73,8 +73,8 @@ def reorder(page, url, _folder):
     fits(page)
 
 
-def invoice(page, _url, folder):
-    """The invoice has the new order's amounts, and prints on one A4 page."""
+def invoice(page, url, folder):
+    """The invoice has the new order's amounts, and one without causes prints on one A4 page."""
     # Only two epochs of the month have values.
     page.get_by_role("button", name="Invoice (HTML)").click()
     for button, name in [("Accept these causes", "roof.invoice.html"), ("Proof of this invoice", "roof.proof.json")]:
@@ -85,6 +85,10 @@ def invoice(page, _url, folder):
     expect(page.get_by_role("row").filter(has_text="owes roof")).to_have_text(["bakery owes roof0.70", "dairy owes roof1.35"])
     expect(page.get_by_role("img", name="kWh on each day")).to_be_visible()
     fits(page)
+
+    complete = call(url, "balancing/bill", assetId="roof", to=NOON, format="invoice_with_proof", **{"from": NOON})
+    (folder / "complete.html").write_text(complete["invoice"])
+    page.goto((folder / "complete.html").as_uri())
     sheets = re.findall(rb"/MediaBox \[0 0 (\S+) (\S+)\]", page.pdf(prefer_css_page_size=True))
     assert [[round(float(points) / 72 * 25.4) for points in sheet] for sheet in sheets] == [[210, 297]], sheets
 

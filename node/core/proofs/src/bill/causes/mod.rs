@@ -4,7 +4,6 @@
 //! and isn't signed: whoever adds one only turns a draft into a bill that names its gap.
 
 mod cause;
-mod words;
 
 use ledger::base::canonical::{Canonical as _, Encoder};
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,7 @@
 //! Writes a bill as text, CSV, HTML, JSON or an invoice. Verifiers compare these bytes, so a change needs a
 //! new proof format.
 
+mod cause_words;
 pub(super) mod csv;
 pub(super) mod frame;
 pub(super) mod html;

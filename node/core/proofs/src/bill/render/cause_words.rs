@@ -2,7 +2,7 @@
 
 use formatting::{counted, list};
 
-use super::cause::{Cause, Epochs, Estimate, Kind};
+use crate::bill::causes::{Cause, Epochs, Estimate, Kind};
 use crate::bill::period::Clock;
 use crate::bill::render::invoice::times;
 use crate::bill::render::visible;
