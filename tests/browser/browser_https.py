@@ -46,7 +46,7 @@ def buyer(page, url, token, folder):
     page.screenshot(path=folder / "bill.png", full_page=True)
 
     page.goto((folder / "ann.invoice.html").as_uri())
-    expect(page.get_by_role("row").filter(has_text="owes coop/roof")).to_have_text("coop/ann owes coop/roof0.40")
+    expect(page.get_by_text("coop/ann owes 0.40 to coop/roof")).to_be_visible()
 
 
 def main(url, seller_token, buyer_token, folder):

@@ -468,10 +468,12 @@ fn gate_a_strict_bill_verifies_or_names_the_nodes_that_are_down() {
         0,
         &["VALID: "],
     );
+
+    // What a sent bill has accepted stops no later one, which repeats it.
     let since = ["--wait", "--since", &path(&cluster, "lax.proof.json")];
     assert_says(
         bill(&cluster, "2026-12", "dec", &since),
-        1,
-        &["Waiting won't change that"],
+        0,
+        &["no quorum of voters confirmed the earlier bill"],
     );
 }

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use jiff::{SignedDuration, Timestamp};
+
 use super::up::UpDirectory;
 use crate::common::installed;
 
@@ -51,6 +53,22 @@ fn gate_the_examples_of_gridseal_work_in_order() {
     shell(
         &directory,
         "gridseal ppa add sun --seller roof --buyer ann --energy 5kWh --price 20ct --from 2025-06-01",
+    );
+
+    // An example bills the whole of June in Berlin.
+    let june: Timestamp = "2025-05-31T22:00:00Z".parse().expect("a time");
+    for (meter, heading) in [("roof", "Feed-in"), ("ann", "Consumption")] {
+        let row = |quarter: i64| format!("{},0\n", june + SignedDuration::from_mins(15 * quarter));
+        let rows = String::from_iter((0..30 * 96).map(row));
+        fs::write(
+            place.path(&format!("{meter}.csv")),
+            format!("start,{heading} (kWh)\n{rows}"),
+        )
+        .expect("a file");
+    }
+    shell(
+        &directory,
+        "gridseal import --counter=false --seal roof.csv ann.csv",
     );
 
     for (command, expected) in [
