@@ -10,7 +10,7 @@ use local_cluster::read_log;
 use serde_json::json;
 
 use super::held::run;
-use super::{Forwarder, bill, command, meter, trading, work};
+use super::{Forwarder, bill, command, meter, one_sided_bill, trading, work};
 use crate::common::cluster::SOON;
 use crate::common::parties::{Parties, Party};
 use crate::common::{Output, copy, eventually};
@@ -134,7 +134,10 @@ fn gate_resent_totals_wait_for_a_lost_role_and_a_lost_consent() {
 
     let log = release(&parties, &stderr);
     assert!(log.contains("sent 4 total(s) again"), "{log}");
-    assert_eq!(bill(coop, "coop/roof", old..old + 3)["fedInKwh"], "0.600");
+    assert_eq!(
+        one_sided_bill(coop, "coop/roof", old..old + 3)["fedInKwh"],
+        "0.600"
+    );
 }
 
 #[test]
@@ -153,7 +156,10 @@ fn a_folder_that_moves_to_another_cluster_warns_and_delivers_only_new_totals() {
     );
     let Output { code, stderr, .. } = run(grid, &config, &[("coop/roof", first + 2, 1_290)]);
     assert!(code == 0 && stderr.contains("another cluster"), "{stderr}");
-    assert_eq!(bill(coop, "coop/roof", first..first + 2)["fedInKwh"], "0.040");
+    assert_eq!(
+        one_sided_bill(coop, "coop/roof", first..first + 2)["fedInKwh"],
+        "0.040"
+    );
 }
 
 #[test]
