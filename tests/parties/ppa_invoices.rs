@@ -284,9 +284,13 @@ fn gate_swapped_parties_replace_their_ppa_with_each_others_approval() {
     book(&parties, "factory/plant", 1, "--drawn 0.8kWh");
 
     let bill = "bill factory/plant --at 2021-01-01T00:00 --wait --timeout 60 --key own.key";
-    let zero = says(factory, bill, 0, "--notice 96");
-    for quotation in zero.split('`') {
-        if let Some((_, command)) = quotation.split_once("gridseal ppa ") {
+    let refused = factory.run(&Vec::from_iter(bill.split(' ')));
+    assert!(
+        refused.code == 1 && refused.stderr.contains("--notice 96"),
+        "{refused:?}"
+    );
+    for line in refused.stderr.lines() {
+        if let Some(command) = line.trim().strip_prefix("gridseal ppa ") {
             says(factory, &format!("ppa {command}"), 0, "approve");
             approve_all(&[coop]);
         }
