@@ -187,7 +187,7 @@ fn gate_every_response_matches_its_schema() {
         ("balancing.proof", of("seller1")),
         (
             "balancing.bill",
-            json!({ "assetId": "seller1", "from": 1336, "to": 1337 }),
+            json!({ "assetId": "seller1", "from": 1336, "to": 1337, "accept": ["missing-values"] }),
         ),
         (
             "balancing.diagnosis",
