@@ -456,9 +456,9 @@ fn gate_errors_are_reported_with_the_line_and_the_remedy() {
         ),
         (
             "nodes = 3",
-            "expect = ['bill of =Roof is 1 ct']",
+            "expect = ['bill of =Roof is 1 kWh']",
             2,
-            "invalid amount `1 ct`",
+            "invalid amount `1 kWh`",
         ),
         (
             "nodes = 3",
