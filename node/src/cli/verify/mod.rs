@@ -48,7 +48,7 @@ use server::outln;
 /// the bills are recomputed from them. Without keys the signers are not checked; with keys, results that are
 /// not certified fail.
 ///
-/// If a generation.json lies beside the genesis, whatever its recoveries have abandoned fails.
+/// If the folder of the genesis has a generation.json, results that a recovery has abandoned fail.
 ///
 /// Exit codes: 0 everything named is proved; 1 something is invalid, a draft, not final or not compared (the
 /// error names it); 2 a file is missing, empty, too large or not JSON.

@@ -1,7 +1,7 @@
 //! What a node's diagnosis has found about a bill.
 //!
 //! The voters confirm the findings, so a sender can't hide them. An acceptance is the sender's own choice,
-//! and isn't signed: whoever adds one only turns a draft into a bill that names its gap.
+//! and isn't signed: adding one only turns a draft into a bill that names its gap.
 
 mod cause;
 

@@ -29,7 +29,7 @@ pub(crate) trait Sight {
     }
 }
 
-/// Whoever is sent the proof.
+/// The proof's recipient.
 struct Recipient;
 
 impl Sight for Recipient {

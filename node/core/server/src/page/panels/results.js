@@ -67,7 +67,7 @@ async function readResult(node, trade) {
   const [sold, bought] = await Promise.all([seller, buyer].map(versions))
   if (!sold.length || !bought.length) return { verdict: 'behind' }
 
-  // Read after the seals, so that every version in them is known, whoever has changed the PPA.
+  // Read after the seals, so that every version in them is known, also one that a command has added.
   const ppas = (await readPpas(readThere, seller)).filter(ppa => isOfTrade(ppa, trade))
   const ids = new Set(ppas.flatMap(ppa => ppa.versions).map(version => version.contractId))
   const seals = [sold[0], bought[0]].sort((a, b) => b.block - a.block)
