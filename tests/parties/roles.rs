@@ -129,4 +129,29 @@ fn roles_and_assets_lead_to_a_ppa_and_mistakes_change_nothing() {
     says(coop, revoke, 1, "Once 1 more admin has run");
     says(grid, revoke, 1, "In force");
     assert!(!says(factory, "role list", 0, "operator").contains("metering"));
+
+    // What the operator has granted to another key outlives its own, so each admin decides on it.
+    let replace = format!(
+        "call access.replaceKey old={} --key data/admin.key",
+        public.trim()
+    );
+    let drop = format!("role revoke reader --from={} --on coop/roof", of_factory.trim());
+    for command in [&replace, "role revoke operator --from ../coop.pub --on coop/"] {
+        let refusal = says(coop, command, 1, "kept-grants");
+        assert_eq!(refusal.matches("gridseal role revoke").count(), 1, "{refusal}");
+        assert!(refusal.contains(of_factory.trim()), "{refusal}");
+    }
+    let signed = says(
+        coop,
+        &format!("{replace} --accept kept-grants"),
+        0,
+        "accepted kept-grants",
+    );
+    let digest = signed.split('"').find(|word| word.len() == 64).expect("a digest");
+    let approve = format!("approve {digest} --key data/admin.key");
+    says(grid, &approve, 1, "kept-grants");
+    says(coop, &drop, 0, "Signed");
+    says(grid, &drop, 0, "In force");
+    says(grid, &approve, 0, "in effect");
+    assert!(!says(factory, "role list", 0, "operator").contains("coop/"));
 }

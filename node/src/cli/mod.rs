@@ -21,6 +21,7 @@ mod fault_controller;
 mod fault_wording;
 mod forward;
 mod founding_zone;
+mod grants;
 mod help;
 mod import;
 mod invoice;

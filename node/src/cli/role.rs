@@ -5,20 +5,23 @@ use std::io::Read as _;
 use std::path::Path;
 use std::time::Duration;
 
+use ::causes::{Accepted, Cause as _};
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use gridseal_client::key_file::KEY_MAGIC;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
 use ledger::{Role, Scope};
+use protocol::Call as _;
 use protocol::input::ids::normalized;
 use protocol::input::{Json, parse};
 use protocol::request::access;
 use protocol::response::books::write::Pending;
 
+use super::grants::{self, KeptGrant, Revocation};
 use super::printed_commands::quoted;
 use super::support::client::{self, Connection, random_key};
 use super::support::cluster_file;
-use super::{Failure, table, text};
+use super::{Failure, causes, table, text};
 use server::keys::identity::{self, key_x};
 use server::outln;
 
@@ -51,7 +54,13 @@ enum Verb {
     /// Give a key roles on some assets.
     Grant(Change),
     /// Take back grants, each with exactly the scope that it was given on.
-    Revoke(Change),
+    Revoke {
+        #[command(flatten)]
+        change: Change,
+        /// Revoke in spite of this cause.
+        #[arg(long, value_name = "NAME", value_parser = causes::names(&[KeptGrant::NAMES]))]
+        accept: Vec<String>,
+    },
     /// List the admins, and the grants in force that your key may see.
     List(List),
 }
@@ -130,7 +139,7 @@ impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
         let outcome = match self.verb {
             Verb::Grant(change) => change.grant().await,
-            Verb::Revoke(change) => change.revoke().await,
+            Verb::Revoke { change, accept } => change.revoke(&Accepted::from_iter(accept)).await,
             Verb::List(list) => list.run().await,
         };
         outcome.map_err(text::printable_failure)
@@ -148,8 +157,15 @@ impl Change {
         Ok(())
     }
 
-    async fn revoke(mut self) -> Result<(), Failure> {
+    async fn revoke(mut self, accepted: &Accepted) -> Result<(), Failure> {
         let client = self.prepare().await?;
+        for role in &self.roles {
+            let parameters = serde_json::json!(access::Revoke::new(&self.to, role, self.on.to_string()));
+            if let Some(revocation) = Revocation::of_call(access::Revoke::NAME, &parameters) {
+                revocation.check(&client, accepted, false).await?;
+            }
+        }
+
         let mut unknown = Vec::new();
         for role in &self.roles {
             let request = ApiRequest::of(&access::Revoke::new(&self.to, role, self.on.to_string()));
@@ -228,12 +244,7 @@ impl List {
     async fn run(mut self) -> Result<(), Failure> {
         prefer_admin_key(&mut self.connection);
         let client = self.connection.connect(TIMEOUT).await?;
-        let mut rights = client.fetch(0, &access::List::new()).await?;
-        while let Some(offset) = rights.next {
-            let page = client.fetch(0, &access::List::new().offset(offset)).await?;
-            rights.grants.extend(page.grants);
-            rights.next = page.next;
-        }
+        let rights = grants::all(&client).await?;
         if self.json {
             return client::print(&rights.grants, false);
         }

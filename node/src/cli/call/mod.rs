@@ -23,6 +23,7 @@ use protocol::spec::Access;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
+use super::grants::{KeptGrant, Revocation};
 use super::printed_commands::as_called;
 use super::support::admin::BACKUP_WARNING;
 use super::support::client::{Credentials, check_listening};
@@ -87,8 +88,8 @@ pub(super) struct Call {
     /// connections. A node that is working on a bill gets 600, unless this is more.
     #[arg(long, value_name = "SECONDS")]
     patience: Option<u64>,
-    /// Send the numbers as they are, in spite of this cause.
-    #[arg(long, value_name = "NAME", value_parser = causes::names(&[numbers::Slip::NAMES]))]
+    /// Send the request in spite of this cause.
+    #[arg(long, value_name = "NAME", value_parser = causes::names(&[numbers::Slip::NAMES, KeptGrant::NAMES]))]
     accept: Vec<String>,
     /// Print compact JSON on one line.
     #[arg(long)]
@@ -165,6 +166,12 @@ impl Call {
             check_listening(&nodes).await?;
         }
         let mut client = self.credentials.client(nodes, call_timeout)?;
+        if action.starts_with("access.")
+            && let [parameters] = &write_notes::items(&body)[..]
+            && let Some(revocation) = Revocation::of_call(&action, parameters)
+        {
+            revocation.check(&client, &accepted, self.json).await?;
+        }
         let key = match self.idempotency_key.or(no_file.clone()) {
             _ if api::reads(&action) => None,
             Some(key) => Some(key),

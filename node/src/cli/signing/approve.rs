@@ -1,6 +1,7 @@
 //! `gridseal approve`: signs a pending action or confirms a proposed contract, after checking it against its
 //! digest.
 
+use ::causes::{Accepted, Cause as _};
 use clap::Args;
 use ledger::{Action, Digest, Role};
 use protocol::request;
@@ -9,9 +10,10 @@ use protocol::response::books::write::{Pending, Written};
 use super::context::Calendar;
 use super::shown::{self, Proposal};
 use super::{Connection, explain, say};
+use crate::cli::grants::{KeptGrant, Revocation};
 use crate::cli::printed_commands::as_called;
 use crate::cli::support::admin::BACKUP_WARNING;
-use crate::cli::{Failure, refusals, text};
+use crate::cli::{Failure, causes, refusals, text};
 use server::api::{details, summary, summary_epochs};
 use server::client::Client;
 
@@ -36,6 +38,9 @@ pub(in crate::cli) struct Approve {
     /// List every meter value, besides their sums.
     #[arg(long)]
     values: bool,
+    /// Sign in spite of this cause.
+    #[arg(long, value_name = "NAME", value_parser = causes::names(&[KeptGrant::NAMES]))]
+    accept: Vec<String>,
     #[command(flatten)]
     connection: Connection,
 }
@@ -62,6 +67,11 @@ impl Approve {
             say("Not signed (--dry-run).");
             return Ok(());
         }
+        if let Some(revocation) = Revocation::of(&action) {
+            let accepted = Accepted::from_iter(self.accept.clone());
+            revocation.check(&client, &accepted, false).await?;
+        }
+
         let answer = client.submit(&action).await?;
         if matches!(action, Action::Cosign { .. })
             && let Ok(Pending { missing, .. }) = answer.decode()
