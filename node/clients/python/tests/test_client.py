@@ -77,6 +77,18 @@ def test_refusals_have_types(node):
         node.admin.call("metering.updateReading", meterId="m", reading=1, time=datetime.datetime.fromisoformat("2026-01-01"))
 
 
+def test_a_refused_bill_has_its_causes(node):
+    client = gridseal.Client(node.api, key=node.data / "gateway.key")
+    terms = {"direction": "to", "delivery": "matched", "energy": 9, "price": 200_000, "valid_from": 90, "valid_until": 90}
+    client.call("contract.add", assetId="weir", partnerId="mill", **terms)
+    period = {"assetId": "mill", "from": 90, "to": 90}
+
+    with pytest.raises(gridseal.Refused) as refusal:
+        client.call("balancing.bill", **period)
+    assert {(cause["name"], cause["meter"]) for cause in refusal.value.causes} == {("missing-values", "mill"), ("missing-values", "weir")}
+    assert client.call("balancing.bill", accept=["missing-values"], **period)["final"]
+
+
 def test_a_write_that_waits_for_the_other_side_raises(node):
     seller, buyer = node.holder("operator", "seller"), node.holder("operator", "buyer")
     buyer.call("asset.upsert", assetId="buyer")

@@ -169,6 +169,29 @@ fn an_unreadable_meter_is_reported_under_the_partners_name() {
 }
 
 #[test]
+fn a_backdated_rival_is_a_cause_only_once_the_buyer_has_signed_it() {
+    let client = cluster(None);
+    let other_buyer = "town/shop";
+    client.must(&OperatorOfAll.key(), upsert(other_buyer, None, ""));
+    client.must(
+        &OperatorOfAll.key(),
+        add(terms("rill", SELLER, other_buyer, FUTURE)),
+    );
+
+    let rival = add(terms("rival", SELLER, "coop/shed", FUTURE + 1));
+    for (signer, is_cause) in [(Operator, false), (Counterparty, true)] {
+        client.must(&signer.key(), rival.clone());
+        let found = diagnosis(&client, Counterparty);
+        assert_eq!(
+            found.contains("another PPA, or a change of it, awaits"),
+            is_cause,
+            "{found}"
+        );
+        assert_eq!(found.contains("a new PPA that competes"), !is_cause, "{found}");
+    }
+}
+
+#[test]
 fn what_waits_is_reported_to_every_key_if_it_reaches_the_period() {
     let client = cluster(None);
     for (from, is_reported) in [(FUTURE + 2, false), (FUTURE + 1, true)] {
