@@ -5,7 +5,8 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::bill::{assert_says, path, verify, wait_archived};
-use crate::common::{Cluster, Output, Plan};
+use crate::common::wait::SOON;
+use crate::common::{Cluster, Output, Plan, eventually};
 
 /// 2020-01-01 00:00 UTC, which is over a year before any test cluster's founding.
 const FIRST: u64 = 1_753_152;
@@ -564,6 +565,131 @@ fn an_old_firm_ppa_is_billed_after_the_advised_seal() {
     );
     obey(cluster, &refused(cluster, PERIOD, &["unsealed-firm-ppa"]));
     assert_eq!(bill(cluster, "8.00"), "");
+}
+
+#[test]
+fn a_firm_ppa_since_1970_is_billed_once_it_has_a_start() {
+    let cluster = &Plan::nodes(1).start();
+    let firm = |id, start| json!({"contractId": id, "delivery": "firm", "energy": 2000, "valid_from": start, "valid_until": FIRST + 3});
+    add(cluster, "weir", "mill", firm("always", 0));
+    book(cluster, "weir", 0..4, -9);
+    seal(cluster);
+
+    obey(cluster, &refused(cluster, PERIOD, &["firm-without-start"]));
+    add(cluster, "weir", "mill", firm("dated", FIRST));
+    seal(cluster);
+    bill(cluster, "8.00");
+}
+
+#[test]
+fn energy_that_a_house_and_its_flat_both_trade_is_billed_only_after_the_advised_order() {
+    // The mill is the house. In the second round all energy flows the other way.
+    for sign in [1, -1] {
+        let cluster = &Plan::nodes(1).start();
+        let link = json!({"assetId": "flat", "balancerule": {"from": "mill", "to": "mill"}, "valid_from": 0});
+        cluster.ok(1, "asset.upsert", &link);
+        for (priority, (from, to, kwh)) in
+            [("roof", "mill", 20), ("flat", "shop", 6), ("turbine", "flat", 20)]
+                .into_iter()
+                .enumerate()
+        {
+            let (seller, buyer) = if sign > 0 { (from, to) } else { (to, from) };
+            add(
+                cluster,
+                seller,
+                buyer,
+                json!({"contractId": from, "energy": kwh * 1000, "priority": priority}),
+            );
+        }
+        for (meter, kwh) in [("flat", 4), ("shop", 0), ("roof", -20), ("turbine", -20)] {
+            book(cluster, meter, 0..4, sign * kwh);
+        }
+        seal(cluster);
+        bill(cluster, &format!("{}.00", sign * 16));
+
+        book(cluster, "shop", [2], sign * 6);
+        seal(cluster);
+        let due_of = |asset: &str| {
+            let output = run(cluster, &format!("bill {asset} {PERIOD} --wait --json"));
+            let bill: Value = output.stdout.parse().expect(&output.stderr);
+            let due: f64 = bill["due"]
+                .as_str()
+                .expect("an amount")
+                .parse()
+                .expect("a number");
+            (output.code, due.abs().round() as i64)
+        };
+        let before = ["roof", "turbine"].map(due_of);
+        if before[0].1 + before[1].1 == 22 {
+            assert_eq!((sign, before.map(|(code, _)| code)), (-1, [0, 0]));
+            continue;
+        }
+        assert_eq!(before, [(1, 16), (1, 10)]);
+
+        let cause = refused(cluster, PERIOD, &["counted-twice"]);
+        for command in cause["remedies"][0]["commands"].as_array().expect("commands") {
+            let words = command.as_array().expect("a command").iter();
+            assert_says(
+                cluster.cli(&Vec::from_iter(words.filter_map(Value::as_str))),
+                0,
+                &[],
+            );
+        }
+        seal(cluster);
+        assert_eq!(["roof", "turbine"].map(due_of), [(0, 8), (0, 14)]);
+    }
+}
+
+#[test]
+fn a_markets_own_bill_is_refused_for_a_participants_cleared_value() {
+    let plan = Plan {
+        epoch_ms: 1000,
+        ..Plan::nodes(1)
+    };
+    let cluster = &plan.start();
+    let terms = json!({"marketId": "mill", "gate": 0, "max_energy": 1000, "min_price": 0, "max_price": 1_000_000,
+        "imbalance_buy": 2_000_000, "imbalance_sell": 0});
+    cluster.ok(1, "market.open", &terms);
+    cluster.ok(
+        1,
+        "asset.upsertMany",
+        &json!([{"assetId": "roof"}, {"assetId": "shop"}]),
+    );
+    cluster.ok(
+        1,
+        "market.admit",
+        &json!({"marketId": "mill", "assets": ["roof", "shop"]}),
+    );
+
+    let epoch = eventually("both orders arrive before their gate", SOON, || {
+        let epoch = cluster.ok(1, "market.get", &json!({"marketId": "mill"}))["open"][2]["epoch"].as_u64()?;
+        let places = |(asset, side)| {
+            let orders = format!(r#"orders:=[{{"side":"{side}","energy":1000,"price":1000000}}]"#);
+            let call = format!(
+                "call market.setOrders marketId=mill assetId={asset} epoch={epoch} revision=1 {orders}"
+            );
+            run(cluster, &call).code == 0
+        };
+        [("roof", "offer"), ("shop", "bid")]
+            .into_iter()
+            .all(places)
+            .then_some(epoch)
+    });
+    eventually("the epoch has ended", SOON, || {
+        let open = cluster.ok(1, "market.get", &json!({"marketId": "mill"}))["open"][0]["epoch"].as_u64()?;
+        (open > epoch + 1).then_some(())
+    });
+
+    let period = format!("--from {epoch} --to {epoch}");
+    for line in [
+        format!("book shop --drawn 1kWh --at {epoch}"),
+        format!("book roof --fed-in 1kWh --at {epoch} --seal"),
+        format!("bill mill {period} --wait"),
+        format!("import --clear roof {period} --seal"),
+    ] {
+        assert_says(run(cluster, &line), 0, &[]);
+    }
+    assert_eq!(refused(cluster, &period, &["cleared-values"])["meter"], "roof");
 }
 
 #[test]

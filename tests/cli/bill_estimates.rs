@@ -23,7 +23,7 @@ fn a_buyer_is_told_of_the_estimates_that_decide_its_amount() {
         ];
         for (seller, buyer, delivery) in contracts {
             let terms = json!({"assetId": seller, "partnerId": buyer, "direction": "to", "delivery": delivery, "energy": 200,
-                "price": 180_000});
+                "price": 180_000, "valid_from": FIRST});
             cluster.ok(1, "contract.add", &terms);
         }
         let purchase = json!({"assetId": "forge", "partnerId": "farm", "direction": "from",

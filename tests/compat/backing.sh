@@ -6,7 +6,7 @@
 # which the first is archived and the last isn't.
 source "$(dirname "$0")/common.sh"
 
-contract() { call node contract.add assetId="$1" partnerId="$2" direction=to delivery="$3" energy="$4" price=100000; }
+contract() { call node contract.add assetId="$1" partnerId="$2" direction=to delivery="$3" energy="$4" price=100000 valid_from=0; }
 # each_epoch ENERGIES ITEM: a batch with an item for each epoch and each entry of an object.
 each_epoch() { jq -n "[range(12) as \$n | $1 | to_entries[] | {epoch: ($first + \$n)} + $2]"; }
 exec >/dev/null

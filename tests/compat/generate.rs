@@ -61,7 +61,7 @@ fn terms(cluster: &Cluster, turn: &str) {
                 "active"
             };
             let body = json!({"contractId": id, "assetId": "house", "partnerId": "farm", "direction": "to", "energy": 40,
-                "status": begin, "delivery": delivery, "priority": priority, "price": 123_456});
+                "status": begin, "delivery": delivery, "priority": priority, "price": 123_456, "valid_from": 0});
             cluster.ok(1, "contract.add", &body);
             let action = match status {
                 "suspended" => "contract.suspend",

@@ -181,6 +181,9 @@ impl Community {
             5 => contract["status"] = json!("proposed"),
             _ => {}
         }
+        if contract["delivery"] == "firm" && contract.get("valid_from").is_none() {
+            contract["valid_from"] = json!(0);
+        }
         if rng.chance(PerMillion::percent(25)) {
             contract["energy_total"] = json!(rng.within(100..=5_000));
         }

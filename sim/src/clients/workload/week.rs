@@ -58,6 +58,7 @@ impl Week {
                     "direction": "to",
                     "energy": 100,
                     "delivery": deliveries[n % deliveries.len()],
+                    "valid_from": 0,
                 })
             })
             .collect()

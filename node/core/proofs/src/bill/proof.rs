@@ -352,6 +352,17 @@ impl Proof {
         own.map(|cleared| cleared.clearing.epoch.get())
     }
 
+    /// On a market's own bill: each participant and epoch with a fill, in order of time.
+    pub fn participants(&self) -> impl Iterator<Item = (&AssetId, u64)> {
+        let cleared = self.epochs.iter().filter_map(|epoch| epoch.cleared.as_deref());
+        let of_all = cleared.filter(|cleared| matches!(cleared.fills, Fills::All(_)));
+        of_all.flat_map(|cleared| {
+            let fills = cleared.fills.as_slice().iter();
+            let trades = fills.filter(|fill| fill.bought != fill.sold);
+            trades.map(|fill| (&fill.asset, cleared.clearing.epoch.get()))
+        })
+    }
+
     pub(super) fn has_format_6(&self) -> bool {
         !self.findings.is_empty() || !self.accepted.is_empty() || self.draft
     }

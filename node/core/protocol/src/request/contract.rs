@@ -20,7 +20,7 @@ shared! {
     LOAD_MIN = ("load_min", ENERGY in Energy, "smallest booking; default 0");
     LOAD_MAX = ("load_max", ENERGY in Energy, "a further maximum per epoch");
     ENERGY_TOTAL = ("energy_total", ENERGY in Energy, "maximum over its lifetime");
-    FIRST_EPOCH = ("valid_from", DATED in Epoch, "first epoch, or a date in it");
+    FIRST_EPOCH = ("valid_from", DATED in Epoch, "first epoch, or a date in it; a firm contract that is added needs one");
     LAST_EPOCH = ("valid_until", DATED in Epoch, "last epoch, or a date in it");
     PRICE = ("price", SIGNED in Price, "in millionths of the currency per kWh; default 0");
     BALANCED = ("balanced", BALANCED in Energy, "EAF's counter; a new contract's is 0");

@@ -25,7 +25,7 @@ impl Client {
         let contract = |name: &str, partner: &str| {
             json!({
                 "contractId": name, "assetId": asset, "partnerId": partner, "direction": "to", "energy": 100, "priority": 1,
-                "delivery": "firm", "price": 7,
+                "delivery": "firm", "price": 7, "valid_from": epoch,
             })
         };
         let root_journal = json!({"assetId": ROOT, "epoch": epoch});

@@ -35,6 +35,14 @@ impl Cause {
                 format!("{ppa} has never delivered, and all energy of {meter} went the other way{during}")
             }
             Kind::UnsealedFirmPpa => format!("{ppa} is firm, but was never sealed or billed{during}"),
+            Kind::FirmWithoutStart => {
+                format!(
+                    "{ppa} is firm and has no start, so it also charges for the time before it was agreed"
+                )
+            }
+            Kind::CountedTwice => format!(
+                "{ppa} depends on a group, such as a house, that has bought or sold the same energy as one of its members"
+            ),
             Kind::CapHasRoom => format!("{ppa} has room under its lifetime cap, and would deliver more"),
             Kind::CapOutOfOrder => {
                 format!("{ppa} has a lifetime cap, and later epochs got energy that was due to earlier ones")

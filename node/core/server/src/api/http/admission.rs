@@ -1,5 +1,6 @@
 //! The checks that a node makes before it submits a client's action.
 
+use ledger::model::contract::{Delivery, Terms};
 use ledger::state::rules_version::NEWEST;
 use ledger::{Action, Refusal};
 
@@ -11,9 +12,29 @@ use crate::backend::{Backend, RequestError};
 /// Refuses an action that the ledger would accept but that is certainly a mistake.
 pub(crate) async fn admit(backend: &dyn Backend, limits: Limits, action: &Action) -> Result<(), ApiError> {
     epochs::check(limits.epoch_ms, action)?;
+    check_firm_starts(action)?;
     check_rules(backend, action).await?;
     check_adoption(backend, action).await?;
     ids::check(backend, action).await
+}
+
+/// Refuses a firm contract without a start, which would charge for any old epoch that is sealed later. A
+/// proposal needs none, because it begins after its confirmation.
+fn check_firm_starts(action: &Action) -> Result<(), ApiError> {
+    let lacks_start = |terms: &Terms| terms.delivery == Delivery::Firm && terms.valid_from.is_none();
+    let field = match action {
+        Action::AddContract { terms, .. } => lacks_start(terms).then(|| "valid_from".to_owned()),
+        Action::AddContracts { contracts } => {
+            let row = contracts.iter().position(|new| lacks_start(&new.terms));
+            row.map(|row| batch_errors::in_batch(row, "valid_from"))
+        }
+        _ => None,
+    };
+
+    let expected = "the first epoch or a date in it, because a firm contract without a start would also deliver in the past";
+    field.map_or(Ok(()), |field| {
+        Err(ApiError::invalid(field, "not given".to_owned(), expected))
+    })
 }
 
 /// Refuses an action that requires rules that aren't in force (docs/internals/rules.md, "Which rules are in

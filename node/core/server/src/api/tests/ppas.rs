@@ -232,10 +232,6 @@ fn a_merit_order_takes_every_object_that_added_a_contract() {
 fn a_contract_whose_bills_depend_on_the_sealing_has_a_note() {
     for (terms, note) in [
         (
-            json!({ "delivery": "firm", "valid_from": null }),
-            Some("no `valid_from`"),
-        ),
-        (
             json!({ "delivery": "shared", "energy_total": 90 }),
             Some("lifetime cap"),
         ),
@@ -251,6 +247,24 @@ fn a_contract_whose_bills_depend_on_the_sealing_has_a_note() {
             }
         }
     }
+}
+
+#[test]
+fn a_firm_contract_is_refused_without_a_start() {
+    let client = Client::newest();
+    let undated = sale("sun", "ann", &json!({ "delivery": "firm", "valid_from": null }));
+    let batch = json!([sale("rest", "ben", &Value::Null), undated]);
+    for (action, body, field) in [
+        ("contract.add", undated, "valid_from"),
+        ("contract.addMany", batch, "[1].valid_from"),
+    ] {
+        let refused = client.post(action, &body);
+        assert_eq!(
+            (refused.status.as_u16(), &refused.body["error"]["field"]),
+            (422, &json!(field))
+        );
+    }
+    assert!(client.solo.ledger.read().list_ppas(None).is_empty());
 }
 
 #[test]

@@ -113,7 +113,7 @@ fn gate_every_response_matches_its_schema() {
         ("asset.query", json!({ "q": { "balancerule.to": "seller1" } })),
         (
             "contract.add",
-            json!({ "assetId": "z", "partnerId": "y", "direction": "from", "energy": 9, "delivery": "firm", "status": "proposed" }),
+            json!({ "assetId": "z", "partnerId": "y", "direction": "from", "energy": 9, "delivery": "firm", "valid_from": 1, "status": "proposed" }),
         ),
         ("contract.get", json!({ "contractId": "ppa1" })),
         ("contract.list", json!({ "assetId": "seller1" })),

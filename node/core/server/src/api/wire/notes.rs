@@ -45,27 +45,10 @@ pub(crate) fn regardless_of_need(terms: &Terms) -> Option<String> {
 /// order.
 pub(crate) fn depends_on_sealing(action: &Action) -> Option<String> {
     match action {
-        Action::AddContract { terms, .. } => firm_without_start(terms).or_else(|| capped_pool(terms)),
-        Action::AddContracts { contracts } => join([
-            contracts.iter().find_map(|new| firm_without_start(&new.terms)),
-            contracts.iter().find_map(|new| capped_pool(&new.terms)),
-        ]),
-        // A proposal without a start begins after its confirmation.
-        Action::ProposeContract { terms, .. } => capped_pool(terms),
+        Action::AddContract { terms, .. } | Action::ProposeContract { terms, .. } => capped_pool(terms),
+        Action::AddContracts { contracts } => contracts.iter().find_map(|new| capped_pool(&new.terms)),
         _ => None,
     }
-}
-
-fn firm_without_start(terms: &Terms) -> Option<String> {
-    (terms.delivery == Delivery::Firm && terms.valid_from.is_none()).then(|| {
-        format!(
-            "{} is firm and was given no `valid_from`, so it may deliver in past epochs whenever anybody seals them, which changes \
-             final bills. To choose its start, run {}, and add it again under a new id",
-            quoted_id(&terms.id),
-            // Epoch 0 stands for all time, and not for a day in 1970.
-            command(Change::Cancel, &terms.id, "0")
-        )
-    })
 }
 
 fn capped_pool(terms: &Terms) -> Option<String> {

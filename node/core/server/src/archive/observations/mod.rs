@@ -1,5 +1,7 @@
-//! Collects what the diagnosis of a bill needs from each epoch: which meters have values, and what capped
-//! contracts delivered.
+//! Collects what the diagnosis of a bill needs from each epoch: which meters have values, what capped
+//! contracts delivered, and what groups traded.
+
+mod groups;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -14,6 +16,7 @@ use ledger::state::archive::Row;
 use ledger::{ContractId, Epoch, Label, Ledger};
 use raft::AttachmentError;
 
+use self::groups::Groups;
 use super::cap_history::{CapHistories, CapHistory, Moment};
 use super::content::Content;
 use super::journals::MAX_BYTES;
@@ -71,6 +74,7 @@ pub(crate) struct Observations {
     /// The owners, and the witnesses of the caps' histories.
     sealed_assets: BTreeSet<u32>,
     cap_histories: CapHistories,
+    pub(crate) groups: Groups,
 }
 
 impl Observations {
@@ -89,6 +93,7 @@ impl Observations {
             capped: BTreeMap::new(),
             sealed_assets: BTreeSet::new(),
             cap_histories: CapHistories::default(),
+            groups: Groups::default(),
         }
     }
 
@@ -255,7 +260,12 @@ impl Observations {
         Ok(found)
     }
 
-    fn add_row(&self, bookings: &mut Vec<Booking>, row: &Row, label: Option<&Label>) {
+    fn add_row(&mut self, bookings: &mut Vec<Booking>, row: &Row, label: Option<&Label>) {
+        if row.index > self.entry {
+            return;
+        }
+        self.groups.add_row(row);
+
         let (meter, drawn) = match row.meter() {
             Some(MeterSide::From) => (row.from, -row.energy),
             Some(MeterSide::To) => (row.to, row.energy),
@@ -263,7 +273,6 @@ impl Observations {
         };
 
         if let Some(label) = label
-            && row.index <= self.entry
             && self.meters.contains_key(&meter)
         {
             bookings.push(Booking {
@@ -276,6 +285,8 @@ impl Observations {
     }
 
     fn add_bookings(&mut self, epoch: u64, mut bookings: Vec<Booking>) {
+        self.groups.end_epoch(epoch);
+
         let share = MAX_HISTORY_BYTES / self.meters.len().max(1);
         bookings.sort_by_key(|booking| booking.meter);
         for own in bookings.chunk_by_mut(|one, other| one.meter == other.meter) {

@@ -1,6 +1,6 @@
 //! What a diagnosis is about.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use ledger::model::contract::Record;
@@ -75,6 +75,8 @@ pub(super) struct Case<'a> {
     pub(super) proof: Option<&'a Proof>,
     /// The epochs in which the asset traded in a market.
     pub(super) traded: EpochSet,
+    /// If the asset is a market: those who traded in it, and when.
+    pub(super) participants: BTreeMap<&'a AssetId, EpochSet>,
     /// The asset's PPAs that are active in the period or later.
     pub(super) active_ppas: Vec<ActivePpa<'a>>,
     /// Whether it has others, which ended before the period.
@@ -88,7 +90,13 @@ impl<'a> Case<'a> {
         let (active_ppas, earlier): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|ppa| ppa.span().end > period.start);
 
+        let mut participants = BTreeMap::<_, EpochSet>::new();
+        for (participant, epoch) in subject.proof.into_iter().flat_map(Proof::participants) {
+            participants.entry(participant).or_default().push(epoch);
+        }
+
         Case {
+            participants,
             ledger,
             ppas,
             asset: subject.asset,
@@ -104,6 +112,11 @@ impl<'a> Case<'a> {
             active_ppas,
             has_earlier_ppas: !earlier.is_empty(),
         }
+    }
+
+    /// Whether it has a PPA or a fill, and so can have an amount.
+    pub(super) fn has_trades(&self) -> bool {
+        !self.active_ppas.is_empty() || !self.traded.is_empty() || !self.participants.is_empty()
     }
 
     /// The epochs of the period that have ended.

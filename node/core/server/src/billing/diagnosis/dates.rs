@@ -1,4 +1,5 @@
-//! Finds the energy that the PPAs' dates leave out, and the firm deliveries that nothing sealed.
+//! Finds the energy that the PPAs' dates leave out, and the firm deliveries that have no start or that nothing
+//! sealed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,15 @@ pub(super) fn of(case: &Case<'_>, observations: &Observations) -> Vec<Found> {
     let mut found = Vec::new();
 
     let awaited = BTreeSet::from_iter(case.ledger.firm_epochs(case.period.clone(), Some(case.asset)));
-    for ppa in &case.active_ppas {
+    let is_firm = |ppa: &&ActivePpa<'_>| ppa.terms.delivery == Delivery::Firm && case.ledger.rules() >= 2;
+    for ppa in case.active_ppas.iter().filter(is_firm) {
+        // It delivers in whichever old epoch is sealed, even before anybody had agreed to it.
+        if ppa.span().start == 0 {
+            let is_active = ppa.is_active_within(&case.period);
+            found.extend(is_active.then(|| Found::own(Some(&ppa.terms.id), Finding::FirmWithoutStart)));
+            continue;
+        }
+
         let epochs = unsealed(case, ppa, observations, &awaited);
         if !epochs.is_empty() {
             found.push(Found::own(Some(&ppa.terms.id), Finding::UnsealedFirm(epochs)));
@@ -47,11 +56,6 @@ fn unsealed(
     observations: &Observations,
     awaited: &BTreeSet<Epoch>,
 ) -> EpochSet {
-    // Without a start it is valid since 1970, which nobody means.
-    if ppa.terms.delivery != Delivery::Firm || ppa.span().start == 0 || case.ledger.rules() < 2 {
-        return EpochSet::default();
-    }
-
     let is_forgotten = |epoch: &Epoch| {
         let terms = ppa.stored.terms_in(*epoch);
         let cap_wh = cap(terms, 0, ppa.delivered_wh);

@@ -2,7 +2,9 @@
 //! through a [`Sight`](super::Sight).
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
+use ledger::model::contract::Terms;
 use ledger::{AssetId, ContractId, Label};
 
 use crate::base::epoch_set::EpochSet;
@@ -70,6 +72,10 @@ pub(crate) enum Finding {
     },
     /// The PPA is firm in these epochs, but nothing causes them to be sealed.
     UnsealedFirm(EpochSet),
+    /// The PPA is firm, and valid since 1970.
+    FirmWithoutStart,
+    /// A group and one of its members have bought or sold the same energy.
+    CountedTwice(Box<Reranking>),
     /// The state of a lifetime cap, which may be a rival's.
     Cap {
         contract: ContractId,
@@ -100,6 +106,22 @@ pub(crate) enum Flaw {
     Estimated {
         is_on_bill: bool,
     },
+}
+
+/// A group's PPA that has to be served after those of its members.
+#[derive(Debug)]
+pub(crate) struct Reranking {
+    pub(crate) ppa: ContractId,
+    /// Those of the first affected epoch.
+    pub(crate) terms: Terms,
+    /// From the first epoch in which energy counts twice to the last.
+    pub(crate) affected: Range<u64>,
+    /// The first epoch after the PPA.
+    pub(crate) end: u64,
+    pub(crate) priority: i64,
+    /// Whether one new contract with these terms can take its place. A pool, a cap, a pause or a later
+    /// version needs more.
+    pub(crate) is_plain: bool,
 }
 
 /// What awaits approval.

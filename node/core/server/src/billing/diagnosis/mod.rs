@@ -22,6 +22,7 @@ mod dry_runs;
 mod flaws;
 mod found;
 mod gaps;
+mod groups;
 mod idle;
 mod sides;
 mod sight;
@@ -35,7 +36,8 @@ use proofs::bill::is_of_community;
 use self::case::Case;
 pub(crate) use self::case::Subject;
 pub(crate) use self::found::Diagnosis;
-pub(crate) use self::found::{Cap, Finding, Found, Resealing, Waiting};
+pub(crate) use self::found::{Cap, Finding, Found, Reranking, Resealing, Waiting};
+use self::groups::Suspects;
 use self::sides::Sides;
 pub(crate) use self::sight::Sight;
 pub(crate) use self::source::Source;
@@ -55,7 +57,7 @@ pub(crate) async fn of(
 
     let mut found = Vec::new();
     let mut sides = Sides::default();
-    if is_for_payment && (!case.active_ppas.is_empty() || !case.traded.is_empty()) {
+    if is_for_payment && case.has_trades() {
         sides = raft::block_in_place(|| Sides::of(&case));
         found = investigate(source, &case, &sides).await?;
     }
@@ -84,7 +86,8 @@ async fn investigate(
     case: &Case<'_>,
     sides: &Sides<'_>,
 ) -> Result<Vec<Found>, BillError> {
-    let Some(survey) = observe_meters(source, case, sides).await? else {
+    let suspects = raft::block_in_place(|| Suspects::of(case, sides));
+    let Some(survey) = observe_meters(source, case, sides, &suspects).await? else {
         return Ok(vec![Found::own(None, Finding::Unchecked)]);
     };
 
@@ -92,6 +95,7 @@ async fn investigate(
         let mut found = flaws::of(case, sides, &survey);
         found.extend(idle::of(case, sides, &survey.observations));
         found.extend(dates::of(case, &survey.observations));
+        found.extend(suspects.findings(case, sides, &survey.observations));
         found
     });
     found.extend(cap_room::of(source, case, sides, &survey.observations).await?);
@@ -105,8 +109,10 @@ async fn observe_meters(
     source: &dyn Source,
     case: &Case<'_>,
     sides: &Sides<'_>,
+    suspects: &Suspects<'_>,
 ) -> Result<Option<Survey>, BillError> {
     if let Some(mut survey) = raft::block_in_place(|| Survey::plan_with_margins(case, sides)) {
+        suspects.watch(case, &mut survey.observations);
         source.observe(&mut survey.observations).await?;
         if !survey.observations.has_dropped_history() {
             return Ok(Some(survey));
@@ -115,6 +121,7 @@ async fn observe_meters(
 
     let mut survey = raft::block_in_place(|| Survey::plan_without_margins(case, sides));
     if let Some(survey) = &mut survey {
+        suspects.watch(case, &mut survey.observations);
         source.observe(&mut survey.observations).await?;
     }
     Ok(survey)
@@ -123,7 +130,7 @@ async fn observe_meters(
 /// The amounts of a study or a community are on other documents, which have their own checks of the meters.
 fn is_for_payment(case: &Case<'_>) -> bool {
     // Fills are owed, whatever type an operator gives its asset.
-    if !case.traded.is_empty() {
+    if !case.traded.is_empty() || !case.participants.is_empty() {
         return true;
     }
     if is_of_community(case.asset.as_str()) {

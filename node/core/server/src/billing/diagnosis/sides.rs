@@ -149,6 +149,10 @@ impl<'a> Sides<'a> {
 
         let as_member = self.add_stop(case.asset, None, None);
         self.depend_on(as_member, &case.traded);
+        for (participant, epochs) in &case.participants {
+            let stop = self.add_stop(participant, None, None);
+            self.depend_on(stop, epochs);
+        }
         leads
     }
 

@@ -217,6 +217,10 @@ fn cause_of(found: &Found, sight: &dyn Sight) -> Option<Cause> {
         }
         Finding::BeforeFirstPpa(epochs) => about_ppa(Kind::BeforeFirstPpa, Some(epochs)),
         Finding::UnsealedFirm(epochs) => about_ppa(Kind::UnsealedFirmPpa, Some(epochs)),
+        Finding::FirmWithoutStart => about_ppa(Kind::FirmWithoutStart, None),
+        // Its epochs would tell when a stranger resells.
+        Finding::CountedTwice(_) if found.way.len() <= 1 => about_ppa(Kind::CountedTwice, None),
+        Finding::CountedTwice(_) => about_hidden_ppa(Kind::CountedTwice),
         Finding::SwappedParties => about_ppa(Kind::SwappedParties, None),
         Finding::WrongDirection { side, epochs, .. } => Cause {
             meter: Some(side.clone()),

@@ -3,6 +3,7 @@
 
 use causes::{Command, Remedy, Report};
 use formatting::{counted, decimal};
+use ledger::base::units::EPOCHS;
 use ledger::{AssetId, ContractId, Ledger, Role};
 use proofs::bill::{Cause, Clock, Epochs, Kind, Period};
 use proofs::epoch_text;
@@ -11,7 +12,7 @@ use protocol::response::books::diagnosis::Cause as Listed;
 
 use crate::api::http::{ApiError, ApiRequest};
 use crate::api::reader::{Part, Reader};
-use crate::billing::diagnosis::{Cap, Diagnosis, Finding, Found, Resealing, Sight, Waiting};
+use crate::billing::diagnosis::{Cap, Diagnosis, Finding, Found, Reranking, Resealing, Sight, Waiting};
 
 pub(super) struct Wording<'a> {
     diagnosis: &'a Diagnosis,
@@ -138,6 +139,11 @@ impl<'a> Wording<'a> {
             Kind::UnsealedFirmPpa => {
                 Vec::from_iter(cause.epochs.map(|epochs| self.seal(epochs.first, epochs.last)))
             }
+            Kind::FirmWithoutStart => vec![void(
+                "Void it with this command, add it under a new id with its start as --from, and seal its whole term",
+                cause,
+            )],
+            Kind::CountedTwice => vec![self.rank_last(found)],
             Kind::CapHasRoom => vec![self.use_room(cause, found)],
             Kind::CapOutOfOrder => vec![void(REPLACE, cause)],
             Kind::Unchecked if cause.contract.is_some() => {
@@ -167,6 +173,61 @@ impl<'a> Wording<'a> {
         );
         let clear = Command::new("import").option("clear", side);
         vec![Remedy::new(advice).run(self.with_period(clear, first, last))]
+    }
+
+    fn rank_last(&self, found: &Found) -> Remedy {
+        let reranking = match &found.finding {
+            Finding::CountedTwice(reranking)
+                if self.reader.reads_contract(&self.ledger, &reranking.terms) =>
+            {
+                reranking
+            }
+            _ => {
+                return Remedy::new(
+                    "Ask the group's operator to have its own PPAs served after those of its members",
+                );
+            }
+        };
+        let Reranking {
+            ppa,
+            terms,
+            affected,
+            priority,
+            ..
+        } = &**reranking;
+        let end = Command::new("ppa end")
+            .operand(ppa)
+            .option("from", epoch_text::start(affected.start, self.epoch_ms));
+        let advice = format!(
+            "The PPA {} must be served after those of the group's members",
+            quoted_id(ppa)
+        );
+        if !reranking.is_plain {
+            let advice = format!(
+                "{advice}. End it with this command, add the rest of it under a new id with `gridseal call contract.add` and priority={priority}, and seal the period"
+            );
+            return Remedy::new(advice).run(end);
+        }
+
+        let operates = |side| {
+            let holds = |key: &_| self.ledger.access().holds(key, Role::Operator, side);
+            self.may_seal() || self.reader.passes(&self.ledger, holds)
+        };
+        let (action, how) = if operates(&terms.asset) && operates(&terms.partner) {
+            ("add", "End it, add it again in last place, and seal")
+        } else {
+            (
+                "propose",
+                "End it, and propose it again in last place. Once both are approved, have the period sealed",
+            )
+        };
+        let remedy = Remedy::new(format!("{advice}. {how}"))
+            .run(end)
+            .run(successor(action, reranking));
+        if !self.may_seal() {
+            return remedy;
+        }
+        remedy.run(self.with_period(Command::new("seal"), affected.start, affected.end - 1))
     }
 
     fn use_room(&self, cause: &Cause, found: &Found) -> Remedy {
@@ -277,6 +338,40 @@ fn void(advice: &str, cause: &Cause) -> Remedy {
     }
 }
 
+/// The call that adds or proposes the rest of a PPA with its new priority.
+fn successor(action: &str, reranking: &Reranking) -> Command {
+    let terms = &reranking.terms;
+    let watt_hours = |energy: ledger::base::units::Wh| format!("{energy}Wh");
+    let parameters = [
+        ("contractId", Some(format!("{}-last", reranking.ppa))),
+        ("assetId", Some(terms.asset.to_string())),
+        ("partnerId", Some(terms.partner.to_string())),
+        ("direction", Some(terms.direction.to_string())),
+        ("delivery", Some(terms.delivery.to_string())),
+        ("energy", Some(watt_hours(terms.energy))),
+        (
+            "load_min",
+            (terms.load_min.get() != 0).then(|| watt_hours(terms.load_min)),
+        ),
+        ("load_max", terms.load_max.map(watt_hours)),
+        (
+            "price",
+            Some(format!("{}ct", decimal(terms.price.get().into(), 4))),
+        ),
+        ("priority", Some(reranking.priority.to_string())),
+        ("valid_from", Some(reranking.affected.start.to_string())),
+        (
+            "valid_until",
+            (reranking.end < EPOCHS).then(|| (reranking.end - 1).to_string()),
+        ),
+    ];
+
+    let given = parameters
+        .into_iter()
+        .filter_map(|(name, value)| Some(format!("{name}={}", value?)));
+    given.fold(Command::new(&format!("call contract.{action}")), Command::operand)
+}
+
 /// A cause under the code that `balancing.diagnosis` has for it; `None` if that lists no such cause.
 fn listed(finding: &Finding, kind: Kind, message: String) -> Option<Listed> {
     let code = match kind {
@@ -286,12 +381,15 @@ fn listed(finding: &Finding, kind: Kind, message: String) -> Option<Listed> {
         Kind::AwaitsApproval => "awaits_approval",
         Kind::BeforeFirstPpa => return Some(Listed::note("dates", message)),
         Kind::UnsealedFirmPpa => "firm_unsealed",
+        Kind::FirmWithoutStart => "firm_without_start",
         Kind::CapHasRoom => "cap_has_room",
         Kind::CapOutOfOrder => "cap_out_of_order",
         Kind::Unchecked if matches!(finding, Finding::Cap { .. }) => "cap_unchecked",
         Kind::Unchecked => "values_unchecked",
         // `checkedBefore` says the first, and the others take a bill to be found.
-        Kind::PeriodNotEnded | Kind::SwappedParties | Kind::WrongDirection => return None,
+        Kind::PeriodNotEnded | Kind::CountedTwice | Kind::SwappedParties | Kind::WrongDirection => {
+            return None;
+        }
     };
     Some(Listed::warning(code, message))
 }
