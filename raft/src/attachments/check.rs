@@ -1,7 +1,18 @@
-//! Checks whole files that no reader is waiting for: those that a backup has found damaged, and those that an
-//! operator may have put back.
+//! Checks whole files that no reader is waiting for: in the background, before an entry needs them, after a
+//! backup has found them damaged, and when an operator may have put them back.
 
-use super::{Attachment, AttachmentError, Attachments, DIR, MISSING, UNREADABLE, read_checked, unreadable};
+use std::io;
+use std::time::Duration;
+
+use sha256::Sha256;
+use tokio::time::{Instant, timeout_at};
+
+use super::{Attachment, AttachmentError, Attachments, DAMAGED, DIR, MISSING, UNREADABLE, lost, unreadable};
+use crate::disk::Scanner;
+
+/// An intact file is trusted for a second for each of these bytes. Otherwise a large one would be hashed
+/// again for each of its many parts that is needed.
+const TRUSTED_BYTES_PER_SECOND: u32 = 4 << 20;
 
 impl Attachments {
     /// The number of damaged or missing files that no member has supplied, although all were asked.
@@ -10,15 +21,51 @@ impl Attachments {
         damaged.values().filter(|damage| damage.tried.is_some()).count() as u64
     }
 
+    /// Makes sure that this node has an intact copy of a held file, and so can also supply it to the others.
+    ///
+    /// # Errors
+    /// The file is damaged, and no member has supplied it by the deadline.
+    pub async fn ensure_intact(
+        &self,
+        attachment: &Attachment,
+        deadline: Instant,
+    ) -> Result<(), AttachmentError> {
+        let name = &attachment.name;
+        if self.is_trusted(name) {
+            return Ok(());
+        }
+
+        let Ok(repaired) = timeout_at(deadline, self.repair(attachment)).await else {
+            return Err(unreadable(
+                attachment,
+                "still being checked or fetched".to_owned(),
+            ));
+        };
+        repaired?;
+
+        let until = Instant::now() + Duration::from_secs(attachment.bytes) / TRUSTED_BYTES_PER_SECOND;
+        self.0.trusted_until.lock().insert(name.clone(), until);
+        Ok(())
+    }
+
+    fn is_trusted(&self, name: &str) -> bool {
+        let is_damaged = self.0.damaged.lock().contains_key(name);
+
+        let now = Instant::now();
+        let mut trusted_until = self.0.trusted_until.lock();
+        trusted_until.retain(|_, until| *until > now);
+        trusted_until.contains_key(name) && !is_damaged
+    }
+
     /// If the file is damaged, waits until it is repaired or all members have been asked for it.
     pub(crate) async fn repair(&self, attachment: &Attachment) -> Result<(), AttachmentError> {
-        let Some(defect) = self.defect(attachment).await else {
+        let Some(defect) = self.defect(attachment, &mut Scanner::unthrottled()).await else {
             return Ok(());
         };
 
         self.report(attachment, defect);
         match self.wait_for_repair(attachment).await {
-            Some(what) => Err(unreadable(attachment, what)),
+            Some(what) => Err(lost(attachment, what)),
             None => Ok(()),
         }
     }
@@ -32,7 +79,12 @@ impl Attachments {
             .lock()
             .get(name)
             .is_some_and(|damage| damage.tried.is_some());
-        if !was_tried || self.defect(attachment).await.is_some() {
+        if !was_tried
+            || self
+                .defect(attachment, &mut Scanner::unthrottled())
+                .await
+                .is_some()
+        {
             return false;
         }
 
@@ -44,15 +96,32 @@ impl Attachments {
 
     /// What is wrong with the local file. No error stops the replica, because an operator may be copying the
     /// file right now.
-    async fn defect(&self, attachment: &Attachment) -> Option<&'static str> {
-        let reading = async {
-            match self.open_local(&attachment.path()?).await? {
-                Some(file) => {
-                    read_checked(&*file, attachment, &(0..attachment.bytes), attachment.digest).await
-                }
-                None => Ok(Err(MISSING)),
-            }
+    pub(crate) async fn defect(
+        &self,
+        attachment: &Attachment,
+        scanner: &mut Scanner,
+    ) -> Option<&'static str> {
+        self.find_defect(attachment, scanner)
+            .await
+            .unwrap_or(Some(UNREADABLE))
+    }
+
+    async fn find_defect(
+        &self,
+        attachment: &Attachment,
+        scanner: &mut Scanner,
+    ) -> io::Result<Option<&'static str>> {
+        let Some(file) = self.open_local(&attachment.path()?).await? else {
+            return Ok(Some(MISSING));
         };
-        reading.await.map_or(Some(UNREADABLE), Result::err)
+        if file.size().await? != attachment.bytes {
+            return Ok(Some(DAMAGED));
+        }
+
+        let mut hash = Sha256::new();
+        scanner
+            .scan(&*file, 0..attachment.bytes, |piece| hash.update(piece))
+            .await?;
+        Ok((hash.finalize() != attachment.digest).then_some(DAMAGED))
     }
 }

@@ -100,6 +100,8 @@ struct Inner {
     /// Notified whenever `damaged` changes.
     changed: watch::Sender<()>,
     repaired: AtomicU64,
+    /// The files that [`Attachments::ensure_intact`] needn't read again yet.
+    trusted_until: Mutex<BTreeMap<String, Instant>>,
     /// Reference counts of the files in use, which may have no durable reference yet.
     held: Mutex<BTreeMap<String, usize>>,
     /// The temporary paths of received files whose snapshot is not accepted yet.
@@ -155,6 +157,8 @@ pub enum AttachmentError {
         name: String,
         /// The defect and, after a failed repair, the members' errors.
         what: String,
+        /// Whether all members have been asked for it in vain, so that it may have to come from a backup.
+        is_lost: bool,
     },
     /// The disk failed, which stops the replica.
     #[error(transparent)]
@@ -203,6 +207,7 @@ impl Attachments {
             damaged: Mutex::default(),
             changed: watch::Sender::new(()),
             repaired: AtomicU64::new(0),
+            trusted_until: Mutex::default(),
             held: Mutex::default(),
             staged: Mutex::default(),
             differing: Mutex::default(),
@@ -317,7 +322,7 @@ impl Attachments {
         }
         let asked = timeout(wait, self.wait_for_repair(attachment)).await;
         if let Ok(Some(what)) = asked {
-            return Err(unreadable(attachment, what));
+            return Err(lost(attachment, what));
         }
         let content = self.read_local(&path, attachment, &range, digest).await?;
         content.map_err(|what| unreadable(attachment, what.to_owned()))
@@ -708,6 +713,15 @@ fn unreadable(attachment: &Attachment, what: String) -> AttachmentError {
     AttachmentError::Damaged {
         name: attachment.name.clone(),
         what,
+        is_lost: false,
+    }
+}
+
+fn lost(attachment: &Attachment, what: String) -> AttachmentError {
+    AttachmentError::Damaged {
+        name: attachment.name.clone(),
+        what,
+        is_lost: true,
     }
 }
 

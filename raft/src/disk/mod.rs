@@ -14,6 +14,7 @@
 mod file;
 mod monitored;
 mod rewrite;
+mod scan;
 
 use std::io;
 use std::sync::Arc;
@@ -25,6 +26,7 @@ pub use file::FileDisk;
 pub use monitored::MonitoredDisk;
 pub use rewrite::rewrite_dir;
 pub(crate) use rewrite::{mark_unsynced, rewrite_file, rewrite_marked};
+pub(crate) use scan::Scanner;
 
 /// File storage within one directory. Paths are relative, with `/` between parts; directories are one level
 /// deep.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures::future::{BoxFuture, try_join3};
+use futures::future::{BoxFuture, try_join, try_join3};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::timeout;
 
@@ -116,6 +116,37 @@ impl Replica {
         })
     }
 
+    /// On a leader that is to leave: finds one of the future `voters` that has all committed entries, and
+    /// could be elected by them without this node. It may still be a learner.
+    ///
+    /// # Errors
+    /// `Refused` if there is none, with the reason for each.
+    pub fn find_future_leader<'a>(
+        &'a self,
+        voters: &'a BTreeSet<u64>,
+    ) -> BoxFuture<'a, Result<u64, ChangeError>> {
+        Box::pin(async move {
+            let status = self.leader_status()?;
+            let status = &status;
+            let check = |node| async move {
+                let links = self.check_links(std::slice::from_ref(voters), node);
+                try_join(links, self.check_log(status, node)).await.map(drop)
+            };
+
+            // A node that only dials out comes last, because it would soon hand over to a better connected
+            // one, which may be this node.
+            let (undiallable, diallable) = voters.iter().partition(|node| self.only_dials_out(**node));
+            let mut reasons = Vec::new();
+            for candidates in [diallable, undiallable] {
+                match first_to_pass(candidates, check).await {
+                    Ok(node) => return Ok(node),
+                    Err(more) => reasons.extend(more),
+                }
+            }
+            Err(ChangeError::Refused(reasons.join("; ")))
+        })
+    }
+
     /// Reports whether this node's disk hangs. While it does, a transfer neither chooses this node nor counts
     /// on its vote.
     pub fn set_disk_hung(&self, is_hung: bool) {
@@ -164,19 +195,10 @@ impl Replica {
             });
         }
 
-        // Check all candidates at once, so that an unreachable one doesn't delay the others.
-        let check = |node| async move { (node, self.check_successor(status, node, reach).await) };
-        let mut checks: FuturesUnordered<_> = candidates.into_iter().map(check).collect();
-        let mut reasons = Vec::new();
-        while let Some((node, checked)) = checks.next().await {
-            match checked {
-                Ok(()) => return Ok(node),
-                Err(why) => reasons.push(format!("node {node} {why}")),
-            }
-        }
-
-        reasons.sort();
-        Err(reasons.join("; "))
+        let check = |node| self.check_successor(status, node, reach);
+        first_to_pass(candidates, check)
+            .await
+            .map_err(|reasons| reasons.join("; "))
     }
 
     /// Checks that `node` can take over. Here and in the checks below, the error continues a sentence that
@@ -289,6 +311,30 @@ impl Replica {
             ))),
         }
     }
+}
+
+/// The first candidate that passes a check, or why each failed it. All are checked at once, so that an
+/// unreachable one doesn't delay the others.
+async fn first_to_pass<F: Future<Output = Result<(), String>>>(
+    candidates: BTreeSet<u64>,
+    check: impl Fn(u64) -> F,
+) -> Result<u64, Vec<String>> {
+    let mut checks = FuturesUnordered::new();
+    for node in candidates {
+        let checking = check(node);
+        checks.push(async move { (node, checking.await) });
+    }
+
+    let mut reasons = Vec::new();
+    while let Some((node, checked)) = checks.next().await {
+        match checked {
+            Ok(()) => return Ok(node),
+            Err(why) => reasons.push(format!("node {node} {why}")),
+        }
+    }
+
+    reasons.sort();
+    Err(reasons)
 }
 
 /// The sets of voters with [`NOBODY`] in the leader's place. Removing the leader instead would make a

@@ -61,7 +61,7 @@ const TRANSFERS: usize = 3;
 /// In a jointly founded cluster there are no shared keys, and a majority of the admins run each change, each
 /// with its own admin.key.
 ///
-/// The leader refuses a change after which no majority of the voters would respond.
+/// The leader refuses a change after which no majority of the voters would respond, or none could lead.
 #[derive(Debug, Args)]
 pub(super) struct Member {
     #[command(subcommand)]

@@ -24,6 +24,7 @@
 //! - A node signs for a client that has no signing key. It derives the nonce from the `Idempotency-Key`
 //!   header, if there is one.
 
+use super::authorization::Decision;
 use crate::base::canonical::Canonical;
 use crate::crypto::digest::Digest;
 use crate::log::action::Action;
@@ -189,5 +190,12 @@ impl Ledger {
         !self.nonces.entries().contains_key(&envelope.id())
             && self.knows(signer, action)
             && self.authorize(signer, action, &action.digest()).is_ok()
+    }
+
+    /// Whether the envelope's action lacks no further signature. Its own signature and time are not checked.
+    pub fn is_last_signature(&self, envelope: &Envelope) -> bool {
+        let Envelope { signer, action, .. } = envelope;
+        let decision = self.authorize(signer, action, &action.digest());
+        matches!(decision, Ok(Decision::Execute { .. }))
     }
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ledger::NodeId;
+use raft::AttachmentError;
 use serde::{Deserialize, Serialize};
 
 /// Why a request has no receipt.
@@ -77,6 +78,17 @@ pub enum RequestError {
         /// The file's name and a description of the error.
         why: String,
     },
+    /// The request needs an archive file of which no responding node has an intact copy. It had no effect.
+    #[error(
+        "archive/{file} is {what}. Start the nodes that may have it, or restore that file from a backup into disk/archive in this \
+         node's folder"
+    )]
+    FileLost {
+        /// The file's name.
+        file: String,
+        /// Its defect, and the other nodes' answers.
+        what: String,
+    },
     /// The node is shutting down. The request had no effect.
     #[error("the node is shutting down")]
     Stopping,
@@ -106,6 +118,21 @@ pub enum RequestError {
         /// The ids of the affected members.
         nodes: Vec<NodeId>,
     },
+}
+
+impl From<AttachmentError> for RequestError {
+    fn from(error: AttachmentError) -> RequestError {
+        match error {
+            AttachmentError::Damaged {
+                name,
+                what,
+                is_lost: true,
+            } => RequestError::FileLost { file: name, what },
+            AttachmentError::Damaged { .. } | AttachmentError::Disk(_) => RequestError::Damaged {
+                why: error.to_string(),
+            },
+        }
+    }
 }
 
 /// Why a membership change is not proposed. Nodes send this to each other: add variants at the end only.
@@ -144,5 +171,16 @@ pub enum ChangeRefusal {
     BadAddress {
         /// The id of the node with the invalid address.
         node: NodeId,
+    },
+    /// The change removes the leader, and none of the remaining voters could take its place.
+    #[error(
+        "this change would stop the cluster: the voters would be {voters:?}, and none of them could lead ({reasons}); first start or \
+         add a voter that accepts connections, and wait until it has caught up"
+    )]
+    NobodyCouldLead {
+        /// The voters after the change.
+        voters: Vec<NodeId>,
+        /// Why each of them couldn't.
+        reasons: String,
     },
 }

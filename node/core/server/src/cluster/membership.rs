@@ -3,13 +3,16 @@
 //! The leader takes one step at a time, and a new leader continues where the last one stopped. A change
 //! therefore survives crashes and is logged with the key that requested it. The leader checks again before it
 //! changes the voters, as a node may have died since the change entered the log.
+//!
+//! A leader never takes its own vote away. Its last entries could reach only nodes that have no links with
+//! each other, and those would then refuse to elect anybody who lacks them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ledger::NodeId;
 use ledger::log::voters::Members;
-use raft::{PeerAddr, Replica, Role, Status};
+use raft::{ChangeError, PeerAddr, Replica, Role, Status};
 
 use crate::gateway::{Backend as _, Gateway, has_majority, roll_call};
 use crate::runtime::status;
@@ -26,6 +29,8 @@ pub(crate) enum Step {
     AddLearner(NodeId, PeerAddr),
     /// Replace the voters with this set.
     ChangeVoters(BTreeSet<NodeId>),
+    /// Hand over to one of these future voters, which don't include the leader.
+    HandOver(BTreeSet<NodeId>),
     /// Stop replicating to a node.
     Remove(NodeId),
 }
@@ -71,7 +76,7 @@ fn next(wanted: &Members, status: &Status, absent: &Absent) -> Option<Step> {
         .filter(|node| fit(*node, status, absent) && !elsewhere(node))
         .collect();
     if !fit.is_empty() && status.voters != [fit.clone()] {
-        return Some(Step::ChangeVoters(fit));
+        return Some(step_towards(fit, status));
     }
     // The leader removes itself last, because it can make no changes afterwards.
     let removed = |node: &&NodeId| wanted.removed.contains(node);
@@ -81,6 +86,20 @@ fn next(wanted: &Members, status: &Status, absent: &Absent) -> Option<Step> {
         .filter(|node| removed(node) || elsewhere(node))
         .min_by_key(|node| **node == status.id)
         .map(|node| Step::Remove(*node))
+}
+
+/// The next step towards these voters.
+fn step_towards(mut voters: BTreeSet<NodeId>, status: &Status) -> Step {
+    if voters.contains(&status.id) || !votes(status.id, status) {
+        return Step::ChangeVoters(voters);
+    }
+    if voters.iter().all(|node| votes(*node, status)) {
+        return Step::HandOver(voters);
+    }
+
+    // The only possible successor may be among the learners, so they are promoted first.
+    voters.insert(status.id);
+    Step::ChangeVoters(voters)
 }
 
 /// Whether a member is a voter or has nearly caught up. One that never responded hasn't, however short the
@@ -118,6 +137,11 @@ async fn confirm_voters(replica: &Replica, voters: &BTreeSet<NodeId>, absent: &m
     let committed = replica.status().committed;
     absent.extend(learners.difference(&responding).map(|node| (*node, committed)));
     enough(&responding)
+}
+
+async fn hand_over(replica: &Replica, voters: &BTreeSet<NodeId>) -> Result<NodeId, ChangeError> {
+    let successor = replica.find_future_leader(voters).await?;
+    replica.transfer_leader(Some(successor)).await
 }
 
 /// Reconciles Raft's membership with the ledger's while this node leads, and updates members' addresses. Runs
@@ -165,6 +189,7 @@ pub(crate) async fn run(gateway: Gateway) {
         let done = match step.clone() {
             Step::AddLearner(node, peer) => replica.add_learner(node, peer).await,
             Step::ChangeVoters(voters) => replica.change_voters(voters).await,
+            Step::HandOver(voters) => hand_over(&replica, &voters).await,
             Step::Remove(node) => replica.remove(node).await,
         };
         if let Err(error) = done
@@ -247,7 +272,12 @@ mod tests {
         wanted.voters = set(&[2, 3, 4]);
         wanted.removed.insert(1);
         let votes = status(&[1, 2, 3, 4], &[&[1, 2, 3, 4]]);
-        assert_eq!(step(&wanted, &votes), Some(Step::ChangeVoters(set(&[2, 3, 4]))));
+        assert_eq!(step(&wanted, &votes), Some(Step::HandOver(set(&[2, 3, 4]))));
+        let successor = Status { id: 2, ..votes };
+        assert_eq!(
+            step(&wanted, &successor),
+            Some(Step::ChangeVoters(set(&[2, 3, 4])))
+        );
         let retired = status(&[1, 2, 3, 4], &[&[2, 3, 4]]);
         assert_eq!(step(&wanted, &retired), Some(Step::Remove(1)));
         assert_eq!(step(&wanted, &status(&[2, 3, 4], &[&[2, 3, 4]])), None);
@@ -305,6 +335,25 @@ mod tests {
             step(&wanted, &gone),
             Some(Step::AddLearner(4, PeerAddr("n4b".to_owned())))
         );
+    }
+
+    #[test]
+    fn a_leader_that_leaves_promotes_its_successor_and_lets_that_finish_the_change() {
+        let wanted = Members {
+            voters: set(&[2]),
+            removed: set(&[1]),
+            ..Members::default()
+        };
+        let mut alone = status(&[1, 2], &[&[1]]);
+        alone.matched.insert(2, Some(0));
+        assert_eq!(step(&wanted, &alone), Some(Step::ChangeVoters(set(&[1, 2]))));
+
+        for voters in [&[&[1, 2][..]][..], &[&[1, 2], &[2]]] {
+            assert_eq!(
+                step(&wanted, &status(&[1, 2], voters)),
+                Some(Step::HandOver(set(&[2])))
+            );
+        }
     }
 
     #[test]

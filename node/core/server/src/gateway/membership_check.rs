@@ -2,13 +2,16 @@
 //!
 //! The ledger can't know which nodes respond, and must keep applying old logs unchanged. So the leader checks
 //! one change at a time, and refuses one that would stop the cluster or revoke a member's key by accident.
+//!
+//! That nodes respond to the leader proves their links with it, and none between them. So a leader that is to
+//! leave hands over first, and its successor checks and proposes the removal.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ledger::{Action, Body, Entry, Envelope, Ledger, NodeId, Timestamp};
 use parking_lot::RwLock;
-use raft::{Replica, Status};
+use raft::{ChangeError, Replica, Status};
 
 use super::offer::NotProposed;
 use crate::backend::{ChangeRefusal, late_signature};
@@ -86,7 +89,64 @@ pub(super) async fn check_as_leader(
     if late_signature::outcome(&status::read(ledger), envelope).is_some() {
         return Err(NotProposed::Busy);
     }
-    verdict(&responding).map_err(NotProposed::Refused)
+    verdict(&responding).map_err(NotProposed::Refused)?;
+
+    let departure = Departure::of(&status::read(ledger), envelope, replica.status().id);
+    match departure {
+        Some(departure) => departure.prepare(replica).await,
+        None => Ok(()),
+    }
+}
+
+/// A signature under the leader's own removal.
+struct Departure {
+    /// The voters that remain.
+    voters: BTreeSet<NodeId>,
+    is_last_signature: bool,
+}
+
+impl Departure {
+    /// `None` for any other envelope, and for one that the ledger will refuse or treat as a retry.
+    fn of(ledger: &Ledger, envelope: &Envelope, leader: NodeId) -> Option<Departure> {
+        if envelope.action != (Action::RevokeNode { node: leader }) || !ledger.is_new_and_authorized(envelope)
+        {
+            return None;
+        }
+
+        let mut voters = ledger.members().voters.clone();
+        if !voters.remove(&leader) || voters.is_empty() {
+            return None;
+        }
+        Some(Departure {
+            voters,
+            is_last_signature: ledger.is_last_signature(envelope),
+        })
+    }
+
+    /// Looks for a successor. After the last signature it hands over, and the sender tries again there.
+    async fn prepare(self, replica: &Replica) -> Result<(), NotProposed> {
+        let successor = match replica.find_future_leader(&self.voters).await {
+            Ok(successor) => successor,
+            Err(ChangeError::Refused(reasons)) => {
+                let voters = self.voters.into_iter().collect();
+                return Err(NotProposed::Refused(ChangeRefusal::NobodyCouldLead {
+                    voters,
+                    reasons,
+                }));
+            }
+            Err(_) => return Err(NotProposed::NoLeader),
+        };
+        if !self.is_last_signature {
+            return Ok(());
+        }
+
+        // This fails for a moment if the successor has only just caught up, and doesn't vote yet.
+        match replica.transfer_leader(Some(successor)).await {
+            Ok(leader) => tracing::info!(leader, "handed over before this node's removal"),
+            Err(error) => tracing::warn!(%error, "can't hand over before this node's removal; will retry"),
+        }
+        Err(NotProposed::NoLeader)
+    }
 }
 
 /// Checks that a change is safe with these responding members. Retries and unauthorized envelopes are left to

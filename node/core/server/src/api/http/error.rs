@@ -270,6 +270,7 @@ impl ApiError {
                 ChangeRefusal::NoMajorityLeft { voters, silent } => {
                     json!({ "voters": voters, "silent": silent })
                 }
+                ChangeRefusal::NobodyCouldLead { voters, .. } => json!({ "voters": voters }),
                 ChangeRefusal::NodeExists { node }
                 | ChangeRefusal::UnknownNode { node }
                 | ChangeRefusal::BadAddress { node } => json!({ "node": node }),
@@ -277,6 +278,7 @@ impl ApiError {
             ApiError::Request(
                 RequestError::MemberTooOld { nodes } | RequestError::MemberVersionUnknown { nodes },
             ) => json!({ "nodes": nodes }),
+            ApiError::Request(RequestError::FileLost { file, .. }) => json!({ "file": file }),
             ApiError::Admin(AdminError::NotLeader { leader }) => json!({ "leader": leader }),
             ApiError::Request(RequestError::TooManyArchived { needed, most }) => {
                 json!({ "needed": needed, "limit": most })
@@ -402,10 +404,14 @@ fn request_status(error: &RequestError) -> (StatusCode, &'static str) {
             (StatusCode::SERVICE_UNAVAILABLE, "no_leader")
         }
         RequestError::Alarmed { .. } => (StatusCode::SERVICE_UNAVAILABLE, "alarm"),
-        RequestError::Damaged { .. } => (StatusCode::SERVICE_UNAVAILABLE, "archive_damaged"),
+        RequestError::Damaged { .. } | RequestError::FileLost { .. } => {
+            (StatusCode::SERVICE_UNAVAILABLE, "archive_damaged")
+        }
         RequestError::Stopping => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
         RequestError::ChangeRefused(why) => match why {
-            ChangeRefusal::NoMajorityLeft { .. } => (StatusCode::CONFLICT, "no_majority_left"),
+            ChangeRefusal::NoMajorityLeft { .. } | ChangeRefusal::NobodyCouldLead { .. } => {
+                (StatusCode::CONFLICT, "no_majority_left")
+            }
             ChangeRefusal::NodeExists { .. } => (StatusCode::CONFLICT, "node_exists"),
             ChangeRefusal::UnknownNode { .. } => (StatusCode::NOT_FOUND, "unknown_node"),
             ChangeRefusal::BadAddress { .. } => (StatusCode::CONFLICT, "bad_address"),

@@ -77,6 +77,23 @@ async fn a_logged_removal_is_deferred_while_it_would_leave_no_live_majority() {
 }
 
 #[tokio::test]
+async fn a_leader_hands_over_before_its_own_removal_enters_the_log() {
+    on_local_set(async {
+        let three = Three::with_steady_leader();
+        let (leader, follower, _) = two_of(&three).await;
+        let last = three.start(3, None).await;
+        let before = leader.gateway().status();
+
+        act(&follower, Action::RevokeNode { node: before.node }).await;
+        assert!(follower.gateway().status().term > before.term);
+        reached("the removal", || follower.gateway().status().voters.len() == 2).await;
+        act(&last, settle("pv", 7, 5)).await;
+        stop([leader, follower, last]).await;
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn simultaneous_unsafe_removals_at_leader_and_follower_are_both_refused_with_the_reason() {
     on_local_set(async {
         let three = Three::with_steady_leader();
