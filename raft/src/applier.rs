@@ -270,14 +270,20 @@ impl Applier {
 
     /// Removes the attachments that nothing refers to any more.
     async fn sweep(&self) -> io::Result<()> {
-        let keep = || -> BTreeSet<String> {
-            let mut kept = self.applied.lock_off_executor().machine.attached();
-            if let Some((_, newest)) = &*self.newest.lock() {
-                kept.extend(newest.attachments.iter().map(|a| a.name.clone()));
-            }
-            kept
-        };
-        self.store.attachments.sweep(keep).await
+        self.store.attachments.sweep(|| self.attached()).await
+    }
+
+    /// The names of the files that the state machine or the newest snapshot refers to.
+    pub(crate) fn attached(&self) -> BTreeSet<String> {
+        let mut names = self.applied.lock_off_executor().machine.attached();
+        if let Some((_, newest)) = &*self.newest.lock() {
+            names.extend(newest.attachments.iter().map(|a| a.name.clone()));
+        }
+        names
+    }
+
+    pub(crate) fn store(&self) -> &SnapshotStore {
+        &self.store
     }
 
     /// Applies entries in batches that end at checkpoints.

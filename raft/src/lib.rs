@@ -74,7 +74,7 @@ pub use group::{generation_of, group_id};
 pub use log_store::COMMITS;
 pub use manifest::require_file;
 pub use network::{BoxStream, Listener, Network, Stream, TcpNetwork};
-pub use replica::{FailingVoters, LeaderLink, Replica, StartOptions};
+pub use replica::{DamagedSnapshot, FailingVoters, LeaderLink, Replica, StartOptions, StorageCheck};
 pub use service::{NoService, Service};
 pub use state_machine::{Capture, Committed, Encode, Payload, RestoreError, StateMachine};
 pub use status::{Role, Status};

@@ -30,7 +30,7 @@ use crc32c::{crc32c, crc32c_append};
 
 use crate::attachments::{Attachment, Attachments, is_draft};
 use crate::codec::{self, Reader};
-use crate::disk::{Disk, DiskFile, mark_unsynced};
+use crate::disk::{Disk, DiskFile, Scanner, mark_unsynced};
 use crate::threads::ChunkStream;
 use crate::types::SnapshotMeta;
 
@@ -229,6 +229,35 @@ impl SnapshotStore {
                     removed => removed?,
                 }
             }
+        }
+        Ok(())
+    }
+
+    /// Verifies the snapshot at `index` as the next start would find it, unless a later one has replaced it.
+    ///
+    /// # Errors
+    /// The file is corrupt, missing or unreadable.
+    pub(crate) async fn verify(&self, index: u64, scanner: &mut Scanner) -> io::Result<()> {
+        let verified = self.verify_file(&path(Some(index)), scanner).await;
+        if verified.is_ok() {
+            return Ok(());
+        }
+
+        let names = self.disk.list(DIR).await?;
+        let is_replaced = names.iter().any(|name| covered(name) > Some(Some(index)));
+        if is_replaced { Ok(()) } else { verified }
+    }
+
+    async fn verify_file(&self, path: &str, scanner: &mut Scanner) -> io::Result<()> {
+        let (_, snapshot) = self.read_head(path).await?;
+        let body = snapshot.body_at..snapshot.body_at + snapshot.body_bytes;
+
+        let mut crc = 0;
+        scanner
+            .scan(&*snapshot.file, body, |piece| crc = crc32c_append(crc, piece))
+            .await?;
+        if crc != snapshot.body_crc {
+            return Err(bad(path, "the snapshot is corrupt"));
         }
         Ok(())
     }

@@ -12,11 +12,11 @@ use serde_json::{Value, json};
 const OPTIONS: &str = "[log]\nsnapshot_after_entries = 40\nkeep_entries = 5\nsegment_bytes = 65536\n\
                        [archive]\nafter_epochs = 2\nkeep_seals = 8\nmost_seals = 12\n";
 
-fn write(cluster: &Cluster, action: &str, body: &Value, key: &str) -> Value {
+pub(super) fn write(cluster: &Cluster, action: &str, body: &Value, key: &str) -> Value {
     cluster.persist(&[1, 2, 3], action, body, key).ok()
 }
 
-fn settle_and_seal(cluster: &Cluster, epochs: std::ops::RangeInclusive<u64>) {
+pub(super) fn settle_and_seal(cluster: &Cluster, epochs: std::ops::RangeInclusive<u64>) {
     for epoch in epochs {
         for meter in ["pv", "load"] {
             let consumption = if meter == "pv" { 500 + epoch } else { 300 };
@@ -41,7 +41,7 @@ fn settle_and_seal(cluster: &Cluster, epochs: std::ops::RangeInclusive<u64>) {
     }
 }
 
-fn metric(cluster: &Cluster, id: u64, name: &str) -> Option<u64> {
+pub(super) fn metric(cluster: &Cluster, id: u64, name: &str) -> Option<u64> {
     let text = Request::get(&cluster.api(id), "/metrics").send()?.body;
     let text = text.as_str()?.to_owned();
     let line = text
@@ -51,7 +51,7 @@ fn metric(cluster: &Cluster, id: u64, name: &str) -> Option<u64> {
 }
 
 /// The archiver yields to all other work, so on a busy machine only each of its steps has a deadline.
-fn archived(cluster: &Cluster, ids: &[u64], least: u64) {
+pub(super) fn archived(cluster: &Cluster, ids: &[u64], least: u64) {
     for &id in ids {
         let mut done = None;
         while done < Some(least) {
@@ -96,7 +96,7 @@ fn strip(value: &mut Value) {
     }
 }
 
-fn files(cluster: &Cluster, id: u64) -> Vec<PathBuf> {
+pub(super) fn files(cluster: &Cluster, id: u64) -> Vec<PathBuf> {
     let dir = cluster
         .path("data")
         .join(format!("node-{id}"))

@@ -3,6 +3,7 @@
 mod archive;
 mod catch_up;
 mod comparison;
+mod damaged_files;
 #[cfg(target_os = "linux")]
 mod descriptors;
 mod divergence;

@@ -24,6 +24,7 @@ mod links;
 mod membership;
 mod stall;
 mod start;
+mod storage_check;
 mod successor;
 mod supervisor;
 
@@ -48,6 +49,7 @@ use self::lease_gate::LeaseGate;
 pub use self::links::LeaderLink;
 pub use self::stall::FailingVoters;
 pub use self::start::StartOptions;
+pub use self::storage_check::{DamagedSnapshot, StorageCheck};
 use crate::applier::Applier;
 use crate::attachments::AttachmentError;
 use crate::checkpoint::Position;

@@ -91,6 +91,16 @@ impl ApiResponse {
         self.status == 404 && self.now.is_some() && self.code() != "unknown_action"
     }
 
+    /// The archive file that the request needs, if no node could supply it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lost_file(&self) -> Option<&str> {
+        if self.code() != "archive_damaged" {
+            return None;
+        }
+        self.body["error"]["file"].as_str()
+    }
+
     /// The refusal's message, or "" if there is none.
     #[must_use]
     pub fn message(&self) -> &str {

@@ -29,6 +29,9 @@ enum Next {
         why: String,
         wait: Duration,
     },
+    /// Try the other nodes once, which may have other archive files or the epoch in memory. Waiting is of no
+    /// use, because somebody has to restore the file.
+    FileLost(RawResponse),
     /// Wait for a limit that applies on all nodes, and try the same node again.
     Wait {
         why: String,
@@ -76,6 +79,7 @@ impl Client {
         let mut long_read = LongRead::begin(self, request);
 
         loop {
+            let mut file_lost = None;
             for (node, not_before) in &mut nodes {
                 while *not_before <= elapsed {
                     let attempt = self.attempt_while_available(*node, request, state, &mut give_ups);
@@ -95,6 +99,10 @@ impl Client {
                     };
                     match next {
                         Next::Return(response) => return Ok((*node, response)),
+                        Next::FileLost(response) => {
+                            file_lost = Some((*node, response));
+                            break;
+                        }
                         Next::Wait { why, wait } => {
                             self.report_if_long(elapsed + wait, &why);
                             environment::sleep(wait).await?;
@@ -119,6 +127,12 @@ impl Client {
                     }
                 }
             }
+            if let Some(refusal) = file_lost
+                && !state.may_have_taken_effect()
+            {
+                return Ok(refusal);
+            }
+
             let earliest = nodes.iter().map(|(_, not_before)| *not_before).min();
             let pause = earliest.unwrap_or_default().saturating_sub(elapsed).max(PAUSE);
             environment::sleep(pause).await?;
@@ -150,6 +164,9 @@ impl Client {
         let is_busy = matches!(answer.status, 429 | 503);
         let wait = if is_busy { retry_after } else { Duration::ZERO };
 
+        if is_from_node && !is_in_doubt && answer.lost_file().is_some() {
+            return Ok(Next::FileLost(response));
+        }
         if is_from_node && matches!(answer.code(), "rate_limited" | "budget_busy") {
             let wait = wait.max(PAUSE);
             if elapsed + wait <= self.call_timeout.min(LONGEST_WAIT) {

@@ -16,7 +16,8 @@ use server::outln;
 /// It trusts only the genesis (--genesis, else that in the data directory): every signature, right, seal and
 /// billing run is checked and computed again. The log comes from the nodes (in a jointly founded cluster this
 /// needs the role auditor on *), or with --from from a backup or a stopped node. Old epochs are kept in a
-/// scratch file in TMPDIR. Exits with 1 if the log doesn't lead to the certified blocks.
+/// scratch file in TMPDIR. Exits with 1 if the log doesn't lead to the certified blocks, or if an archive
+/// file of --from is damaged.
 #[derive(Debug, Args)]
 pub(super) struct Audit {
     #[command(flatten)]
@@ -34,12 +35,16 @@ impl Audit {
         let billing_runs = run.replay.billing_runs();
         let clearings = run.replay.clearings();
         let report = run.replay.finish(&claimed)?;
+        let intact_files = self.source.check_files(&run.genesis).await?;
         if self.json {
             let mut all = json!(report);
             all["cluster"] = json!(run.genesis.cluster());
             all["log_bytes"] = json!(run.bytes);
             all["billing_runs"] = json!(billing_runs);
             all["clearings"] = json!(clearings);
+            if let Some(count) = intact_files {
+                all["intact_files"] = json!(count);
+            }
             if let Some(index) = run.withheld_from {
                 all["withheld_from"] = json!(index);
             }
@@ -51,6 +56,9 @@ impl Audit {
         }
         if billing_runs > 0 {
             outln!("All {billing_runs} billing run(s) were computed again, and match.");
+        }
+        if let Some(count @ 1..) = intact_files {
+            outln!("All {count} archive file(s) are intact.");
         }
         if let Some(index) = run.withheld_from {
             outln!(

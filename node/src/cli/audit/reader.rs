@@ -1,6 +1,7 @@
 //! Reads a kept log from the nodes or from a disk, and replays it, for `audit` and `log`.
 
 use std::fs::{self, File};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -124,6 +125,36 @@ impl Source {
         client::check_listening(&nodes).await?;
         let client = self.credentials.client(nodes, TIMEOUT)?;
         Ok(client.with_response_limit(MAX_RESPONSE_BYTES))
+    }
+
+    /// Checks the files that the snapshot of `--from` refers to, and returns their number. A recovery needs
+    /// all of them, although the replay reads only those of the log.
+    pub(super) async fn check_files(&self, genesis: &Genesis) -> Result<Option<usize>, Failure> {
+        let Some(from) = &self.from else {
+            return Ok(None);
+        };
+        let (path, image) = disk_source::open(from, genesis).await?;
+        let files = image.attachments();
+
+        let mut damaged = String::new();
+        for file in files {
+            let defect = match image.attachment(file).await {
+                Ok(_) => continue,
+                Err(error) if error.kind() == ErrorKind::NotFound => "missing".to_owned(),
+                Err(error) if error.kind() == ErrorKind::InvalidData => "corrupt".to_owned(),
+                Err(error) => format!("unreadable: {error}"),
+            };
+            damaged += &format!("\n  archive/{} is {defect}", file.name.escape_debug());
+        }
+
+        if damaged.is_empty() {
+            return Ok(Some(files.len()));
+        }
+        Err(Failure::Refused(format!(
+            "the audit failed: {} has damaged files, so no cluster can be recovered from it:{damaged}\nCopy them from a node or another \
+             backup, or take a new backup",
+            path.display()
+        )))
     }
 
     /// Replays the log to its present end.

@@ -147,3 +147,18 @@ async fn the_file_that_the_state_machine_waits_for_is_repaired_first() {
         attachments.tried(&next, "on purpose");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_storage_check_repairs_unread_files_and_ignores_those_that_were_deleted() {
+    let (disks, files, machine, replicas) = pair().await;
+    disks[1].with(&format!("archive/{}", files[0].name), |bytes| bytes[7] ^= 1);
+    let deleted = Attachment::of("superseded".to_owned(), b"no longer needed");
+
+    let check = replicas[1].check_storage([deleted].into()).await;
+    assert!(check.damaged_snapshot.is_none(), "{check:?}");
+    assert!(check.reading_time > Duration::ZERO);
+    wait_for_one_repair(&machine.attachments).await;
+    for replica in replicas {
+        replica.shutdown().await.expect("no fault");
+    }
+}

@@ -235,3 +235,19 @@ async fn an_idempotency_key_need_not_be_ascii() {
     client.call(0, &request).await.expect("an answer");
     assert_eq!(next_key(&mut requests).await, "März");
 }
+
+#[tokio::test]
+async fn a_lost_file_is_a_refusal_once_every_node_has_been_tried() {
+    let error = json!({"code": "archive_damaged", "message": "no", "file": "7-seals"});
+    let lost = reply("503 No", &json!({"error": error, "now": 1}).to_string());
+    let (first, _) = serving(lost.clone()).await;
+    let (second, _) = serving(lost).await;
+    let (intact, _) = serving(reply("200 OK", r#"{"index":1}"#)).await;
+
+    let refusal = Client::new([first.clone(), second], TIMEOUT)
+        .call(0, &write())
+        .await;
+    assert_eq!(refusal.expect("a refusal").lost_file(), Some("7-seals"));
+    let done = Client::new([first, intact], TIMEOUT).call(0, &write()).await;
+    assert!(done.expect("an answer").is_ok());
+}

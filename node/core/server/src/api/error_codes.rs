@@ -207,7 +207,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         503,
         "archive_damaged",
-        "a file of this node's archive is corrupt or missing and not yet repaired from another node; use another node or retry; see Retry-After",
+        "a file of this node's archive is corrupt or missing and not yet repaired from another node; use another node or retry; see Retry-After. If the error has `file`, no other node could supply that file, and it may have to be restored from a backup",
     ),
     (
         503,

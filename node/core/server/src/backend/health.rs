@@ -40,6 +40,8 @@ pub struct Health {
     pub(crate) has_lost_data: bool,
     /// The number of damaged or missing archive files that no other node has supplied.
     pub(crate) unrepaired_files: u64,
+    /// When this process last finished checking its archive and its snapshot.
+    pub(crate) storage_checked_at: Option<ledger::Timestamp>,
     /// The end of this node's log.
     pub(crate) last_entry: LastEntry,
     /// The number of elections that this node saw in the last ten minutes.

@@ -119,7 +119,7 @@ impl Backend for Gateway {
             shown.map_err(|why| match why {
                 // A disk error shuts the node down.
                 AttachmentError::Disk(_) => RequestError::Stopping,
-                AttachmentError::Damaged { .. } => RequestError::Damaged { why: why.to_string() },
+                AttachmentError::Damaged { .. } => why.into(),
             })
         })
     }
@@ -143,8 +143,13 @@ impl Backend for Gateway {
     }
 
     fn estimated<'a>(&'a self, asked: &'a AssetEpochs) -> BoxFuture<'a, Result<AssetEpochs, RequestError>> {
-        let damaged = |why: AttachmentError| RequestError::Damaged { why: why.to_string() };
-        Box::pin(async move { self.inner.archive.estimated(asked).await.map_err(damaged) })
+        Box::pin(async move {
+            self.inner
+                .archive
+                .estimated(asked)
+                .await
+                .map_err(RequestError::from)
+        })
     }
 
     fn diagnose<'a>(
@@ -160,8 +165,13 @@ impl Backend for Gateway {
         epoch: Epoch,
         meters: &'a BTreeSet<AssetId>,
     ) -> BoxFuture<'a, Result<Option<Vec<Statement>>, RequestError>> {
-        let damaged = |why: AttachmentError| RequestError::Damaged { why: why.to_string() };
-        Box::pin(async move { self.inner.archive.metered(epoch, meters).await.map_err(damaged) })
+        Box::pin(async move {
+            self.inner
+                .archive
+                .metered(epoch, meters)
+                .await
+                .map_err(RequestError::from)
+        })
     }
 
     fn billing_run(&self, query: Query, is_final: bool) -> BoxFuture<'_, Result<RunStatus, RunError>> {
@@ -232,6 +242,7 @@ impl Backend for Gateway {
             is_quarantined: self.inner.replica.is_quarantined(),
             has_lost_data: self.inner.replica.data_loss().is_some(),
             unrepaired_files: self.inner.archive.attachments().unrepaired(),
+            storage_checked_at: *self.inner.storage_checked_at.lock(),
             last_entry: LastEntry { term, index },
             stalls,
             joined_apis,

@@ -17,6 +17,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::batcher::{call_leader, propose_result};
+use super::file_checks::IntactFiles;
 use super::offer::{NotProposed, Offer};
 use super::peer_protocol::{self, Request};
 use super::{Deadlines, Gateway, membership_check};
@@ -146,7 +147,12 @@ impl Gateway {
 
         self.await_readable(&envelope.action, until.first).await?;
         self.pace_sealing(&envelope.action, until).await;
-        let _archive_budget = self.room_for_archived(&envelope.action, until).await?;
+        let archive_budget = self.room_for_archived(&envelope.action, until).await?;
+        if archive_budget.is_some() {
+            // Boxed, so that the futures of ordinary writes stay small.
+            let mut intact = IntactFiles::default();
+            Box::pin(self.check_needed_files(&envelope.action, &mut intact, until.first)).await?;
+        }
 
         self.offer_until_applied(envelope, until).await
     }

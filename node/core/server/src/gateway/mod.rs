@@ -52,6 +52,7 @@ mod callers;
 mod coalescer;
 mod delivery;
 mod dial_out;
+mod file_checks;
 mod freshness;
 mod link_monitor;
 mod majority_monitor;
@@ -197,6 +198,8 @@ pub(crate) struct Inner {
     pub(crate) joined_apis: Mutex<std::collections::BTreeMap<ledger::NodeId, String>>,
     pub(crate) unendorsed: Unendorsed,
     pub(crate) stalls: Mutex<Stalls>,
+    /// When the last background pass of the [`file_checks`] ended.
+    pub(crate) storage_checked_at: Mutex<Option<ledger::Timestamp>>,
     pub(crate) tls: Option<PeerTls>,
     pub(crate) lineage: Lineage,
     /// The blocks that this node computed and signed.

@@ -60,10 +60,13 @@ impl Gateway {
         let mut stuck = Stuck::new();
         let mut retry_at = Instant::now() + RETRY;
         let mut stopping = self.inner.supervisor.stopping();
+        let mut lost_files = 0;
 
         while !*stopping.borrow() {
             self.update_held_notice();
-            if Instant::now() >= retry_at {
+            let lost_before = lost_files;
+            lost_files = self.inner.archive.attachments().unrepaired();
+            if Instant::now() >= retry_at || lost_files < lost_before {
                 stuck.clear();
                 retry_at = Instant::now() + RETRY;
             }
@@ -161,11 +164,17 @@ impl Gateway {
 
         let outcomes = self.seal_wave(caught_up, &needed).await?;
         for ((epoch, revision), outcome) in needed.into_iter().zip(revisions).zip(&outcomes) {
-            if outcome.refusal().is_some() || self.inner.view.read().is_held(epoch) {
+            let is_accepted = outcome
+                .as_ref()
+                .is_some_and(|outcome| outcome.refusal().is_none());
+            if !is_accepted || self.inner.view.read().is_held(epoch) {
                 stuck.insert(epoch, revision);
             }
         }
-        Ok(outcomes.iter().all(|outcome| outcome.refusal().is_none()))
+        Ok(outcomes
+            .iter()
+            .flatten()
+            .all(|outcome| outcome.refusal().is_none()))
     }
 
     /// Whether sealing would make a seal, or tell the nodes that the epoch is held or no longer is. `None` if

@@ -8,6 +8,7 @@
 //! finds out from the ledger what is left. It must not seal an epoch twice, because each seal can move the
 //! shares of a pool with a lifetime cap.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,6 +18,7 @@ use ledger::log::envelope::LIFETIME_MS;
 use ledger::{Action, Epoch, Ledger, Outcome};
 use tokio::time::{Instant, sleep, timeout_at};
 
+use super::file_checks::IntactFiles;
 use super::offer::NotProposed;
 use super::{Backend as _, Deadlines, Gateway, Receipt, RequestError};
 use crate::archive::ARCHIVED_STATEMENT_BYTES;
@@ -71,18 +73,45 @@ impl Gateway {
         Ok(caught_up)
     }
 
-    /// Seals these epochs in this order, and returns their outcomes. After an error, prepare the next wave
-    /// anew.
+    /// Seals these epochs in this order, and returns their outcomes. An epoch whose seal needs a lost file is
+    /// left out, and has none. After an error, prepare the next wave anew.
     pub(crate) async fn seal_wave(
         &self,
         caught_up: CaughtUp,
         epochs: &[Epoch],
-    ) -> Result<Vec<Outcome>, RequestError> {
+    ) -> Result<Vec<Option<Outcome>>, RequestError> {
+        let sealable = self.without_lost_files(epochs).await?;
+
+        let mut outcomes = BTreeMap::new();
+        if !sealable.is_empty() {
+            let sealed = self.seal_all(caught_up, &sealable).await?;
+            outcomes.extend(sealable.into_iter().zip(sealed));
+        }
+        Ok(epochs.iter().map(|epoch| outcomes.remove(epoch)).collect())
+    }
+
+    /// Those of these epochs whose seals need no lost file.
+    async fn without_lost_files(&self, epochs: &[Epoch]) -> Result<Vec<Epoch>, RequestError> {
+        let deadline = Instant::now() + self.inner.request_timeout;
+        let mut intact = IntactFiles::default();
+        let mut sealable = Vec::new();
+        for &epoch in epochs {
+            match self.check_needed_files(&seal(epoch), &mut intact, deadline).await {
+                Ok(()) => sealable.push(epoch),
+                Err(RequestError::FileLost { file, .. }) => {
+                    tracing::warn!(%epoch, file, "not sealed, because an archive file is lost");
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(sealable)
+    }
+
+    async fn seal_all(&self, caught_up: CaughtUp, epochs: &[Epoch]) -> Result<Vec<Outcome>, RequestError> {
         self.check_member()?;
         self.check_alarms()?;
         let until = Deadlines::one(Instant::now() + self.inner.request_timeout);
-        let seal = |&epoch: &Epoch| Action::SealEpoch { epoch, under: None };
-        let actions: Vec<Action> = epochs.iter().map(seal).collect();
+        let actions: Vec<Action> = epochs.iter().copied().map(seal).collect();
         let _archive_budget = self.room_for_wave(&actions, until).await?;
 
         // Register before the offer, because the envelopes may be applied here before it is answered.
@@ -164,6 +193,10 @@ impl Gateway {
             Err(RequestError::NoLeader)
         }
     }
+}
+
+fn seal(epoch: Epoch) -> Action {
+    Action::SealEpoch { epoch, under: None }
 }
 
 /// The index of the block that has a receipt's seals; `None` if it made none.

@@ -31,6 +31,7 @@ pub(super) struct SiteMetrics {
     key_refusals: Family<[(&'static str, String); 2], Counter>,
     disk_wait: Real,
     certificate_expiry: Real,
+    storage_checked: Real,
     dropped_log_lines: Counter,
 }
 
@@ -123,6 +124,11 @@ impl SiteMetrics {
                 "When the HTTPS certificate expires, since 1970; NaN without one",
                 &site.certificate_expiry,
             ),
+            (
+                "storage_check_timestamp_seconds",
+                "When the last check of the archive and the snapshot ended, since 1970; NaN before the first",
+                &site.storage_checked,
+            ),
         ] {
             registry.register(name, help, gauge.clone());
         }
@@ -174,6 +180,8 @@ impl SiteMetrics {
         self.disk_wait.set(health.disk_wait.as_secs_f64());
         self.certificate_expiry
             .set(real(host.certificate_expires) / 1000.0);
+        let checked_ms = health.storage_checked_at.map(ledger::Timestamp::get);
+        self.storage_checked.set(real(checked_ms) / 1000.0);
         self.dropped_log_lines
             .inner()
             .fetch_max(host.dropped_log_lines, Ordering::Relaxed);

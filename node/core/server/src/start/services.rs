@@ -194,6 +194,7 @@ fn new_gateway(
         joined_apis: Default::default(),
         unendorsed: Default::default(),
         stalls: Default::default(),
+        storage_checked_at: Default::default(),
         tls: setup.tls.clone(),
         signed,
         backlog: Arc::clone(&state.backlog),
@@ -244,6 +245,7 @@ fn spawn_gateway_tasks(
         seal_monitor::run(gateway.clone(), setup.config.cluster.seal),
     );
     supervisor.spawn_once("rules announcer", rules_announcer::run(gateway.clone()));
+    supervisor.spawn_once("storage check", gateway.clone().check_storage_regularly());
 
     supervisor.spawn(
         "event publisher",

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use gridseal_client::{Client, Error};
+use gridseal_client::{ApiRequest, Client, Error};
+use protocol::Call;
 use protocol::request::balancing::{Course, Journal};
 use site::{Due, Journals, Plan, Progress};
 
@@ -15,6 +16,22 @@ use crate::report::Reason;
 
 /// The number of meters, and of each one's epochs, that are read at once.
 const AT_ONCE: usize = 4;
+
+/// What the ledger has for a meter's due totals.
+struct Found {
+    journals: Journals,
+    /// The epochs that are in lost archive files, each with the node's explanation.
+    lost: BTreeMap<i64, String>,
+}
+
+/// The result of a read that may need an archive file.
+enum Read<T> {
+    Done(T),
+    /// The meter is unknown.
+    NotFound,
+    /// No node has the file. This is the node's explanation.
+    FileLost(String),
+}
 
 impl Courier<'_> {
     /// Returns what must be sent, in order of epochs. The other totals are delivered or held.
@@ -51,9 +68,16 @@ impl Courier<'_> {
             .buffered(AT_ONCE);
 
         let mut changes = Vec::new();
-        while let Some((journals, due)) = reads.next().await {
-            match journals {
-                Ok(journals) => {
+        while let Some((found, mut due)) = reads.next().await {
+            match found {
+                Ok(Found { journals, lost }) => {
+                    for due in &due {
+                        if let Some(why) = lost.get(&due.epoch) {
+                            self.hold([due], Reason::Refused, why);
+                        }
+                    }
+                    due.retain(|due| !lost.contains_key(&due.epoch));
+
                     self.recorder.lock().balance_gaps(&due, &journals, self.separate);
                     changes.extend(due.into_iter().filter_map(|due| self.plan(due, &journals)));
                 }
@@ -178,47 +202,75 @@ async fn journals(
     node: usize,
     meter: &str,
     due: &[Due],
-    mut known: Journals,
-) -> Result<Journals, Error> {
+    known: Journals,
+) -> Result<Found, Error> {
     let unknown = due.iter().filter(|due| !known.contains_key(&due.epoch));
     let mut epochs: Vec<u64> = unknown.map(|due| due.epoch.unsigned_abs()).collect();
     epochs.dedup();
-    if epochs.is_empty() {
-        return Ok(known);
+
+    let mut found = Found {
+        journals: known,
+        lost: BTreeMap::new(),
+    };
+    let Some(last) = epochs.last() else {
+        return Ok(found);
+    };
+
+    let newest = Course::new(meter).before(last + 1).limit(1);
+    match read(client, node, newest).await? {
+        Read::Done(course) => {
+            epochs.retain(|epoch| course.first().is_some_and(|newest| *epoch <= newest.epoch))
+        }
+        Read::NotFound => {
+            tracing::warn!("{meter} is new to the ledger, and so has no group or contract");
+            return Ok(found);
+        }
+        // Without the newest epoch, any of them may have statements.
+        Read::FileLost(_) => {}
     }
 
-    let newest = Course::new(meter)
-        .before(epochs.last().map_or(0, |last| last + 1))
-        .limit(1);
-    let Some(course) = client.find(node, &newest).await? else {
-        tracing::warn!("{meter} is new to the ledger, and so has no group or contract");
-        return Ok(known);
+    let read_journal = |epoch: u64| async move {
+        let journal = read(client, node, Journal::new(meter, epoch)).await?;
+        Ok::<_, Error>((epoch.cast_signed(), journal))
     };
-    epochs.retain(|epoch| course.first().is_some_and(|newest| *epoch <= newest.epoch));
+    let mut reads = stream::iter(epochs).map(read_journal).buffered(AT_ONCE);
+    while let Some((epoch, journal)) = reads.try_next().await? {
+        match journal {
+            Read::Done(journal) => {
+                found.journals.insert(epoch, own_statements(&journal, meter));
+            }
+            Read::NotFound => {}
+            Read::FileLost(why) => {
+                found.lost.insert(epoch, why);
+            }
+        }
+    }
+    Ok(found)
+}
 
-    let read = |epoch: u64| async move {
-        let journal = client.fetch(node, &Journal::new(meter, epoch)).await?;
-        let own = journal
-            .statements
-            .iter()
-            .filter(|row| &*row.kind == "metered" && row.meter.as_deref() == Some(meter));
-        let signed = own.map(|row| {
-            (
-                row.label.to_string(),
-                if &*row.to == meter {
-                    row.energy
-                } else {
-                    -row.energy
-                },
-            )
-        });
-        Ok::<_, Error>((epoch.cast_signed(), signed.collect::<Vec<_>>()))
-    };
-    let rest: Journals = stream::iter(epochs)
-        .map(read)
-        .buffered(AT_ONCE)
-        .try_collect()
-        .await?;
-    known.extend(rest);
-    Ok(known)
+async fn read<R: Call>(client: &Client, node: usize, request: R) -> Result<Read<R::Response>, Error> {
+    let response = client.call(node, &ApiRequest::of(&request)).await?;
+    if response.is_not_found() {
+        return Ok(Read::NotFound);
+    }
+    if response.lost_file().is_some() {
+        return Ok(Read::FileLost(response.explanation()));
+    }
+    response.parse(R::NAME).map(Read::Done)
+}
+
+/// The label and the drawn energy of each value that the meter has booked.
+fn own_statements(journal: &<Journal as Call>::Response, meter: &str) -> Vec<(String, i64)> {
+    let mut own = Vec::new();
+    for row in &journal.statements {
+        if &*row.kind == "metered" && row.meter.as_deref() == Some(meter) {
+            let drawn = if &*row.to == meter {
+                row.energy
+            } else {
+                -row.energy
+            };
+            own.push((row.label.to_string(), drawn));
+        }
+    }
+    own
 }

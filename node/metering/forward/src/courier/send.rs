@@ -53,6 +53,7 @@ impl Courier<'_> {
             let status = response.status;
             let code = response.code().to_owned();
             let is_from_node = response.now.is_some();
+            let needs_lost_file = response.lost_file().is_some();
             let why = match response.parse_done::<SetMany>(SetSettlements::NAME) {
                 Ok(_) => {
                     self.note(values(), Progress::Booked);
@@ -63,6 +64,7 @@ impl Courier<'_> {
             };
             self.note(values(), Progress::Refused);
             let concerns_all = match code.as_str() {
+                _ if needs_lost_file => false,
                 "missing_role" => false,
                 "rules_too_old" | "too_many_pending" => true,
                 "over_budget" => batch.len() == 1,
@@ -70,15 +72,19 @@ impl Courier<'_> {
             };
             let first = batch[0].due.register;
             let is_one_register = batch.iter().all(|change| change.due.register == first);
+            let is_one_epoch = batch.iter().all(|change| change.due.epoch == batch[0].due.epoch);
             if concerns_all {
                 let rest = stack.iter().flatten().map(|change| &change.due);
                 self.hold(totals().chain(rest), Reason::Refused, &why);
                 break;
-            } else if batch.len() == 1 || is_one_register && code == "missing_role" {
+            } else if batch.len() == 1
+                || is_one_register && code == "missing_role"
+                || is_one_epoch && needs_lost_file
+            {
                 self.hold(totals(), Reason::Refused, &why);
             } else {
-                // These two limit a request's epochs. Other refusals tend to concern one meter.
-                if !matches!(code.as_str(), "too_many_archived" | "over_budget") {
+                // These concern a request's epochs. Other refusals tend to concern one meter.
+                if !needs_lost_file && !matches!(code.as_str(), "too_many_archived" | "over_budget") {
                     batch.sort_by_key(|change| change.due.register);
                 }
                 stack.push(batch.split_off(batch.len() / 2));

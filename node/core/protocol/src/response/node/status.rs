@@ -100,6 +100,9 @@ pub struct Status {
     /// The number of archive files that this node has found damaged or missing, and that no other node could
     /// supply.
     pub damaged_files: u64,
+    /// When this node last finished checking its archive and its snapshot for damage, in milliseconds since
+    /// 1970; null until the first check after its start has ended.
+    pub storage_checked_at: Option<u64>,
     /// The last entry of this node's log, which may be uncommitted.
     pub last_entry: LastEntry,
     /// The IANA name of the cluster's time zone, in which commands read dates; null if this node has none.

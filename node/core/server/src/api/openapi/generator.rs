@@ -343,8 +343,7 @@ fn may_return(route: &Route, code: &str) -> bool {
         "rate_limited" => route.body == Body::Bytes && writes,
         "low_resources" => writes,
         "alarm" => writes || route.access == Access::ReadSealed,
-        "no_leader" | "stopping" => writes || reads,
-        "archive_damaged" => reads,
+        "no_leader" | "stopping" | "archive_damaged" => writes || reads,
         // Only unknown paths and the binary stream return these.
         "unknown_action" | "malformed_frame" | "upgrade_required" => false,
         _ => true,

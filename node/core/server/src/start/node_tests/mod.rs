@@ -10,6 +10,7 @@ mod merging;
 mod mock_leader;
 mod reads;
 mod seal_waves;
+mod storage_check;
 mod three_nodes;
 mod time;
 

@@ -83,7 +83,7 @@ async fn only_the_leader_that_has_caught_up_may_send_a_wave() {
 
         let outcomes = leader.gateway().seal_wave(caught_up, &[epoch(0), epoch(1)]).await;
         for outcome in outcomes.expect("a majority") {
-            assert!(matches!(outcome, Outcome::EpochSealed { seals, .. } if seals.len() == 1));
+            assert!(matches!(outcome, Some(Outcome::EpochSealed { seals, .. }) if seals.len() == 1));
         }
         assert_eq!(unsealed(&leader), [epoch(2), epoch(3)]);
         stop([leader, follower]).await;

@@ -124,7 +124,7 @@ pub(super) fn failure(request: &ApiRequest, error: BillError) -> ApiError {
                 .invalid(if has_month { "month" } else { "to" }, expected)
                 .into()
         }
-        BillError::Damaged(why) => RequestError::Damaged { why: why.to_string() }.into(),
+        BillError::Damaged(why) => RequestError::from(why).into(),
         BillError::Busy => RequestError::Busy {
             retry_after: Duration::from_secs(1),
         }
