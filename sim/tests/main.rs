@@ -26,6 +26,7 @@ mod sweeps;
 mod timing;
 mod trades;
 mod unsound_nodes;
+mod voter_changes;
 mod workload;
 
 /// A test holds this lock while it runs a simulation in this process. Two runs of a seed are only equal if

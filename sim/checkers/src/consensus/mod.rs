@@ -9,3 +9,4 @@ pub mod recovery;
 pub mod replay;
 pub mod situation;
 pub mod star;
+pub mod succession;

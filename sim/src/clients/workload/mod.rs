@@ -515,6 +515,7 @@ impl Workload {
     async fn check_membership_and_certificates(&self, verifier: &mut Client) -> Result<(), String> {
         self.begin_phase("the membership matches the admin's orders");
         verifier.await_members().await?;
+        verifier.await_repairs().await;
 
         // A later block would certify the earlier ones too, so a lost signature is visible only before the
         // next block.

@@ -27,6 +27,8 @@ pub(crate) struct Roster {
     /// Members that may never restart: they need an archive file of which no intact copy exists, or a fault
     /// has damaged their disk.
     pub halted: BTreeSet<u64>,
+    /// Whether a node has yet to repair a corrupt archive file by itself.
+    pub awaits_repairs: bool,
 }
 
 impl Roster {
@@ -39,6 +41,7 @@ impl Roster {
             away: None,
             doomed: false,
             halted: BTreeSet::new(),
+            awaits_repairs: false,
         }))
     }
 }

@@ -13,6 +13,8 @@ const MIN_NODES: u64 = 4;
 const STARS: PerMillion = PerMillion::percent(10);
 /// The mean time between two faults of the server.
 const INTERVAL_MS: u64 = 5_000;
+/// The share of the stars whose voters change.
+const CHANGES: PerMillion = PerMillion::percent(60);
 
 /// The plan of this seed, if it is a star.
 pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
@@ -71,8 +73,56 @@ pub(crate) fn draw(seed: u64, nodes: u64, end_ms: u64) -> Option<Plan> {
     plan.add(at, partition.clone());
     plan.add(draw_end(rng, at), partition.ends());
 
+    let rng = &mut Rng::fork(seed, "operations of class star");
+    if rng.chance(CHANGES) {
+        change_voters(&mut plan, rng, bounds, server, &homes);
+    }
+
     plan.finish(nodes);
     Some(plan)
+}
+
+/// Adds or removes a home, or removes the server, with or without a replacement. The leader must refuse what
+/// would leave nobody to lead.
+fn change_voters(plan: &mut Plan, rng: &mut Rng, bounds: Bounds, server: u64, homes: &[u64]) {
+    let joiner = bounds.nodes + 1;
+    let first_at = bounds.draw_time(rng);
+    let mut at = first_at;
+    let mut next_time = |rng: &mut Rng| {
+        at = (at + rng.within(100..=3_000)).min(bounds.last_ms);
+        at
+    };
+
+    match rng.below(5) {
+        0 => plan.add(first_at, Fault::Remove(server)),
+        1 => plan.add(first_at, Fault::Remove(*rng.pick(homes))),
+        2 => {
+            plan.add(0, Fault::Refuse(server, joiner));
+            for &home in homes {
+                plan.add(0, Fault::Refuse(home, joiner));
+                plan.add(0, Fault::Refuse(joiner, home));
+            }
+            plan.add(first_at, Fault::Join(joiner));
+            plan.add(next_time(rng), Fault::Promote(joiner));
+        }
+        _ => {
+            for &home in homes {
+                plan.add(0, Fault::Refuse(joiner, home));
+            }
+            plan.add(first_at, Fault::Join(joiner));
+            plan.add(next_time(rng), Fault::Promote(joiner));
+
+            // The new server may be down when the old one is to leave.
+            let is_down = rng.chance(PerMillion::percent(50));
+            if is_down {
+                plan.add(next_time(rng), Fault::crash(joiner, None));
+            }
+            plan.add(next_time(rng), Fault::Remove(server));
+            if is_down {
+                plan.add(next_time(rng), Fault::Start(joiner));
+            }
+        }
+    }
 }
 
 #[cfg(test)]
@@ -88,6 +138,8 @@ mod tests {
         let mut stars = 0;
         let mut crashes = 0;
         let mut failed_syncs = 0;
+        let mut joins = 0;
+        let mut server_removals = 0;
         for seed in 0..300 {
             let nodes = 4 + seed % 4;
             let Some(plan) = draw(seed, nodes, 30_000) else {
@@ -100,10 +152,13 @@ mod tests {
                 assert!(*fault != Fault::Heal || *at_ms == 30_000, "seed {seed}");
                 crashes += u64::from(matches!(fault, Fault::Crash { node, .. } if *node == server));
                 failed_syncs += u64::from(*fault == Fault::FailSync(server));
+                joins += u64::from(matches!(fault, Fault::Join(_)));
+                server_removals += u64::from(*fault == Fault::Remove(server));
             }
             stars += 1;
         }
         assert!((15..50).contains(&stars), "{stars}");
         assert!(crashes > stars && failed_syncs > stars);
+        assert!(joins > 2 && server_removals > 2, "{joins} and {server_removals}");
     }
 }

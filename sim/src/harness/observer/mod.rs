@@ -18,10 +18,12 @@ mod forged_log;
 mod hung_disks;
 mod lasting;
 mod progress;
+mod repairs;
 mod rest;
 mod soundness;
 mod star;
 mod storage;
+mod succession;
 mod time;
 mod topology;
 
@@ -33,6 +35,7 @@ use checkers::clients::waiters::Waiters;
 use checkers::consensus::isolation::IncompatibleNodes;
 use checkers::consensus::progress::{Ceiling, Pace};
 use checkers::consensus::recovery::View;
+use checkers::consensus::succession::Succession;
 use checkers::evidence::Evidence;
 use checkers::history::History;
 use checkers::monitor::{self, Conclusion, Monitor};
@@ -61,6 +64,7 @@ use self::connectivity::{Connectivity, Debounce};
 pub(crate) use self::correctable::CorrectableEpochs;
 use self::hung_disks::HungDisks;
 use self::lasting::LastingWatch;
+use self::repairs::RepairWatch;
 use self::soundness::Soundness;
 use self::star::StarWatch;
 use self::time::LedgerTime;
@@ -88,6 +92,8 @@ pub(crate) struct Observer {
     soundness: Soundness,
     lasting: LastingWatch,
     star: StarWatch,
+    succession: Succession,
+    repairs: RepairWatch,
     /// The majority that is able to elect a leader and commit.
     stable: Debounce<Option<Vec<u64>>>,
     /// The majority that is also healthy and has started, and must therefore serve clients.
@@ -169,6 +175,8 @@ impl Observer {
             soundness: Soundness::default(),
             lasting: LastingWatch::default(),
             star: StarWatch::new(founders),
+            succession: Succession::default(),
+            repairs: RepairWatch::default(),
             stable: Debounce::default(),
             serving: Debounce::default(),
             quiet: Debounce::default(),
@@ -307,7 +315,9 @@ impl Observer {
                 .look(world, cluster_view, &mut self.watch, self.grace_ms);
             self.check_time(world, cluster_view, &statuses, latest);
             self.check_star(world, cluster_view);
+            self.check_succession(world, cluster_view);
             self.check_lasting(world, cluster_view);
+            self.check_repairs(world, cluster_view);
         }
     }
 

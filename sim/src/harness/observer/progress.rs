@@ -110,7 +110,7 @@ impl Observer {
 
     /// The nodes that are able to take part in elections and commits. There are none where no writes are
     /// promised.
-    fn able_nodes(&self, world: &World, cluster_view: &ClusterView) -> Vec<u64> {
+    pub(super) fn able_nodes(&self, world: &World, cluster_view: &ClusterView) -> Vec<u64> {
         // A leader behind an unsupported line can stall even the nodes whose own lines are good. One that
         // loses large packets does so until it gives way, for which the checker of lasting situations has a
         // time limit.
@@ -183,7 +183,7 @@ impl Observer {
 
     /// Whether the planned faults and the admin's orders are over, and every node that can come back has
     /// started.
-    fn have_faults_ended(&self, world: &World, cluster_view: &ClusterView) -> bool {
+    pub(super) fn have_faults_ended(&self, world: &World, cluster_view: &ClusterView) -> bool {
         if world.now_ms() < world.quiet_from_ms() {
             return false;
         }

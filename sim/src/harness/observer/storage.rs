@@ -113,7 +113,7 @@ impl Observer {
     }
 
     /// Whether a node's archive file was corrupted and no other node has an intact copy to repair it from.
-    fn is_irreparable(&self, world: &World, node: u64, name: &str) -> bool {
+    pub(super) fn is_irreparable(&self, world: &World, node: u64, name: &str) -> bool {
         let damage = world
             .corruptions()
             .iter()

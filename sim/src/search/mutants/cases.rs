@@ -24,6 +24,8 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
     ("cornered-leader", &["cornered-leader-talks-on"]),
     ("two-firewalls", &["call-backs-dropped"]),
     ("server-of-three-homes", &["sent-before-sync"]),
+    ("homes-lose-their-server", &["successor-unchecked"]),
+    ("unread-corrupt-files", &["unread-files-unchecked"]),
     ("leader-without-call-backs", &["undiallable-leader-stays"]),
     ("successor-without-a-majority", &["handover-to-a-loser"]),
     ("undiallable-leader-lacks-a-link", &["handover-needs-the-leaders-links"]),

@@ -19,6 +19,7 @@ use super::{FIRST_EPOCH, IDLE, LATE_EPOCHS};
 use crate::faults::{shortage, timeline};
 use checkers::consensus::recovery::CERTIFIED_MS;
 use checkers::history::{Operation, Outcome, Reported};
+use checkers::storage::repair::REPAIR_MS;
 use checkers::wording::{self, or_none};
 
 /// The time within which a healthy cluster must answer a request of the final checks.
@@ -156,6 +157,15 @@ impl Client {
             last_status["voters"],
             last_status["learners"]
         ))
+    }
+
+    /// Waits for the verdict on the corrupt archive files, because reading their epochs would repair them.
+    /// There may be none, if a node has no source for its file.
+    pub(super) async fn await_repairs(&self) {
+        let deadline = self.deadline(2 * Duration::from_millis(REPAIR_MS));
+        while self.load.roster.lock().awaits_repairs && Instant::now() < deadline {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
     }
 
     pub(super) async fn write_on_every_node(&mut self) -> Result<(), String> {
