@@ -158,6 +158,16 @@ impl From<server::client::Error> for Failure {
     }
 }
 
+impl From<admin::Failure> for Failure {
+    fn from(failure: admin::Failure) -> Self {
+        match failure {
+            admin::Failure::Refused(message) => Self::Refused(message),
+            admin::Failure::Usage(message) => Self::Usage(message),
+            admin::Failure::Unavailable(message) => Self::Unavailable(message),
+        }
+    }
+}
+
 impl From<server::base::config::ConfigError> for Failure {
     fn from(error: server::base::config::ConfigError) -> Self {
         Self::Usage(error.to_string())

@@ -1,9 +1,6 @@
 //! `gridseal backup`: a consistent copy of a node's data, without stopping the node.
 
-mod acknowledged;
-mod host_files;
 mod repair;
-mod staging;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,6 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use admin::backup::acknowledged::Acknowledged;
+use admin::backup::host_files::HostFiles;
+use admin::backup::staging::{self, Staging};
 use clap::Args;
 use ledger::{Genesis, NodeId};
 use protocol::response::node::certificate::named;
@@ -20,10 +20,7 @@ use raft::FileDisk;
 use raft::offline::{self, Image};
 use serde_json::json;
 
-use self::acknowledged::Acknowledged;
-use self::host_files::HostFiles;
 use self::repair::Repairer;
-use self::staging::Staging;
 use super::printed_commands::{as_called, quoted};
 use super::support::dial_out::Unelectable;
 use super::support::disk_source::Manifest;

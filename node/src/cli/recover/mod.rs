@@ -4,28 +4,23 @@
 //! move into a subdirectory of each disk, which may be a mount point.
 
 mod cluster_check;
-mod members;
-mod plan;
-mod repeat;
-mod request;
-mod swap;
 
 use std::fs;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use admin::recovery::members::{self, KeyOrigin, PlannedVoter};
+use admin::recovery::repeat::{self, Interrupted};
+use admin::recovery::request::Request;
+use admin::recovery::swap::{self, Swap};
+use admin::recovery::{Options, plan};
 use clap::Args;
 use ed25519_dalek::SigningKey;
 use ledger::log::generation::{Lineage, Member, Recovery};
 use ledger::{Digest, Genesis, NodeId, PublicKey};
 use raft::FileDisk;
 
-use self::members::{KeyOrigin, PlannedVoter};
-use self::repeat::Interrupted;
-pub(super) use self::repeat::check_finished;
-use self::request::Request;
-use self::swap::Swap;
 use super::printed_commands::as_called;
 use super::support::local_nodes::{self, at};
 use super::support::{cluster_file, disk_source as source, member_files};
@@ -112,7 +107,7 @@ impl Recover {
         if let Some((file, request)) = self.signed.as_ref().zip(signed.as_ref())
             && repeat::is_recorded(data, &genesis, &request.recovery)
         {
-            return Err(repeat::used_request(file));
+            return Err(repeat::used_request(file).into());
         }
 
         let admin = self.admin_key()?;
@@ -139,7 +134,7 @@ impl Recover {
         if let Some((file, request)) = self.signed.as_ref().zip(signed.as_ref())
             && repeat::has_been_run(data, &genesis, source.ledger().lineage(), &request.recovery).await?
         {
-            return Err(repeat::used_request(file));
+            return Err(repeat::used_request(file).into());
         }
         let access = source.ledger().access();
         if !access.admins().contains(&identity::public(&admin)) {
@@ -153,9 +148,9 @@ impl Recover {
             return Err(at(&identity::admin_key_path(data))(message));
         }
         cluster_check::against_members(&cluster, from, source.ledger().members(), !self.nodes.is_empty())?;
-        let mut members = members::plan(&self, &cluster, source.ledger())?;
+        let mut members = members::plan(&self.options(), &cluster, source.ledger())?;
         let first = members::first(self.id, survivor, &members)?;
-        members::check_electable(&self, &cluster, first, &members)?;
+        members::check_electable(&self.options(), &cluster, first, &members)?;
 
         let mut warnings = source::newer_elsewhere(&disks, &running, &genesis, &source, last).await;
         warnings.extend(source::loss_warning(&path).await?);
@@ -219,6 +214,16 @@ impl Recover {
         Ok(())
     }
 
+    fn options(&self) -> Options<'_> {
+        Options {
+            data: &self.place.data,
+            from: self.from.as_deref(),
+            nodes: &self.nodes,
+            keys: &self.key,
+            id: self.id,
+        }
+    }
+
     /// Finishes an interrupted recovery. It needs no key, because its admins have signed it already.
     async fn resume(
         &self,
@@ -233,7 +238,7 @@ impl Recover {
         } = interrupted;
         let data = &self.place.data;
         let _locks = swap::lock_all(&local_nodes::disks(data)).await?;
-        if !interrupted.is_asked_for(self, signed, genesis).await {
+        if !interrupted.is_asked_for(&self.options(), signed, genesis).await {
             return Err(at(data)(format!(
                 "an earlier recovery was interrupted, and these options don't match it; nothing was changed. First finish it with \
                  `gridseal recover{}`",
@@ -263,7 +268,7 @@ impl Recover {
             return Err(at(path)("this is your own request; send it to another admin"));
         }
         if repeat::is_recorded(&self.place.data, genesis, &request.recovery) {
-            return Err(repeat::used_request(path));
+            return Err(repeat::used_request(path).into());
         }
         if !genesis.admins.contains(&key) {
             errln!(
@@ -405,6 +410,17 @@ impl Recover {
         )));
         outln!("{}", lines.join("\n"));
     }
+}
+
+/// Fails if the data directory's disks may hold parts of two generations.
+pub(super) fn check_finished(place: &ClusterPaths, genesis: &Genesis) -> Result<(), Failure> {
+    if Interrupted::find(&place.data, genesis).is_none() {
+        return Ok(());
+    }
+    Err(at(&place.data)(format!(
+        "a recovery was interrupted, or is still running. Finish it with `gridseal recover{}`",
+        cluster_file::options(place)
+    )))
 }
 
 /// Names the admins at the source's last entry. Keys that have replaced them since then don't count.

@@ -1,10 +1,10 @@
 //! The table of `gridseal status`, which continues in further tables so that it fits a terminal.
 
+use admin::status::causes::Causes;
+use admin::status::links;
 use formatting::{counted, decimal};
 use protocol::response::node::status::{Actors, Status};
 
-use super::causes::Causes;
-use super::links;
 use crate::cli::table;
 
 const WIDTH: usize = 100;

@@ -1,20 +1,14 @@
 //! `gridseal status`: a summary of every node's state.
 
-mod causes;
-mod clocks;
 mod layout;
-mod leadership;
-mod links;
-mod problems;
-mod quarantine;
-mod stalemate;
-mod too_old;
-mod unknown_keys;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use admin::status::causes::Causes;
+use admin::status::problems::{self, Problem};
+use admin::status::{clocks, leadership, links, quarantine, stalemate, unknown_keys};
 use clap::Args;
 use gridseal_client::address::is_dial_out;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
@@ -26,13 +20,11 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use self::causes::Causes;
-use self::problems::Problem;
 use super::printed_commands::as_called;
 use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
 use super::support::{certificate, client, cluster_file, dial_out, leader};
-use super::{Failure, text};
+use super::{Failure, rules, text};
 use server::base::config::split_scheme;
 use server::outln;
 
@@ -210,7 +202,7 @@ impl Findings {
     fn verdict(&self) -> Result<(), Failure> {
         let cause = self.causes.problems().into_iter().next();
         match (verdict(&self.reports, &self.problems), cause) {
-            (Err(Failure::Unavailable(_)), Some(cause)) => Err(cause.failure),
+            (Err(Failure::Unavailable(_)), Some(cause)) => Err(cause.failure.into()),
             (verdict, _) => verdict,
         }
     }
@@ -278,7 +270,7 @@ impl Findings {
             text::say(&format!("Note: {note}."));
         }
         if let Some(newer) = problems::newer_rules(&statuses) {
-            text::say(newer.trim_start());
+            text::say(rules::hint(newer).trim_start());
         }
     }
 }
@@ -536,7 +528,7 @@ fn verdict(reports: &[Report], problems: &[Problem]) -> Result<(), Failure> {
     }
     problems
         .first()
-        .map_or(Ok(()), |problem| Err(problem.failure.clone()))
+        .map_or(Ok(()), |problem| Err(problem.failure.clone().into()))
 }
 
 impl Report {

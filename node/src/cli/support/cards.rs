@@ -6,6 +6,7 @@ use std::io::Read as _;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+pub(in crate::cli) use ::admin::local_nodes::ids as local_ids;
 use ledger::{Genesis, NodeId};
 
 use super::local_nodes::at;
@@ -96,17 +97,6 @@ pub(in crate::cli) fn warn_of_addresses<'a>(
 /// Where the node's key is stored until the node has an id.
 pub(in crate::cli) fn unnumbered_key_path(data: &Path) -> PathBuf {
     data.join("node.key")
-}
-
-/// The nodes whose keys are in a data directory, in ascending order.
-pub(in crate::cli) fn local_ids(data: &Path) -> Vec<NodeId> {
-    let entries = fs::read_dir(data).into_iter().flatten().flatten();
-    let mut ids: Vec<NodeId> = entries
-        .filter_map(|entry| entry.file_name().to_str()?.strip_prefix("node-")?.parse().ok())
-        .filter(|id| identity::node_key_path(data, *id).is_file())
-        .collect();
-    ids.sort_unstable();
-    ids
 }
 
 /// The node key in a data directory: a new one, or one that has been moved to `node-<id>/`.

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+pub(in crate::cli) use ::admin::status::leadership::is_serving;
 use gridseal_client::{ApiRequest, ApiResponse, Client, Error};
 use protocol::Call as _;
 use protocol::request::cluster;
@@ -60,13 +61,6 @@ pub(in crate::cli) async fn views(client: &Client) -> Result<Vec<Result<View, Er
     Ok(responses
         .map(|(position, response)| View::of(position, response))
         .collect())
-}
-
-/// Whether a node names a leader and has caught up since its start. Each alarm is also listed in `missing`,
-/// but is ignored here, because admins must be able to repair a cluster that has one.
-pub(in crate::cli) fn is_serving(status: &Status) -> bool {
-    let missing = status.missing.len();
-    status.leader.is_some() && !status.removed && !status.disk_hung && missing <= status.alarms.len()
 }
 
 /// Orders nodes from the least to the best informed.

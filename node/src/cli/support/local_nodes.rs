@@ -1,27 +1,18 @@
 //! Finds the nodes that have data in a directory, and those that are running, for `backup` and `recover`.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
+use ::admin::dial_out;
+pub(in crate::cli) use ::admin::local_nodes::{disks, is_loopback};
 use ledger::{Genesis, NodeId};
 use protocol::request;
 use protocol::response::node::status::Status;
 
-use super::dial_out;
 use crate::cli::{Failure, text};
 use server::base::config::Cluster;
 use server::client::{Client, Error};
-
-/// The existing directories `DATA/node-<id>/disk`.
-pub(in crate::cli) fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
-    let entries = std::fs::read_dir(data).into_iter().flatten().flatten();
-    let disk = |entry: std::fs::DirEntry| {
-        let id = entry.file_name().to_str()?.strip_prefix("node-")?.parse().ok()?;
-        Some((id, entry.path().join("disk"))).filter(|(_, disk)| disk.is_dir())
-    };
-    entries.filter_map(disk).collect()
-}
 
 /// The answers to `cluster.status` of those nodes of the cluster file that are running and belong to this
 /// genesis.
@@ -58,14 +49,6 @@ pub(in crate::cli) fn readable<T>(
 /// A failure that names the file or directory.
 pub(in crate::cli) fn at<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Failure {
     move |error| Failure::Usage(format!("{}: {error}", path.display()))
-}
-
-/// Whether only this machine can reach a `host:port` address.
-pub(in crate::cli) fn is_loopback(address: &str) -> bool {
-    let ip = address
-        .parse::<std::net::SocketAddr>()
-        .map(|address| address.ip());
-    address.starts_with("localhost:") || ip.is_ok_and(|ip| ip.is_loopback())
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use protocol::response::node::cluster::DialOut;
 use serde_json::Value;
 use tokio::time::timeout;
 
-use crate::cli::Failure;
+use crate::Failure;
 use server::base::config::{Cluster, Member, split_scheme};
 
 /// How many characters of a party's name go into its host names. A DNS label has at most 63.
@@ -24,12 +24,12 @@ const MAX_NAME_CHARS: usize = 40;
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The host of the API of a party's node.
-pub(in crate::cli) fn api_host(party: &str) -> String {
+pub fn api_host(party: &str) -> String {
     label(party) + DIAL_OUT_API_DOMAIN
 }
 
 /// The host of its peer address.
-pub(in crate::cli) fn peer_host(party: &str) -> String {
+pub fn peer_host(party: &str) -> String {
     label(party) + DIAL_OUT_PEER_DOMAIN
 }
 
@@ -55,7 +55,7 @@ fn is_own(node: &Member) -> bool {
 }
 
 /// The APIs that this host can call, in the order in which to try them.
-pub(in crate::cli) fn callable_apis(cluster: &Cluster) -> Vec<String> {
+pub fn callable_apis(cluster: &Cluster) -> Vec<String> {
     let reachable = Vec::from_iter(cluster.nodes.iter().filter(|node| !is_dial_out(&node.api)));
     let own = Vec::from_iter(cluster.nodes.iter().filter(|node| is_own(node)));
 
@@ -81,7 +81,7 @@ fn has_no_link(cluster: &Cluster) -> bool {
 }
 
 /// A warning if the cluster depends on a single reachable node, or has none.
-pub(in crate::cli) fn warning(cluster: &Cluster) -> Option<String> {
+pub fn warning(cluster: &Cluster) -> Option<String> {
     if has_no_link(cluster) {
         return Some(
             "every node only dials out, so no two of them can connect, and the cluster will never elect a leader. At least one party \
@@ -100,7 +100,7 @@ pub(in crate::cli) fn warning(cluster: &Cluster) -> Option<String> {
 }
 
 /// Refuses a change that takes the last reachable node away. No later change could be committed to undo it.
-pub(in crate::cli) fn check_change(before: &Cluster, after: &Cluster) -> Result<(), Failure> {
+pub fn check_change(before: &Cluster, after: &Cluster) -> Result<(), Failure> {
     if has_no_link(after) && !has_no_link(before) {
         return Err(Failure::Refused(
             "after this change every node would only dial out, and the cluster would stop, so nothing was changed. First give another \
@@ -114,14 +114,14 @@ pub(in crate::cli) fn check_change(before: &Cluster, after: &Cluster) -> Result<
 /// A node that must not get the ledger in a recovery. Its log would be the only one that can win an election,
 /// but it only dials out, and is no majority together with the reachable voters.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::cli) struct Unelectable {
+pub struct Unelectable {
     /// The voters that accept connections. Any of them could be elected.
     reachable: Vec<NodeId>,
 }
 
 impl Unelectable {
     /// `None` if the node could be elected by these voters, at their addresses in the cluster file.
-    pub(in crate::cli) fn of(cluster: &Cluster, voters: &[NodeId], node: NodeId) -> Option<Unelectable> {
+    pub fn of(cluster: &Cluster, voters: &[NodeId], node: NodeId) -> Option<Unelectable> {
         let mut reachable = reachable_ids(cluster);
         reachable.retain(|id| voters.contains(id));
 
@@ -131,7 +131,7 @@ impl Unelectable {
     }
 
     /// Where a recovery works instead.
-    pub(in crate::cli) fn other_host(&self) -> String {
+    pub fn other_host(&self) -> String {
         if self.reachable.is_empty() {
             return "the host of a voter whose card you have renewed with --host".to_owned();
         }
@@ -143,7 +143,7 @@ impl Unelectable {
 
 /// The members that only dial out according to the nodes at these positions, each with its status if one of
 /// them got it.
-pub(in crate::cli) async fn ask(
+pub async fn ask(
     client: &Client,
     positions: impl IntoIterator<Item = usize>,
 ) -> BTreeMap<NodeId, Option<Value>> {

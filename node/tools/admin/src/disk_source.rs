@@ -10,41 +10,46 @@ use raft::FileDisk;
 use raft::offline::{Image, Owner};
 use serde::{Deserialize, Serialize};
 
-use super::local_nodes::{self, at};
-use crate::cli::Failure;
+use crate::Failure;
+use crate::local_nodes::{self, at};
 use server::cluster::recovery::Source;
 use server::errln;
 use server::keys::identity;
 
 /// The prefix of the subdirectory in which a recovery keeps a disk's old files.
-pub(in crate::cli) const OLD_DATA: &str = "before-";
+pub(crate) const OLD_DATA: &str = "before-";
 /// The name of a backup's manifest until the backup is complete.
-pub(in crate::cli) const UNFINISHED_MANIFEST: &str = "backup.incomplete";
+pub(crate) const UNFINISHED_MANIFEST: &str = "backup.incomplete";
 /// The name of the directory in which a backup is written, within a target that exists already.
-pub(in crate::cli) const STAGING: &str = "backup.partial";
+pub(crate) const STAGING: &str = "backup.partial";
 
 /// The file that describes a backup.
 #[derive(Serialize, Deserialize)]
-pub(in crate::cli) struct Manifest {
-    pub(in crate::cli) format: String,
-    pub(in crate::cli) cluster: ClusterId,
-    pub(in crate::cli) generation: u32,
-    pub(in crate::cli) node: NodeId,
+pub struct Manifest {
+    /// The name and version of the format.
+    pub format: String,
+    /// The cluster's id.
+    pub cluster: ClusterId,
+    /// The generation's number.
+    pub generation: u32,
+    /// The node whose disk was copied.
+    pub node: NodeId,
     /// The commit index.
-    pub(in crate::cli) index: u64,
+    pub index: u64,
     /// The index of the last log entry, which may be uncommitted.
-    pub(in crate::cli) last_index: Option<u64>,
+    pub last_index: Option<u64>,
+    /// Whether it may lack writes that were acknowledged before it.
     #[serde(default)]
-    pub(in crate::cli) may_be_stale: bool,
+    pub may_be_stale: bool,
     /// The time of the backup, in Unix milliseconds.
-    pub(in crate::cli) created: u64,
+    pub created: u64,
     /// The paths of the secret keys, which the backup leaves out.
     #[serde(default)]
-    pub(in crate::cli) private_files: Vec<String>,
+    pub private_files: Vec<String>,
 }
 
 /// Where a backup has its cluster file. Backups up to release 0.5.0 have none.
-pub(in crate::cli) fn cluster_file_path(backup: &Path) -> PathBuf {
+pub fn cluster_file_path(backup: &Path) -> PathBuf {
     backup.join("cluster.toml")
 }
 
@@ -60,7 +65,7 @@ async fn read(disk: &Path, genesis: &Genesis) -> Result<(Progress, Image), Strin
 }
 
 /// The disks that [`open`] reads.
-pub(in crate::cli) fn candidates(from: &Path) -> Vec<PathBuf> {
+pub fn candidates(from: &Path) -> Vec<PathBuf> {
     let is_disk = |dir: &PathBuf| ["log", "snapshot"].iter().any(|name| dir.join(name).is_dir());
     match [from.to_owned(), from.join("disk")].into_iter().find(is_disk) {
         Some(disk) => vec![disk],
@@ -69,7 +74,7 @@ pub(in crate::cli) fn candidates(from: &Path) -> Vec<PathBuf> {
 }
 
 /// Opens a backup or a node's disk, or the most up-to-date disk of a data directory.
-pub(in crate::cli) async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Failure> {
+pub async fn open(from: &Path, genesis: &Genesis) -> Result<(PathBuf, Image), Failure> {
     std::fs::metadata(from).map_err(at(from))?;
     if from.join(UNFINISHED_MANIFEST).exists() || from.ends_with(STAGING) {
         return Err(at(from)(
@@ -126,7 +131,7 @@ async fn owner(disk: &Path) -> Option<Owner> {
 }
 
 /// A warning, if the disk's own records show that it has lost data.
-pub(in crate::cli) async fn loss_warning(disk: &Path) -> Result<Option<String>, Failure> {
+pub async fn loss_warning(disk: &Path) -> Result<Option<String>, Failure> {
     let loss = raft::offline::data_loss(Arc::new(FileDisk::read_only(disk))).await;
     Ok(loss.map_err(at(disk))?.map(|loss| {
         format!("{} has lost data ({loss}), so it may lack acknowledged writes. Use another node's data if you can.", disk.display())
@@ -162,7 +167,7 @@ fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
 
 /// Describes the disks here, and the running nodes elsewhere, that have more than the source, whose last
 /// entry is `last`.
-pub(in crate::cli) async fn newer_elsewhere(
+pub async fn newer_elsewhere(
     disks: &BTreeMap<NodeId, PathBuf>,
     running: &BTreeMap<NodeId, Status>,
     genesis: &Genesis,

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 /// Syncs the draft that is open as `file`, and renames it to `path` durably.
-pub(in crate::cli) fn commit(file: &File, draft: &Path, path: &Path) -> io::Result<()> {
+pub fn commit(file: &File, draft: &Path, path: &Path) -> io::Result<()> {
     file.sync_all()?;
     fs::rename(draft, path)?;
     File::open(path.with_file_name("."))?.sync_all()

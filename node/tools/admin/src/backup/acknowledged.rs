@@ -14,7 +14,7 @@ use raft::FileDisk;
 use raft::offline::{self, Image};
 use tokio::time::timeout;
 
-use crate::cli::support::{dial_out, local_nodes};
+use crate::{dial_out, local_nodes};
 use server::base::config::Cluster;
 use server::client::Client;
 use server::cluster::recovery;
@@ -24,7 +24,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A log position at or after every write that was acknowledged before the backup began.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Acknowledged {
+pub enum Acknowledged {
     /// A commit index that a majority has confirmed.
     Committed(u64),
     /// The greatest term and index on all disks of a stopped cluster.
@@ -34,7 +34,7 @@ pub(super) enum Acknowledged {
 impl Acknowledged {
     /// Asks the cluster, or reads its disks if it is stopped and wholly on this machine. The error says why
     /// neither worked.
-    pub(super) async fn find(
+    pub async fn find(
         cluster: &Cluster,
         data: &Path,
         genesis: &Genesis,
@@ -71,7 +71,7 @@ impl Acknowledged {
     }
 
     /// Describes what a copy lacks, if anything.
-    pub(super) fn missing_from(self, image: &Image) -> Option<String> {
+    pub fn missing_from(self, image: &Image) -> Option<String> {
         match self {
             Acknowledged::Committed(index) => (image.committed() < Some(index)).then(|| {
                 format!(

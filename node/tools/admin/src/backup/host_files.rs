@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use crate::cli::Failure;
-use crate::cli::support::{cards, member_files};
+use crate::Failure;
+use crate::{local_nodes, member_files};
 use server::base::config::Tls;
 use server::errln;
 use server::keys::identity::{self, host_certificate};
@@ -31,25 +31,30 @@ const RESERVED: [&str; 13] = [
 ];
 
 /// The public part of a PEM file that the cluster file names.
-pub(super) struct CertificateFile {
-    pub(super) original: PathBuf,
+pub struct CertificateFile {
+    /// Its path on this host.
+    pub original: PathBuf,
     /// Its path within the backup.
-    pub(super) name: PathBuf,
-    pub(super) text: String,
+    pub name: PathBuf,
+    /// Its certificates, without any key.
+    pub text: String,
 }
 
-pub(super) struct HostFiles {
-    pub(super) certificates: Vec<CertificateFile>,
-    pub(super) private: BTreeSet<PathBuf>,
+/// The files of one host.
+pub struct HostFiles {
+    /// What the backup includes.
+    pub certificates: Vec<CertificateFile>,
+    /// What it only names.
+    pub private: BTreeSet<PathBuf>,
     /// The directories in which the nodes record that they have run.
-    pub(super) run_records: Vec<PathBuf>,
+    pub run_records: Vec<PathBuf>,
 }
 
 impl HostFiles {
     /// `cluster_file` is `None` for the built-in one.
-    pub(super) fn find(data: &Path, cluster_file: Option<&Path>) -> Result<HostFiles, Failure> {
+    pub fn find(data: &Path, cluster_file: Option<&Path>) -> Result<HostFiles, Failure> {
         let tls = cluster_file.map_or(Ok(Tls::default()), Tls::read)?;
-        let local = cards::local_ids(data);
+        let local = local_nodes::ids(data);
         let mut private = keys_in(data);
         let mut public = BTreeSet::from_iter(tls.ca);
         for (node, files) in tls.https {
@@ -103,7 +108,7 @@ fn keys_in(data: &Path) -> BTreeSet<PathBuf> {
     // A recovery needs this key even if it is kept on another machine.
     keys.insert(identity::admin_key_path(data));
 
-    for node in cards::local_ids(data) {
+    for node in local_nodes::ids(data) {
         let key = identity::node_key_path(data, node);
         // An earlier key may still be the registered one.
         keys.extend(identity::earlier_key_paths(&key));

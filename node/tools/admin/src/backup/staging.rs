@@ -8,14 +8,15 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::cli::Failure;
-use crate::cli::support::disk_source::{STAGING, UNFINISHED_MANIFEST};
-use crate::cli::support::local_nodes::at;
+use crate::Failure;
+use crate::disk_source::{STAGING, UNFINISHED_MANIFEST};
+use crate::local_nodes::at;
 use server::keys::identity;
 
 /// A staging directory on the target's file system. Dropping it deletes what was not published.
-pub(super) struct Staging<'a> {
-    pub(super) path: PathBuf,
+pub struct Staging<'a> {
+    /// Where the files are written.
+    pub path: PathBuf,
     target: &'a Path,
     /// An existing target may be a mount point or a link, so it is filled and not replaced.
     is_inside: bool,
@@ -24,7 +25,7 @@ pub(super) struct Staging<'a> {
 
 /// Refuses a target that holds anything but a new file system's `lost+found` or an abandoned staging
 /// directory. Returns whether it exists.
-pub(super) fn check_target(target: &Path) -> Result<bool, Failure> {
+pub fn check_target(target: &Path) -> Result<bool, Failure> {
     let entries = match fs::read_dir(target) {
         Err(error) if error.kind() == io::ErrorKind::NotFound && !target.is_symlink() => return Ok(false),
         entries => entries.map_err(at(target))?,
@@ -73,7 +74,8 @@ fn remove_abandoned(parent: &Path, prefix: &str) -> io::Result<()> {
 }
 
 impl<'a> Staging<'a> {
-    pub(super) fn create(target: &'a Path) -> Result<Self, Failure> {
+    /// Creates the staging directory for a backup to `target`, and locks its manifest.
+    pub fn create(target: &'a Path) -> Result<Self, Failure> {
         let is_inside = check_target(target)?;
         let path = if is_inside {
             remove_abandoned(target, STAGING).map_err(at(target))?;
@@ -108,7 +110,7 @@ impl<'a> Staging<'a> {
     }
 
     /// Durably adds a file, whose path is within the staging directory.
-    pub(super) fn add(&self, path: &Path, content: &[u8]) -> io::Result<()> {
+    pub fn add(&self, path: &Path, content: &[u8]) -> io::Result<()> {
         let directory = path.parent().unwrap_or(&self.path);
         identity::create_private_dir(directory)?;
         let mut file = File::create(path)?;
@@ -118,7 +120,7 @@ impl<'a> Staging<'a> {
     }
 
     /// Writes the manifest, and durably moves the backup to its target.
-    pub(super) fn publish(mut self, manifest: &str) -> io::Result<()> {
+    pub fn publish(mut self, manifest: &str) -> io::Result<()> {
         if let Some(file) = &mut self.lock {
             file.write_all(manifest.as_bytes())?;
             file.sync_all()?;

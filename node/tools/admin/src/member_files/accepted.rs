@@ -6,8 +6,8 @@
 use ledger::{Genesis, NodeId, PublicKey};
 
 use super::{MemberFiles, whole_lines};
-use crate::cli::Failure;
-use crate::cli::support::local_nodes::at;
+use crate::Failure;
+use crate::local_nodes::at;
 use server::keys::identity::card::{Card, SignedCard};
 use server::keys::identity::{key_x, parse_key_x};
 
@@ -50,12 +50,7 @@ fn label(id: NodeId) -> String {
 
 impl MemberFiles {
     /// Whether a card has both keys that were last accepted for a node. At first those are the genesis's.
-    pub(in crate::cli) fn has_accepted_keys(
-        &self,
-        id: NodeId,
-        card: &Card,
-        genesis: &Genesis,
-    ) -> Result<bool, Failure> {
+    pub fn has_accepted_keys(&self, id: NodeId, card: &Card, genesis: &Genesis) -> Result<bool, Failure> {
         if let Some(record) = self.record(id)? {
             return Ok(record.node_key == card.node_key && record.admin_key == card.admin_key);
         }
@@ -65,7 +60,7 @@ impl MemberFiles {
 
     /// Whether these files have a later card for this node. Its keys don't matter, because a party may have
     /// replaced both.
-    pub(in crate::cli) fn has_newer_card(&self, id: NodeId, signed: &SignedCard) -> Result<bool, Failure> {
+    pub fn has_newer_card(&self, id: NodeId, signed: &SignedCard) -> Result<bool, Failure> {
         let record = self.record(id)?;
         if let Some(record) = &record
             && record.created > signed.card.created.get()

@@ -14,18 +14,18 @@ use gridseal_client::address::{is_dial_out, on_loopback};
 use ledger::NodeId;
 
 use super::{MemberFiles, whole_lines};
-use crate::cli::Failure;
+use crate::Failure;
 use server::keys::identity::card::{Card, SignedCard};
 use server::keys::identity::host_certificate::host_of;
 
 /// Whether an address has a DNS name that is meant for other hosts.
-pub(in crate::cli) fn has_dns_name(address: &str) -> bool {
+pub fn has_dns_name(address: &str) -> bool {
     let host = host_of(address).trim_end_matches('.').to_ascii_lowercase();
     host.parse::<IpAddr>().is_err() && host != "localhost" && !host.ends_with(".localhost")
 }
 
 /// The port of `address` on all of this host's addresses.
-pub(in crate::cli) fn all_addresses(address: &str) -> String {
+pub fn all_addresses(address: &str) -> String {
     format!("[::]:{}", address.rsplit(':').next().unwrap_or_default())
 }
 
@@ -36,18 +36,14 @@ fn label(id: NodeId) -> String {
 
 impl MemberFiles {
     /// Whether the node's section has the mark of [`MemberFiles::bind_own_node`].
-    pub(in crate::cli) fn has_direct_listeners(&self, id: NodeId) -> bool {
+    pub fn has_direct_listeners(&self, id: NodeId) -> bool {
         self.labelled_line(&label(id)).is_some()
     }
 
     /// Makes the party's own node listen on the loopback interface if it only dials out. In a new cluster
     /// file, makes it listen on all addresses if its card has a certificate for a DNS name. Returns a notice
     /// for the user if it has changed something.
-    pub(in crate::cli) fn bind_own_node(
-        &mut self,
-        id: NodeId,
-        own: &SignedCard,
-    ) -> Result<Option<String>, Failure> {
+    pub fn bind_own_node(&mut self, id: NodeId, own: &SignedCard) -> Result<Option<String>, Failure> {
         if is_dial_out(&own.card.api) {
             return self.bind_to_loopback(id);
         }
@@ -59,7 +55,7 @@ impl MemberFiles {
 
     /// [`MemberFiles::put`] for the party's own node. If that begins or ceases to only dial out, it listens
     /// as a new node would.
-    pub(in crate::cli) fn put_own(
+    pub fn put_own(
         &mut self,
         id: NodeId,
         own: &SignedCard,

@@ -15,10 +15,10 @@ use ledger::NodeId;
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
-pub(in crate::cli) use self::listening::{all_addresses, has_dns_name};
-use super::drafts;
-use super::local_nodes::at;
-use crate::cli::Failure;
+pub use self::listening::{all_addresses, has_dns_name};
+use crate::Failure;
+use crate::drafts;
+use crate::local_nodes::at;
 use server::base::config::{Cluster, Tls};
 use server::keys::identity::card::SignedCard;
 use server::keys::identity::host_certificate::HostCertificate;
@@ -55,7 +55,7 @@ impl Layout {
 }
 
 /// The texts of both files. Changes are checked at once, and stored by [`MemberFiles::write`].
-pub(in crate::cli) struct MemberFiles {
+pub struct MemberFiles {
     path: PathBuf,
     text: String,
     /// The bundle's path and text, once it has been changed.
@@ -65,7 +65,7 @@ pub(in crate::cli) struct MemberFiles {
 }
 
 /// The files that a command may write for this cluster file.
-pub(in crate::cli) fn paths(cluster_file: &Path) -> Vec<PathBuf> {
+pub fn paths(cluster_file: &Path) -> Vec<PathBuf> {
     let named = Tls::read(cluster_file).ok().and_then(|tls| tls.ca);
     vec![
         cluster_file.to_owned(),
@@ -75,7 +75,7 @@ pub(in crate::cli) fn paths(cluster_file: &Path) -> Vec<PathBuf> {
 
 impl MemberFiles {
     /// The files of a cluster file that is yet to be written.
-    pub(in crate::cli) fn new(path: &Path, text: String) -> Self {
+    pub fn new(path: &Path, text: String) -> Self {
         MemberFiles {
             path: path.to_owned(),
             text,
@@ -84,25 +84,22 @@ impl MemberFiles {
         }
     }
 
-    pub(in crate::cli) fn read(path: &Path) -> Result<Self, Failure> {
+    /// Reads the cluster file at this path.
+    pub fn read(path: &Path) -> Result<Self, Failure> {
         Ok(Self::new(
             path,
             gridseal_table::toml_file::read(path).map_err(at(path))?,
         ))
     }
 
-    pub(in crate::cli) fn cluster(&self) -> Result<Cluster, Failure> {
+    /// Parses the cluster file as it is now.
+    pub fn cluster(&self) -> Result<Cluster, Failure> {
         Ok(Cluster::parse(&self.path.display().to_string(), &self.text)?)
     }
 
     /// Gives node `id` the addresses and the certificate of a card, and records the card as accepted. A new
     /// section also gets the lines `options`.
-    pub(in crate::cli) fn put(
-        &mut self,
-        id: NodeId,
-        signed: &SignedCard,
-        options: &str,
-    ) -> Result<(), Failure> {
+    pub fn put(&mut self, id: NodeId, signed: &SignedCard, options: &str) -> Result<(), Failure> {
         let card = &signed.card;
         if self.layout()?.node(id).is_none() {
             self.append(&(card.section(id) + options));
@@ -128,7 +125,7 @@ impl MemberFiles {
 
     /// The certificate from the node's card, as the bundle on disk has it. If the node has moved, it may be
     /// for another host than the cluster file names.
-    pub(in crate::cli) fn stored_certificate(&self, id: NodeId) -> Option<HostCertificate> {
+    pub fn stored_certificate(&self, id: NodeId) -> Option<HostCertificate> {
         let (path, _) = self.read_bundle().ok()?;
         let bundle = fs::read_to_string(&path).ok()?;
         let all = gridseal_client::https::certificates(&path).ok()?;
@@ -147,7 +144,7 @@ impl MemberFiles {
 
     /// Removes a node whose certificate came from a card, and returns whether there was one. Other nodes are
     /// the operator's to remove.
-    pub(in crate::cli) fn remove(&mut self, id: NodeId) -> Result<bool, Failure> {
+    pub fn remove(&mut self, id: NodeId) -> Result<bool, Failure> {
         self.set_certificate(id, None)?;
         if self.bundle.is_none() {
             return Ok(false);
@@ -176,7 +173,7 @@ impl MemberFiles {
 
     /// Adds the certificates of a PEM file to the bundle, without any private key that it holds. Those of
     /// cards are left out, because they must not outlast their nodes.
-    pub(in crate::cli) fn trust(&mut self, pem_file: &str) -> Result<(), Failure> {
+    pub fn trust(&mut self, pem_file: &str) -> Result<(), Failure> {
         for (above, pem) in certificate_blocks(pem_file) {
             if !is_node_label(above) && !self.read_bundle()?.1.contains(pem) {
                 self.edit_bundle(None, &format!("{CA_LABEL}{pem}\n"))?;
@@ -255,7 +252,8 @@ impl MemberFiles {
         Ok(())
     }
 
-    pub(in crate::cli) fn write(&self) -> Result<(), Failure> {
+    /// Stores both files.
+    pub fn write(&self) -> Result<(), Failure> {
         let mut files = Vec::from_iter(self.bundle.iter().map(|(path, text)| (path, text)));
         files.insert(
             if self.shrinks { 0 } else { files.len() },
@@ -266,7 +264,8 @@ impl MemberFiles {
             .try_for_each(|(path, text)| replace(path, text).map_err(at(path)))
     }
 
-    pub(in crate::cli) fn append(&mut self, lines: &str) {
+    /// Adds lines to the end of the cluster file.
+    pub fn append(&mut self, lines: &str) {
         if !self.text.ends_with('\n') {
             self.text.push('\n');
         }
@@ -305,7 +304,7 @@ fn is_node_label(line: &str) -> bool {
 }
 
 /// The certificates of a PEM file with their labels, and without anything else, such as a private key.
-pub(in crate::cli) fn public_part(pem_file: &str) -> String {
+pub fn public_part(pem_file: &str) -> String {
     let mut public = String::new();
     for (above, pem) in certificate_blocks(pem_file) {
         if is_node_label(above) || above == CA_LABEL.trim_end() {
@@ -327,7 +326,7 @@ fn whole_lines(text: &str, range: Range<usize>) -> Range<usize> {
 
 /// Gives a file this text, atomically and durably. It keeps its permissions, and a symbolic link keeps
 /// pointing to it.
-pub(in crate::cli) fn replace(path: &Path, text: &str) -> io::Result<()> {
+pub fn replace(path: &Path, text: &str) -> io::Result<()> {
     if fs::read(path).is_ok_and(|old| old == text.as_bytes()) {
         return Ok(());
     }

@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use ledger::log::generation::Member;
 use ledger::{Ledger, NodeId, PublicKey};
 
-use super::Recover;
-use crate::cli::Failure;
-use crate::cli::support::dial_out::Unelectable;
-use crate::cli::support::local_nodes::is_loopback;
+use super::Options;
+use crate::Failure;
+use crate::dial_out::Unelectable;
+use crate::local_nodes::is_loopback;
 use server::base::config::Cluster;
 use server::keys::identity;
 
 /// Where a voter's key comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum KeyOrigin {
+pub enum KeyOrigin {
     /// The data directory has the key file.
     File,
     /// The node runs on this machine and its key file is lost, so a key is made.
@@ -27,23 +27,27 @@ pub(super) enum KeyOrigin {
 
 impl KeyOrigin {
     /// Whether the node's secret key is, or will be, in this data directory.
-    pub(super) fn is_here(self) -> bool {
+    pub fn is_here(self) -> bool {
         matches!(self, KeyOrigin::File | KeyOrigin::New)
     }
 }
 
 /// A voter of the new generation.
 #[derive(Clone, Debug)]
-pub(super) struct PlannedVoter {
-    pub(super) node: NodeId,
-    pub(super) peer: String,
+pub struct PlannedVoter {
+    /// The voter's id.
+    pub node: NodeId,
+    /// Its address for the other nodes.
+    pub peer: String,
     /// `None` until a new key has been made.
-    pub(super) key: Option<PublicKey>,
-    pub(super) origin: KeyOrigin,
+    pub key: Option<PublicKey>,
+    /// Where its key comes from.
+    pub origin: KeyOrigin,
 }
 
 impl PlannedVoter {
-    pub(super) fn member(&self) -> Option<Member> {
+    /// The voter as a recovery records it, once it has a key.
+    pub fn member(&self) -> Option<Member> {
         Some(Member {
             node: self.node,
             key: self.key?,
@@ -53,19 +57,15 @@ impl PlannedVoter {
 }
 
 /// Parses `ID=KEY`.
-pub(super) fn parse_key(text: &str) -> Result<(NodeId, PublicKey), String> {
+pub fn parse_key(text: &str) -> Result<(NodeId, PublicKey), String> {
     let expected = "expected a node's id and its public key, as in 2=KEY";
     let (node, key) = text.split_once('=').ok_or(expected)?;
     Ok((node.parse().map_err(|_| expected)?, identity::parse_key_x(key)?))
 }
 
 /// Returns the voters in ascending order.
-pub(super) fn plan(
-    command: &Recover,
-    cluster: &Cluster,
-    ledger: &Ledger,
-) -> Result<Vec<PlannedVoter>, Failure> {
-    let data = &command.place.data;
+pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result<Vec<PlannedVoter>, Failure> {
+    let data = command.data;
     let listed = |node: &NodeId| cluster.node(*node).is_some();
     let nodes: BTreeSet<NodeId> = if command.nodes.is_empty() {
         ledger.members().voters.iter().copied().filter(listed).collect()
@@ -79,7 +79,7 @@ pub(super) fn plan(
         );
         return Err(Failure::Usage(message));
     }
-    if let Some((node, _)) = command.key.iter().find(|(node, _)| !nodes.contains(node)) {
+    if let Some((node, _)) = command.keys.iter().find(|(node, _)| !nodes.contains(node)) {
         return Err(Failure::Usage(format!(
             "--key: node {node} is not among the voters {nodes:?}; add it with --nodes"
         )));
@@ -94,7 +94,7 @@ pub(super) fn plan(
         };
         let file = identity::node_key_path(data, node);
         let given = command
-            .key
+            .keys
             .iter()
             .find(|(given, _)| *given == node)
             .map(|(_, key)| *key);
@@ -139,11 +139,7 @@ pub(super) fn plan(
 
 /// The node that gets the ledger: the one that was asked for, else the source's own node, else the first
 /// whose key is here.
-pub(super) fn first(
-    asked: Option<NodeId>,
-    source: NodeId,
-    members: &[PlannedVoter],
-) -> Result<NodeId, Failure> {
+pub fn first(asked: Option<NodeId>, source: NodeId, members: &[PlannedVoter]) -> Result<NodeId, Failure> {
     let is_member = |node: NodeId| members.iter().any(|member| member.node == node);
     let here = || {
         members
@@ -169,8 +165,8 @@ pub(super) fn first(
 }
 
 /// Refuses to give the ledger to a node that could never be elected.
-pub(super) fn check_electable(
-    command: &Recover,
+pub fn check_electable(
+    command: &Options<'_>,
     cluster: &Cluster,
     first: NodeId,
     members: &[PlannedVoter],

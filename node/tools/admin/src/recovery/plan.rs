@@ -13,12 +13,7 @@ pub(super) const REVOCATIONS: &str = "Keys and grants that were revoked after th
     withdrawn after that entry return and can be approved, so check `gridseal ppa list` and `gridseal pending --signed` too.";
 
 /// The text that is shown before anything is changed.
-pub(super) fn describe(
-    path: &Path,
-    source: &Source,
-    members: &[PlannedVoter],
-    warnings: &[String],
-) -> String {
+pub fn describe(path: &Path, source: &Source, members: &[PlannedVoter], warnings: &[String]) -> String {
     let ledger = source.ledger();
     let cut = source.cut();
     let mut lines = vec![
@@ -118,7 +113,7 @@ fn voters(ledger: &Ledger, members: &[PlannedVoter]) -> Vec<String> {
 }
 
 /// A warning if the data directory's generation is not part of the source's history.
-pub(super) fn sibling_warning(current: &Lineage, source: &Lineage) -> Option<String> {
+pub fn sibling_warning(current: &Lineage, source: &Lineage) -> Option<String> {
     (!source.0.starts_with(&current.0)).then(|| {
         format!(
             "The source is from before generation {}, which this data directory is in. All of that generation is lost, and \

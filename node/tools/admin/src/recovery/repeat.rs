@@ -8,24 +8,27 @@ use ledger::log::generation::{Lineage, Recovery};
 use ledger::{Genesis, NodeId, PublicKey};
 use raft::FileDisk;
 
-use super::Recover;
+use super::Options;
 use super::request::Request;
 use super::swap::Swap;
-use crate::cli::support::local_nodes::{self, at};
-use crate::cli::support::{cluster_file, disk_source};
-use crate::cli::{ClusterPaths, Failure};
+use crate::local_nodes::{self, at};
+use crate::{Failure, disk_source};
 use server::cluster::recovery::{Source, group_id, has_run};
 use server::keys::identity;
 
 /// A recovery that `generation.json` records, and whose draft remains.
-pub(super) struct Interrupted {
-    pub(super) recovery: Recovery,
-    pub(super) lineage: Lineage,
-    pub(super) swap: Swap,
+pub struct Interrupted {
+    /// What the admins have signed.
+    pub recovery: Recovery,
+    /// The generation that it begins.
+    pub lineage: Lineage,
+    /// Its directories.
+    pub swap: Swap,
 }
 
 impl Interrupted {
-    pub(super) fn find(data: &Path, genesis: &Genesis) -> Option<Interrupted> {
+    /// The unfinished recovery of a data directory, if there is one.
+    pub fn find(data: &Path, genesis: &Genesis) -> Option<Interrupted> {
         // A damaged generation.json must not prevent the recovery that replaces it.
         let recovery = identity::load_recovery(data, genesis).ok()??;
         let swap = local_nodes::disks(data)
@@ -42,9 +45,9 @@ impl Interrupted {
 
     /// Whether the command asks for this recovery. Otherwise, finishing it would report success for something
     /// else.
-    pub(super) async fn is_asked_for(
+    pub async fn is_asked_for(
         &self,
-        command: &Recover,
+        command: &Options<'_>,
         signed: Option<&Request>,
         genesis: &Genesis,
     ) -> bool {
@@ -54,25 +57,23 @@ impl Interrupted {
         if !self.has_voters_of(command) {
             return false;
         }
-        match &command.from {
-            Some(from) if !is_being_replaced(from, &command.place.data) => {
-                self.has_source(from, genesis).await
-            }
+        match command.from {
+            Some(from) if !is_being_replaced(from, command.data) => self.has_source(from, genesis).await,
             _ => true,
         }
     }
 
-    fn has_voters_of(&self, command: &Recover) -> bool {
+    fn has_voters_of(&self, command: &Options<'_>) -> bool {
         let members = &self.recovery.members;
         let voters = Vec::from_iter(members.iter().map(|member| member.node));
         let has_key =
             |given: &(NodeId, PublicKey)| members.iter().any(|member| (member.node, member.key) == *given);
-        let mut asked = command.nodes.clone();
+        let mut asked = command.nodes.to_vec();
         asked.sort_unstable();
         asked.dedup();
 
         (asked.is_empty() || asked == voters)
-            && command.key.iter().all(has_key)
+            && command.keys.iter().all(has_key)
             && command.id.is_none_or(|id| id == self.swap.node)
     }
 
@@ -102,19 +103,8 @@ fn is_being_replaced(from: &Path, data: &Path) -> bool {
         .any(|place| place == from)
 }
 
-/// Fails if the data directory's disks may hold parts of two generations.
-pub(in crate::cli) fn check_finished(place: &ClusterPaths, genesis: &Genesis) -> Result<(), Failure> {
-    if Interrupted::find(&place.data, genesis).is_none() {
-        return Ok(());
-    }
-    Err(at(&place.data)(format!(
-        "a recovery was interrupted, or is still running. Finish it with `gridseal recover{}`",
-        cluster_file::options(place)
-    )))
-}
-
 /// Whether `generation.json` or a directory of old files shows that the recovery was carried out.
-pub(super) fn is_recorded(data: &Path, genesis: &Genesis, recovery: &Recovery) -> bool {
+pub fn is_recorded(data: &Path, genesis: &Genesis, recovery: &Recovery) -> bool {
     let current = identity::load_lineage(data, genesis).unwrap_or_default();
     let mut swaps = recovery
         .members
@@ -125,7 +115,7 @@ pub(super) fn is_recorded(data: &Path, genesis: &Genesis, recovery: &Recovery) -
 
 /// Whether a node here has run in the generation that the recovery begins after `parent`. Unlike
 /// `generation.json`, that record outlasts a second recovery from the same backup.
-pub(super) async fn has_been_run(
+pub async fn has_been_run(
     data: &Path,
     genesis: &Genesis,
     parent: Lineage,
@@ -145,7 +135,8 @@ pub(super) async fn has_been_run(
     Ok(false)
 }
 
-pub(super) fn used_request(path: &Path) -> Failure {
+/// The refusal of a request that has been carried out.
+pub fn used_request(path: &Path) -> Failure {
     Failure::Refused(format!(
         "{}: this request has been carried out already, and a request works only once; nothing was changed. To recover again, run \
          `gridseal recover` without --signed, and have the admins sign the new request",

@@ -10,22 +10,26 @@ use ledger::{Genesis, Signature};
 use serde::{Deserialize, Serialize};
 
 use super::plan::REVOCATIONS;
-use crate::cli::Failure;
-use crate::cli::support::local_nodes::at;
+use crate::Failure;
+use crate::local_nodes::at;
 use server::keys::identity::{self, key_x};
 
 const FORMAT: &str = "gridseal-recovery-v1";
 
+/// The content of `recovery.json`.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Request {
+pub struct Request {
     format: String,
-    pub(super) recovery: Recovery,
-    pub(super) cosignatures: Cosignatures,
+    /// The recovery, signed by the admin who asks for it.
+    pub recovery: Recovery,
+    /// The other admins' signatures.
+    pub cosignatures: Cosignatures,
 }
 
 impl Request {
-    pub(super) fn new(recovery: Recovery) -> Request {
+    /// A request that no other admin has signed yet.
+    pub fn new(recovery: Recovery) -> Request {
         Request {
             format: FORMAT.to_owned(),
             recovery,
@@ -33,7 +37,8 @@ impl Request {
         }
     }
 
-    pub(super) fn read(path: &Path, genesis: &Genesis) -> Result<Request, Failure> {
+    /// Reads a request, and checks its cluster and its first admin's signature.
+    pub fn read(path: &Path, genesis: &Genesis) -> Result<Request, Failure> {
         let text = fs::read(path).map_err(at(path))?;
         let request = serde_json::from_slice::<Request>(&text)
             .ok()
@@ -49,18 +54,20 @@ impl Request {
         }
     }
 
-    pub(super) fn write(&self, path: &Path) -> Result<(), Failure> {
+    /// Writes the request, and replaces any file at this path.
+    pub fn write(&self, path: &Path) -> Result<(), Failure> {
         let text = serde_json::to_string_pretty(self).map_err(at(path))?;
         fs::write(path, text + "\n").map_err(at(path))
     }
 
-    pub(super) fn sign(&mut self, admin: &SigningKey) {
+    /// Adds an admin's signature.
+    pub fn sign(&mut self, admin: &SigningKey) {
         let signature = Signature(admin.sign(&self.recovery.digest().0).to_bytes());
         self.cosignatures.insert(identity::public(admin), signature);
     }
 
     /// What an admin agrees to.
-    pub(super) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         let recovery = &self.recovery;
         let mut text = format!(
             "The admin {} asks for a new generation.\nIt keeps the log up to entry {} and block {} ({}); everything later is lost.\n{REVOCATIONS}\nIts voters:",

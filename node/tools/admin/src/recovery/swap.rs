@@ -20,9 +20,9 @@ use ledger::log::generation::Recovery;
 use raft::offline::Image;
 use raft::{Disk as _, DiskLock, FileDisk};
 
-use crate::cli::Failure;
-use crate::cli::support::disk_source::OLD_DATA;
-use crate::cli::support::local_nodes::{self, at};
+use crate::Failure;
+use crate::disk_source::OLD_DATA;
+use crate::local_nodes::{self, at};
 use server::keys::identity;
 
 const DRAFT: &str = "partial-";
@@ -31,15 +31,16 @@ const LOCK: &str = "lock";
 const ARCHIVE: &str = "archive";
 
 /// The directories of one recovery.
-pub(super) struct Swap {
+pub struct Swap {
     data: PathBuf,
     /// The node that gets the ledger.
-    pub(super) node: NodeId,
+    pub node: NodeId,
     suffix: String,
 }
 
 impl Swap {
-    pub(super) fn new(data: &Path, node: NodeId, recovery: &Recovery) -> Swap {
+    /// The directories with which this recovery gives `node` the ledger.
+    pub fn new(data: &Path, node: NodeId, recovery: &Recovery) -> Swap {
         Swap {
             data: data.to_owned(),
             node,
@@ -47,26 +48,29 @@ impl Swap {
         }
     }
 
-    pub(super) fn disk(&self) -> PathBuf {
+    /// The disk of the node that gets the ledger.
+    pub fn disk(&self) -> PathBuf {
         identity::node_dir(&self.data, self.node).join("disk")
     }
 
-    pub(super) fn draft(&self) -> PathBuf {
+    /// Where its new files are written first.
+    pub fn draft(&self) -> PathBuf {
         self.disk().join(format!("{DRAFT}{}", self.suffix))
     }
 
     /// The name of each disk's subdirectory for the old files.
-    pub(super) fn old_name(&self) -> String {
+    pub fn old_name(&self) -> String {
         format!("{OLD_DATA}{}", self.suffix)
     }
 
-    pub(super) fn has_kept_old_data(&self) -> bool {
+    /// Whether any disk's old files have begun to move.
+    pub fn has_kept_old_data(&self) -> bool {
         let disks = local_nodes::disks(&self.data);
         disks.values().any(|disk| disk.join(self.old_name()).exists())
     }
 
     /// Creates an empty draft, and deletes those of attempts that ended before they had changed anything.
-    pub(super) fn create_draft(&self) -> io::Result<()> {
+    pub fn create_draft(&self) -> io::Result<()> {
         for name in names(&self.disk())? {
             let Some(suffix) = name.to_str().and_then(|name| name.strip_prefix(DRAFT)) else {
                 continue;
@@ -84,7 +88,7 @@ impl Swap {
     }
 
     /// Does what remains of steps 3 and 4. The caller holds the locks of all disks.
-    pub(super) async fn finish(&self) -> Result<(), Failure> {
+    pub async fn finish(&self) -> Result<(), Failure> {
         let draft = self.draft();
         let disks = local_nodes::disks(&self.data);
         if draft.join(ARCHIVE).exists() {
@@ -108,7 +112,7 @@ impl Swap {
 }
 
 /// Keeps nodes and other recoveries off these disks until the locks are dropped.
-pub(super) async fn lock_all(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<DiskLock>, Failure> {
+pub async fn lock_all(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<DiskLock>, Failure> {
     let mut locks = Vec::new();
     for (node, disk) in disks {
         locks.push(lock(*node, disk).await?);
@@ -116,7 +120,8 @@ pub(super) async fn lock_all(disks: &BTreeMap<NodeId, PathBuf>) -> Result<Vec<Di
     Ok(locks)
 }
 
-pub(super) async fn lock(node: NodeId, disk: &Path) -> Result<DiskLock, Failure> {
+/// Like [`lock_all`], for one disk.
+pub async fn lock(node: NodeId, disk: &Path) -> Result<DiskLock, Failure> {
     let locked = FileDisk::new(disk).lock().await;
     locked.map_err(|error| match error.kind() {
         io::ErrorKind::WouldBlock => at(disk)(format!(

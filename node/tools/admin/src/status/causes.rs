@@ -14,26 +14,28 @@ use tokio::time::timeout;
 use super::problems::Problem;
 use super::quarantine::Blocker;
 use super::stalemate::Stalemate;
-use crate::cli::Failure;
-use crate::cli::support::local_nodes::is_loopback;
+use crate::Failure;
+use crate::local_nodes::is_loopback;
 use server::fault_injection::FaultKind;
 use server::fault_injection::wire::FaultReport;
 
 /// How long a node may take to list the injected faults.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The known causes of broken links in one check of the cluster.
 #[derive(Debug, Default)]
-pub(super) struct Causes {
+pub struct Causes {
     faults: Option<FaultReport>,
     /// The cluster to which most nodes belong, and one of those nodes.
     usual: Option<(NodeId, ClusterId)>,
     /// The nodes of other clusters.
     foreign: Vec<(NodeId, ClusterId)>,
     /// The nodes that only dial out.
-    pub(super) dial_outs: BTreeSet<NodeId>,
+    pub dial_outs: BTreeSet<NodeId>,
     /// The voters that wait for an election which can't be held without them.
-    pub(super) blockers: Vec<Blocker>,
-    pub(super) stalemate: Option<Stalemate>,
+    pub blockers: Vec<Blocker>,
+    /// Present if no running voter can win an election.
+    pub stalemate: Option<Stalemate>,
 }
 
 /// A node that no leader of its own cluster has reached has applied no genesis, and is told apart only by its
@@ -50,7 +52,7 @@ fn isolates(fault: FaultKind) -> bool {
 
 impl Causes {
     /// Compares the nodes' clusters, without the injected faults.
-    pub(super) fn of(statuses: &[&Status]) -> Causes {
+    pub fn of(statuses: &[&Status]) -> Causes {
         let known = || {
             statuses
                 .iter()
@@ -71,7 +73,7 @@ impl Causes {
 
     /// Asks a node for the injected faults. Only `gridseal up` injects any, and only a client on its machine
     /// may ask.
-    pub(super) async fn ask_for_faults(&mut self, address: &str) {
+    pub async fn ask_for_faults(&mut self, address: &str) {
         if is_loopback(address) {
             let client = Client::new([address.to_owned()], TIMEOUT);
             if let Ok(Ok(Ok(response))) =
@@ -83,21 +85,22 @@ impl Causes {
     }
 
     /// Whether injected faults may have caused the recent elections.
-    pub(super) fn has_recent_faults(&self) -> bool {
+    pub fn has_recent_faults(&self) -> bool {
         self.faults.as_ref().is_some_and(|faults| faults.recent_faults)
     }
 
-    pub(super) fn is_foreign(&self, status: &Status) -> bool {
+    /// Whether a node belongs to another cluster than most.
+    pub fn is_foreign(&self, status: &Status) -> bool {
         cluster_of(status).is_some_and(|cluster| self.foreign.contains(&(status.node, cluster)))
     }
 
     /// Whether two nodes are expected to have no link, which is no fault.
-    pub(super) fn both_dial_out(&self, one: NodeId, other: NodeId) -> bool {
+    pub fn both_dial_out(&self, one: NodeId, other: NodeId) -> bool {
         self.dial_outs.contains(&one) && self.dial_outs.contains(&other)
     }
 
     /// Whether a cause breaks the link between two nodes.
-    pub(super) fn separates(&self, one: NodeId, other: NodeId) -> bool {
+    pub fn separates(&self, one: NodeId, other: NodeId) -> bool {
         let is_isolated = |node: NodeId| {
             let own = self.faults.as_ref().and_then(|faults| faults.nodes.get(&node));
             self.foreign.iter().any(|(foreign, _)| *foreign == node)
@@ -113,7 +116,7 @@ impl Causes {
     }
 
     /// The nodes that a cause keeps from a leader or from a majority.
-    pub(super) fn cut_off(&self, statuses: &[&Status]) -> Vec<NodeId> {
+    pub fn cut_off(&self, statuses: &[&Status]) -> Vec<NodeId> {
         let cannot_elect = !self.blockers.is_empty() || self.stalemate.is_some();
         let is_cut_off = |status: &&&Status| {
             let is_apart = |other: NodeId| self.separates(status.node, other);
@@ -134,7 +137,8 @@ impl Causes {
             .collect()
     }
 
-    pub(super) fn problems(&self) -> Vec<Problem> {
+    /// A problem for each cause that breaks a link or prevents an election.
+    pub fn problems(&self) -> Vec<Problem> {
         let mut problems = Vec::from_iter(self.blockers.iter().map(Blocker::problem));
         problems.extend(self.stalemate.as_ref().map(Stalemate::problem));
         if let Some((example, usual)) = self.usual {
@@ -173,7 +177,7 @@ impl Causes {
     }
 
     /// Notes on the injected faults that break no link.
-    pub(super) fn notes(&self) -> Vec<String> {
+    pub fn notes(&self) -> Vec<String> {
         let Some(faults) = &self.faults else {
             return Vec::new();
         };
@@ -222,7 +226,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::cli::support::leader::example_status;
+    use crate::status::example_status;
 
     fn injected(nodes: &Value, links: &Value) -> Causes {
         let report = json!({"nodes": nodes, "links": links, "delays": [], "recent_faults": true, "here": 1})

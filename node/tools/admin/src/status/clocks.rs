@@ -8,7 +8,7 @@ use protocol::response::node::status::Status;
 
 /// How far each clock is ahead of the time that a majority of the voters' clocks have reached, in
 /// milliseconds. Empty if too few readings are known.
-pub(super) fn skews_ms(statuses: &[&Status]) -> BTreeMap<NodeId, i64> {
+pub fn skews_ms(statuses: &[&Status]) -> BTreeMap<NodeId, i64> {
     let Some(base) = statuses
         .iter()
         .max_by_key(|status| (readings(status).count(), status.applied))
@@ -59,7 +59,7 @@ fn place_neighbours(status: &Status, ahead_ms: &mut BTreeMap<NodeId, i64>) {
 }
 
 /// Replaces a node's own idea of the majority's time, in its skew and in its ledger's lag.
-pub(super) fn correct(status: &mut Status, skews_ms: &BTreeMap<NodeId, i64>) {
+pub fn correct(status: &mut Status, skews_ms: &BTreeMap<NodeId, i64>) {
     let Some(&skew_ms) = skews_ms.get(&status.node) else {
         return;
     };
@@ -76,7 +76,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::support::leader::example_status;
+    use crate::status::example_status;
 
     const DAY_MS: i64 = 86_400_000;
 

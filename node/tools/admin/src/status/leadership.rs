@@ -4,19 +4,25 @@ use protocol::response::node::status::Status;
 
 use super::problems::Problem;
 use super::unknown_keys;
-use crate::cli::Failure;
-use crate::cli::support::leader;
+use crate::Failure;
+
+/// Whether a node names a leader and has caught up since its start. Each alarm is also listed in `missing`,
+/// but is ignored here, because admins must be able to repair a cluster that has one.
+pub fn is_serving(status: &Status) -> bool {
+    let missing = status.missing.len();
+    status.leader.is_some() && !status.removed && !status.disk_hung && missing <= status.alarms.len()
+}
 
 /// The nodes that don't follow the `confirmed` leader, or are still catching up. A node that was removed, has
 /// a hung disk, is kept apart by a key, or knows that it lacks a majority is reported elsewhere.
-pub(super) fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Problem> {
+pub fn problems(statuses: &[&Status], confirmed: Option<u64>) -> Vec<Problem> {
     let problem = |status: &&Status| {
         let (what, remedy) = if confirmed.is_none() || status.leader != confirmed {
             (
                 "has no leader that a majority has confirmed",
                 "wait for the election; if this lasts, start the nodes that are down, or repair the network between them",
             )
-        } else if leader::is_serving(status) {
+        } else if is_serving(status) {
             return None;
         } else {
             (
@@ -55,7 +61,7 @@ mod tests {
                 Some("node 1 hasn't caught up since its start"),
             ),
         ] {
-            let found = problems(&[&leader::example_status(&fields)], confirmed).pop();
+            let found = problems(&[&crate::status::example_status(&fields)], confirmed).pop();
             let expected = expected.map(|text| Failure::Unavailable(text.to_owned()));
             assert_eq!(found.map(|problem| problem.failure), expected, "{fields}");
         }

@@ -5,7 +5,7 @@ use protocol::response::node::status::Status;
 use super::causes::Causes;
 use super::problems::Problem;
 use super::unknown_keys;
-use crate::cli::Failure;
+use crate::Failure;
 
 /// The number of recent elections from which longer timeouts are suggested. Fewer may be due to restarts or
 /// transfers.
@@ -34,7 +34,7 @@ fn unreachable<'a>(
 }
 
 /// The broken links to voters, unless their cause is known.
-pub(super) fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
+pub fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
     let problem = |(from, to, why)| {
         let remedy = if statuses.iter().all(|status| status.node != to) {
             format!("start node {to}, repair its network, or remove it")
@@ -59,7 +59,7 @@ pub(super) fn problems(statuses: &[&Status], causes: &Causes) -> Vec<Problem> {
 
 /// Why a node lacks the leader, if one of them only dials out and they have no link. The node itself would
 /// blame port forwarding.
-pub(super) fn apart_from_leader(status: &Status, all: &[&Status], causes: &Causes) -> Option<String> {
+pub fn apart_from_leader(status: &Status, all: &[&Status], causes: &Causes) -> Option<String> {
     let leaders = all.iter().filter(|other| other.leads());
     let leader = leaders.max_by_key(|leader| leader.term)?;
     let misses = |from: &Status, to: &Status| {
@@ -86,7 +86,7 @@ pub(super) fn apart_from_leader(status: &Status, all: &[&Status], causes: &Cause
 }
 
 /// Formats the round-trip times to the other members, as in `2: 31 ms, 3: down`.
-pub(super) fn round_trips(status: &Status, causes: &Causes) -> String {
+pub fn round_trips(status: &Status, causes: &Causes) -> String {
     let members = status.members.iter();
     let links = members.filter_map(|member| match member.unreachable {
         Some(_) if causes.both_dial_out(status.node, member.node) => {
@@ -99,7 +99,7 @@ pub(super) fn round_trips(status: &Status, causes: &Causes) -> String {
 }
 
 /// Notes on learners and elections, which don't change the exit code.
-pub(super) fn notes(statuses: &[&Status], causes: &Causes) -> Vec<String> {
+pub fn notes(statuses: &[&Status], causes: &Causes) -> Vec<String> {
     let learners = unreachable(statuses, causes, |status| &status.learners).into_iter();
     let learners =
         learners.map(|(from, to, why)| format!("node {from} can't reach node {to}, a learner ({why})"));
@@ -150,7 +150,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::support::leader::example_status;
+    use crate::status::example_status;
 
     fn status(elections: u64, round_trip: u64) -> Status {
         let member = |node: u64, round_trip: Option<u64>, unreachable: Option<&str>| json!({"node": node, "key": "k", "peer": null, "round_trip_ms": round_trip, "unreachable": unreachable});

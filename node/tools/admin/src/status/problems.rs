@@ -1,9 +1,9 @@
 //! Finds problems by comparing the nodes' `cluster.status` responses, and suggests remedies.
 
-use protocol::response::node::status::{PresentedKey, SealSettings, Status};
+use protocol::response::node::status::{PresentedKey, RulesStatus, SealSettings, Status};
 
 use super::{too_old, unknown_keys};
-use crate::cli::Failure;
+use crate::Failure;
 
 /// A clock further than this from the majority's is wrong.
 const SKEW_MS: i64 = 10_000;
@@ -13,13 +13,13 @@ const LAG_MS: i64 = 60_000;
 
 /// A problem that makes `status` fail.
 #[derive(Debug)]
-pub(super) struct Problem {
+pub struct Problem {
     /// The node that has it, or that reports it.
-    pub(super) node: u64,
+    pub node: u64,
     /// What is wrong, and the remedy.
-    pub(super) text: String,
+    pub text: String,
     /// The command's error if this is the first problem.
-    pub(super) failure: Failure,
+    pub failure: Failure,
 }
 
 impl Problem {
@@ -36,7 +36,7 @@ impl Problem {
 
 /// All problems of the nodes with these `statuses`. `listed` are the nodes of the cluster file, `stuck` those
 /// that apply no entries, and `cut_off` those for which another problem explains that.
-pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off: &[u64]) -> Vec<Problem> {
+pub fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off: &[u64]) -> Vec<Problem> {
     let is_removed = |node: u64| {
         statuses
             .iter()
@@ -97,7 +97,7 @@ pub(super) fn find(statuses: &[&Status], listed: &[u64], stuck: &[u64], cut_off:
 }
 
 /// Lag and skew in one line.
-pub(super) fn time(statuses: &[&Status]) -> Option<String> {
+pub fn time(statuses: &[&Status]) -> Option<String> {
     let lag_ms = reference(statuses)?.time.lag_ms?;
     let skews = statuses.iter().filter_map(|status| {
         let skew_ms = status.time.skew_ms?;
@@ -115,16 +115,15 @@ pub(super) fn time(statuses: &[&Status]) -> Option<String> {
     ))
 }
 
-/// Advice on newer rules. Nodes that have not applied the rules in force are ignored.
-pub(super) fn newer_rules(statuses: &[&Status]) -> Option<String> {
+/// The rules of the best-informed node that knows newer ones. Nodes that have not applied the rules in force are ignored.
+pub fn newer_rules<'a>(statuses: &[&'a Status]) -> Option<&'a RulesStatus> {
     let in_force = statuses.iter().map(|status| status.rules_in_force()).max()?;
     statuses
         .iter()
         .filter(|status| status.applied != 0 && status.rules_in_force() == in_force)
-        .map(|status| (status.applied, crate::cli::rules::hint(&status.rules)))
-        .filter(|(_, hint)| !hint.is_empty())
-        .max_by_key(|(applied, _)| *applied)
-        .map(|(_, hint)| hint)
+        .filter(|status| status.rules.newest > in_force)
+        .max_by_key(|status| status.applied)
+        .map(|status| &status.rules)
 }
 
 /// The ready node that has applied the most entries, with which the others are compared.
@@ -395,7 +394,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::cli::support::leader::example_status;
+    use crate::status::example_status;
 
     fn healthy() -> Vec<Value> {
         let members: Vec<Value> = (1..=3)
@@ -495,7 +494,7 @@ mod tests {
         let mut statuses = healthy();
         statuses[0]["rules"] = json!({"in_force": 1, "newest": 3, "unknown_to": []});
         statuses[0]["seal"]["auto"] = json!(true);
-        assert!(newer_rules(&[&example_status(&statuses[0])]).is_some_and(|hint| hint.ends_with("adopt 3")));
+        assert!(newer_rules(&[&example_status(&statuses[0])]).is_some_and(|rules| rules.newest == 3));
         assert!(texts(&statuses, &[]).contains("[seal]"));
 
         statuses[1]["rules"] = json!({"in_force": 3, "newest": 3, "unknown_to": []});

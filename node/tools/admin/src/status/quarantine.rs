@@ -7,18 +7,18 @@ use ledger::NodeId;
 use protocol::response::node::status::Status;
 
 use super::problems::Problem;
-use crate::cli::Failure;
+use crate::Failure;
 
 /// A voter whose wait keeps the cluster from electing a leader.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Blocker {
+pub struct Blocker {
     node: NodeId,
     /// Whether it runs on a copy of its data. Otherwise it has lost some.
     is_copy: bool,
 }
 
 /// Empty if starting the other nodes, or repairing their links, would bring a leader.
-pub(super) fn blockers(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Vec<Blocker> {
+pub fn blockers(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Vec<Blocker> {
     let newest = statuses.iter().max_by_key(|status| status.applied);
     let voters = newest.map_or(&[][..], |status| &status.voters);
 
@@ -67,7 +67,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::cli::support::leader::example_status;
+    use crate::status::example_status;
 
     /// A voter for each letter: `r` is reachable and `d` only dials out, `c` is a reachable copy and `l` has
     /// lost data.

@@ -10,11 +10,11 @@ use protocol::response::node::certificate::named;
 use protocol::response::node::status::{LastEntry, Status};
 
 use super::problems::Problem;
-use crate::cli::Failure;
+use crate::Failure;
 
 /// Every running node that could be elected has an older log than some node that only dials out.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Stalemate {
+pub struct Stalemate {
     /// The running voter with the newest log among those that accept connections.
     server: NodeId,
     /// The voter with the newest log of all. It only dials out.
@@ -40,7 +40,7 @@ impl Voter {
 }
 
 /// `None` if there is a leader, or if a node can win an election.
-pub(super) fn find(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Option<Stalemate> {
+pub fn find(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Option<Stalemate> {
     // While a leader writes, the homes seem to be ahead, because they were asked later. That leader may have
     // given no status. Homes still name a lost leader for a while, so only a server's word counts for it.
     let shows_leader =
@@ -138,7 +138,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::cli::support::leader::example_status;
+    use crate::status::example_status;
 
     /// A voter for each word. `r` is reachable and `d` only dials out. The term and the index of its last
     /// entry follow, or `-` if it is down. `first` changes the status of node 1.

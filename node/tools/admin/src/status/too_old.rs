@@ -21,8 +21,8 @@ pub(super) fn members(statuses: &[&Status]) -> BTreeSet<u64> {
 mod tests {
     use serde_json::json;
 
-    use crate::cli::status::problems::find;
-    use crate::cli::support::leader::example_status;
+    use crate::status::example_status;
+    use crate::status::problems::find;
 
     #[test]
     fn a_member_that_several_nodes_report_is_named_once_with_exit_code_1() {

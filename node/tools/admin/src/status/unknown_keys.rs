@@ -5,7 +5,7 @@ use protocol::response::node::status::{PresentedKey, Status};
 
 /// The unknown keys that explain a broken link of this node. Anybody can present a key, so one beside a
 /// working link is ignored.
-pub(super) fn of<'a>(status: &'a Status, all: &[&Status]) -> Vec<&'a PresentedKey> {
+pub fn of<'a>(status: &'a Status, all: &[&Status]) -> Vec<&'a PresentedKey> {
     let is_broken = |from: u64, to: u64| {
         let source = all.iter().find(|other| other.node == from && !other.removed);
         source
@@ -30,7 +30,7 @@ fn has_unusable_key(status: &Status, all: &[&Status]) -> bool {
 
 /// Whether a key explains why this node lacks a leader or entries: it refuses a peer's key, or a peer refuses
 /// its own.
-pub(super) fn explain(status: &Status, all: &[&Status]) -> bool {
+pub fn explain(status: &Status, all: &[&Status]) -> bool {
     let refuses_it = |other: &&Status| of(other, all).iter().any(|peer| peer.node == status.node);
     !of(status, all).is_empty() || has_unusable_key(status, all) || all.iter().any(refuses_it)
 }

@@ -1,0 +1,5 @@
+//! The parts of a backup: how much of the log it needs, the host's other files, and its directory.
+
+pub mod acknowledged;
+pub mod host_files;
+pub mod staging;

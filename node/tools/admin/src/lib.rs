@@ -1,0 +1,24 @@
+//! What the commands of a cluster's operators find, decide and write, without their arguments.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | [`status`] | finds problems by comparing the nodes' responses |
+//! | [`backup`] | decides what a backup needs, and writes it so that an interruption shows |
+//! | [`recovery`] | plans a new generation, finds what it would give up, and replaces the disks |
+//! | [`member_files`] | edits the cluster file and its bundle of certificates |
+//!
+//! The other modules are what these share.
+//!
+//! This crate is internal to GridSeal, and its interface may change in any release.
+
+pub mod backup;
+pub mod dial_out;
+pub mod disk_source;
+pub mod drafts;
+mod failure;
+pub mod local_nodes;
+pub mod member_files;
+pub mod recovery;
+pub mod status;
+
+pub use failure::Failure;

@@ -1,0 +1,44 @@
+//! Finds the nodes that have data or keys in a directory.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use ledger::NodeId;
+
+use crate::Failure;
+use server::keys::identity;
+
+/// The existing directories `DATA/node-<id>/disk`.
+pub fn disks(data: &Path) -> BTreeMap<NodeId, PathBuf> {
+    let entries = fs::read_dir(data).into_iter().flatten().flatten();
+    let disk = |entry: fs::DirEntry| {
+        let id = entry.file_name().to_str()?.strip_prefix("node-")?.parse().ok()?;
+        Some((id, entry.path().join("disk"))).filter(|(_, disk)| disk.is_dir())
+    };
+    entries.filter_map(disk).collect()
+}
+
+/// The nodes whose keys are in a data directory, in ascending order.
+pub fn ids(data: &Path) -> Vec<NodeId> {
+    let entries = fs::read_dir(data).into_iter().flatten().flatten();
+    let mut ids: Vec<NodeId> = entries
+        .filter_map(|entry| entry.file_name().to_str()?.strip_prefix("node-")?.parse().ok())
+        .filter(|id| identity::node_key_path(data, *id).is_file())
+        .collect();
+    ids.sort_unstable();
+    ids
+}
+
+/// Whether only this machine can reach a `host:port` address.
+pub fn is_loopback(address: &str) -> bool {
+    let ip = address
+        .parse::<std::net::SocketAddr>()
+        .map(|address| address.ip());
+    address.starts_with("localhost:") || ip.is_ok_and(|ip| ip.is_loopback())
+}
+
+/// A failure that names the file or directory.
+pub(crate) fn at<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Failure {
+    move |error| Failure::Usage(format!("{}: {error}", path.display()))
+}

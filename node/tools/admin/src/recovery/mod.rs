@@ -1,0 +1,26 @@
+//! The steps of a recovery, which starts a new generation of the cluster.
+
+pub mod members;
+pub mod plan;
+pub mod repeat;
+pub mod request;
+pub mod swap;
+
+use std::path::Path;
+
+use ledger::{NodeId, PublicKey};
+
+/// What the admin has asked for.
+#[derive(Clone, Copy, Debug)]
+pub struct Options<'a> {
+    /// The data directory.
+    pub data: &'a Path,
+    /// The source, unless it is the newest disk of the data directory.
+    pub from: Option<&'a Path>,
+    /// The new voters. If there are none, the old ones stay.
+    pub nodes: &'a [NodeId],
+    /// The new keys of nodes on other machines.
+    pub keys: &'a [(NodeId, PublicKey)],
+    /// The node that gets the ledger.
+    pub id: Option<NodeId>,
+}
