@@ -10,7 +10,7 @@ use crate::cli::table;
 const WIDTH: usize = 100;
 
 /// Each column's heading, and whether it is aligned to the right.
-const COLUMNS: [(&str, bool); 14] = [
+const COLUMNS: [(&str, bool); 15] = [
     ("node", true),
     ("api", false),
     ("state", false),
@@ -23,6 +23,7 @@ const COLUMNS: [(&str, bool); 14] = [
     ("alarms", false),
     ("free disk", true),
     ("last entry", true),
+    ("files checked", false),
     ("round trips", false),
     ("actors recomputed", false),
 ];
@@ -96,9 +97,15 @@ pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String
         alarms,
         or_dash(status.host.disk_free_bytes.map(gigabytes)),
         format!("{} (term {})", status.last_entry.index, status.last_entry.term),
+        or_dash(status.storage_checked_at.and_then(utc_minute)),
         links::round_trips(status, causes),
         actors(status.actors),
     ]
+}
+
+fn utc_minute(unix_ms: u64) -> Option<String> {
+    let time = jiff::Timestamp::from_millisecond(i64::try_from(unix_ms).ok()?).ok()?;
+    Some(time.strftime("%F %H:%M UTC").to_string())
 }
 
 /// Summarizes the work of a node's actors.
