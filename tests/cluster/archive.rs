@@ -135,6 +135,11 @@ fn gate_a_backup_has_damaged_files_repaired_and_status_counts_the_lost_ones_unti
     let on_node = |id: u64, name: &str| cluster.path(&format!("data/node-{id}/disk/archive/{name}"));
     let read = |path: PathBuf| std::fs::read(path).expect("the file");
 
+    // The background check would otherwise find the damage first. Its next pass is a minute away.
+    eventually("the first check of the files", SOON, || {
+        cluster.ok(1, "cluster.status", &json!({}))["storage_checked_at"].as_u64()
+    });
+
     // The node's own key is enough.
     std::fs::rename(cluster.path("data/admin.key"), cluster.path("admin.key")).expect("moved");
     let intact = read(on_node(1, &saved[0]));
