@@ -40,7 +40,7 @@ fn an_error_in_a_file_is_reported_with_its_line() {
     assert_eq!(out.status.code(), Some(2));
     let stderr = text(&out.stderr);
     assert!(
-        stderr.contains("mine.toml:3: `do` is `kil`; expected one of partition"),
+        stderr.contains("mine.toml:3: unknown fault `kil`; did you mean `kill`?"),
         "{stderr}"
     );
 }

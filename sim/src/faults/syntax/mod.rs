@@ -5,6 +5,7 @@ mod node_id;
 mod step;
 #[cfg(test)]
 pub(crate) mod tests;
+mod unknown;
 
 use std::fmt::Write as _;
 

@@ -9,7 +9,7 @@ use super::Arguments::{
     SlowLink, Time, Tunnel,
 };
 use super::break_words::{self, Translation};
-use super::{Arguments, END_PREFIX, NAMES, names, node_id};
+use super::{Arguments, END_PREFIX, NAMES, node_id, unknown};
 use crate::faults::duration::{DurationText, duration, read_duration};
 use crate::faults::in_force::InForce;
 use crate::faults::{Fault, FileKind, LEADER, LineProperty, LinkKind, Loss};
@@ -467,12 +467,7 @@ impl Fields<'_> {
         }
 
         let Some((_, takes)) = NAMES.iter().find(|(name, _)| *name == step.name) else {
-            let all: Vec<&str> = names().chain(break_words::TRANSLATED).collect();
-            return Err(format!(
-                "`do` is `{}`; expected one of {}",
-                step.name,
-                all.join(", ")
-            ));
+            return Err(unknown::describe(&step.name));
         };
         self.reject_unused_fields(takes.fields())?;
         self.build(takes)
@@ -738,10 +733,7 @@ mod tests {
     #[test]
     fn errors_name_the_mistake_and_the_expected_input() {
         for (text, message) in [
-            (
-                "at = \"2s\"\ndo = \"partitoin\"",
-                "expected one of partition, one-way",
-            ),
+            ("at = \"2s\"\ndo = \"partitoin\"", "did you mean `partition`?"),
             ("at = \"2\"\ndo = \"ring\"", "`at`: invalid duration `2`"),
             ("at = 2\ndo = \"ring\"", "expected a duration such as \"5s\""),
             (
