@@ -205,3 +205,22 @@ fn only_a_difference_between_honest_nodes_violates_their_agreement() {
         assert!(!page.contains("the final checks begin"));
     }
 }
+
+#[test]
+fn a_scenario_needs_something_to_test() {
+    let settings = "title = 'Draft'\nnodes = 1\nduration = '1s'\n";
+    let folder = Folder::with(&[
+        ("empty.toml", ""),
+        ("settings.toml", settings),
+        ("clients.toml", &format!("{settings}clients = 1")),
+    ]);
+
+    for command in [
+        "scenario empty.toml",
+        "scenario settings.toml",
+        "explore settings.toml",
+    ] {
+        assert_contains(&folder.run(command, 2), &["the scenario has nothing to test"]);
+    }
+    folder.run("scenario clients.toml", 0);
+}

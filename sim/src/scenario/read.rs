@@ -29,6 +29,9 @@ pub(crate) const UNTITLED: &str = "Untitled scenario";
 
 const MAX_CLIENTS: u64 = 64;
 
+const NOTHING_TO_TEST: &str = "the scenario has nothing to test; expected a `fault`, a trade with `meter` and `ppa`, `clients`, \
+    a `program`, a `[community]` or an `expect`";
+
 /// The deserialized file, before validation.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -102,24 +105,25 @@ impl RunSpec {
     ) -> Result<Self, CaseError> {
         let file = path.display().to_string();
         let text = read_file(path)?;
-        parse(&file, &text, nodes, parameters)
+        let read = |raw: Raw| {
+            let is_empty = raw.is_empty();
+            let case = raw.validate(path, nodes)?;
+            if is_empty {
+                return Err(Mistake::at_start(NOTHING_TO_TEST));
+            }
+            Ok(case)
+        };
+        parameters::parse(&text, parameters)
+            .and_then(read)
+            .map_err(|mistake| mistake.in_file(&file, &text))
     }
 
     /// Parses a case from `text`. `file` is the name to use in errors.
     pub fn parse(file: &str, text: &str) -> Result<Self, CaseError> {
-        parse(file, text, None, &[])
+        parameters::parse::<Raw>(text, &[])
+            .and_then(|raw| raw.validate(Path::new(file), None))
+            .map_err(|mistake| mistake.in_file(file, text))
     }
-}
-
-fn parse(
-    file: &str,
-    text: &str,
-    given_nodes: Option<u64>,
-    given_parameters: &[(String, String)],
-) -> Result<RunSpec, CaseError> {
-    parameters::parse::<Raw>(text, given_parameters)
-        .and_then(|raw| raw.validate(Path::new(file), given_nodes))
-        .map_err(|mistake| mistake.in_file(file, text))
 }
 
 impl Raw {
@@ -176,6 +180,22 @@ impl Raw {
             trade,
             follows: None,
         })
+    }
+
+    /// Whether the file has only a title and settings. It would pass, although its author has most likely
+    /// forgotten to save it, or meant another file.
+    fn is_empty(&self) -> bool {
+        let has_faults = !self.faults.is_empty()
+            || !self.corrupt.is_empty()
+            || self.drawn
+            || self.rough
+            || self.lying_disks;
+        let has_clients = self.clients.is_some()
+            || self.workload.is_some()
+            || self.probes_from.is_some()
+            || self.has_parties()
+            || !self.programs.is_empty();
+        !has_faults && !has_clients && !self.has_trade() && self.expect.is_empty()
     }
 
     fn has_trade(&self) -> bool {
@@ -549,7 +569,7 @@ mod tests {
             (
                 "title = \"x\"\n[[fault]]\nat = \"1s\"\ndo = \"fire\"",
                 2,
-                "expected one of partition",
+                "The common faults are partition",
             ),
             (
                 "title = \"x\"\n[[fault]]\nat = \"31s\"\ndo = \"ring\"",
