@@ -31,7 +31,8 @@ fn keep_memory() {
     args_conflicts_with_subcommands = true
 )]
 struct Cli {
-    /// Writes an example scenario into the working directory, such as `outage`. Without a name, lists them.
+    /// Writes an example scenario into the working directory, such as `outage`. Without a name, lists them;
+    /// `all` also lists GridSeal's own regression tests.
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "")]
     example: Option<String>,
     /// Prints an error as `{"error": …}` on standard output, so that the Python package can tell it from the

@@ -31,6 +31,34 @@ const FOR_NEWCOMERS: [&str; 12] = [
     "retry",
 ];
 
+/// The other scenarios with the built-in clients that are meant for users. The rest are regression tests.
+const FOR_USERS: [&str; 14] = [
+    "clock-jump",
+    "false-signer",
+    "full-disk",
+    "grow-and-shrink-under-partitions",
+    "homes-behind-routers",
+    "hung-disk",
+    "key-rotation",
+    "leader-drops-writes",
+    "one-way-cut",
+    "replace-a-lost-disk",
+    "ring-and-bridge",
+    "slow-disk",
+    "two-logs-of-five",
+    "two-logs-of-three",
+];
+
+/// In place of a name, this asks for the regression tests too.
+const ALL: &str = "all";
+
+/// Which examples a list has.
+#[derive(Clone, Copy, PartialEq)]
+enum Listed {
+    ForUsers,
+    All,
+}
+
 /// The example with a user's program.
 const RETRY: &str = "retry";
 const RETRY_SCENARIO: &str = include_str!("../../programs/retry/scenario.toml");
@@ -114,8 +142,8 @@ fn has_trade(scenario: &str) -> bool {
     table.contains_key("meter")
 }
 
-/// Lists every example once, with its title.
-fn list() -> String {
+/// Lists each example once, with its title.
+fn list(listed: Listed) -> String {
     let program = [(RETRY, RETRY_SCENARIO)];
     let all = || SCENARIOS.iter().chain(COMMUNITIES).chain(&program);
     let first = FOR_NEWCOMERS
@@ -128,14 +156,22 @@ fn list() -> String {
     };
 
     let (trades, with_clients): (Vec<_>, Vec<_>) = SCENARIOS.iter().partition(|(_, text)| has_trade(text));
+    let (for_users, tests): (Vec<_>, Vec<_>) = with_clients
+        .into_iter()
+        .partition(|(name, _)| FOR_USERS.contains(name));
+
+    let name = program::name();
+    let tests = match listed {
+        Listed::All => format!("GridSeal's own regression tests:\n{}\n", others(&tests)),
+        Listed::ForUsers => format!("`{name} --example {ALL}` also lists GridSeal's own regression tests.\n"),
+    };
     format!(
         "Start with these:\n{first}\nMore with a trade:\n{}\nMore with a community of twenty houses:\n{}\n\
-         More with the built-in clients:\n{}\n\
+         More with the built-in clients:\n{}\n{tests}\
          `{name} scenario NAME` runs an example, and `{name} --example NAME` writes it here for you to edit.",
         others(&trades),
         others(COMMUNITIES),
-        others(&with_clients),
-        name = program::name()
+        others(&for_users),
     )
 }
 
@@ -210,16 +246,24 @@ pub(crate) fn warning_of_copy(name: &Path) -> Option<String> {
         .then(|| format!("this runs the built-in example; to run your copy, name the file {copy}"))
 }
 
-/// Writes an example's files, or lists the examples if the name is empty. Fails instead of overwriting a file
-/// with different content.
+/// Writes an example's files, or lists the examples if the name is empty or `all`. Fails instead of
+/// overwriting a file with different content.
 pub(crate) fn write(name: &str) -> io::Result<bool> {
-    if name.is_empty() {
-        outln!("{}", list());
+    if name.is_empty() || name == ALL {
+        let listed = if name == ALL {
+            Listed::All
+        } else {
+            Listed::ForUsers
+        };
+        outln!("{}", list(listed));
         return Ok(true);
     }
 
     let Some(files) = files(name) else {
-        return Err(io::Error::other(format!("unknown example {name:?}.\n{}", list())));
+        return Err(io::Error::other(format!(
+            "unknown example {name:?}.\n{}",
+            list(Listed::ForUsers)
+        )));
     };
     for ExampleFile { path, text } in &files {
         if Path::new(path).exists() && std::fs::read(path).ok().as_deref() != Some(text.as_bytes()) {
@@ -246,7 +290,7 @@ mod tests {
 
     #[test]
     fn the_list_has_each_example_once_and_the_most_useful_first() {
-        let list = list();
+        let list = list(Listed::All);
         let names = list
             .lines()
             .filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
@@ -257,6 +301,16 @@ mod tests {
 
         let (before, with_clients) = list.split_once("built-in clients:").unwrap();
         assert!(before.contains("ppa-bad-day") && !with_clients.contains("ppa-"));
+    }
+
+    #[test]
+    fn regression_tests_are_listed_only_on_request() {
+        let list = list(Listed::ForUsers);
+        for name in FOR_NEWCOMERS.iter().chain(&FOR_USERS) {
+            assert!(list.contains(&format!("\n  {name} ")), "{name}");
+        }
+        assert!(!list.contains("zeroed-log-end") && list.contains("--example all`"));
+        assert!(files(ALL).is_none());
     }
 
     #[test]
