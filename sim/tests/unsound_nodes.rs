@@ -25,6 +25,7 @@ fn a_wrong_node_is_set_apart_from_its_alarm_on() {
     let folder = folder(3, "{ at = '2200ms', do = 'wrong', node = 3 }");
     let result = folder.json("scenario s.toml --html s.html", 0);
 
+    assert_eq!(result["nodes_agree"], true);
     let agreement = &result["agreement"];
     let before = &agreement["faults"][0]["before"];
     assert_eq!(before["3"], before["1"]);
@@ -81,4 +82,16 @@ fn gate_without_a_sound_majority_writes_are_not_checked_and_a_sweep_has_its_tabl
     let printed = folder.run("sweep s.toml --out tables", 0);
     assert_contains(&printed, &["the trade never got its bills"]);
     assert_eq!(folder.read("tables/sweep.csv").lines().count(), 2);
+}
+
+#[test]
+fn one_sound_node_does_not_agree_with_itself() {
+    let folder = folder(3, "{ at = '2200ms', do = 'wrong', nodes = [1, 2] }");
+    let result = folder.json("scenario s.toml", 1);
+
+    assert_eq!(result["nodes_agree"], Value::Null);
+    assert_eq!(
+        guarantee(&result, "agreement")["why"],
+        "not checked: without n1 and n2, no two nodes are left to compare"
+    );
 }

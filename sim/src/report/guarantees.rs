@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use checkers::Checker;
 use checkers::evidence::Evidence;
-use checkers::wording::counted;
+use checkers::wording::{counted, nodes};
 
 use super::verdict::Verdict;
 use crate::faults::shortage::Shortage;
@@ -52,7 +52,21 @@ impl<'a> Guarantees<'a> {
         if checker == Checker::Agreement && self.report.has_ledger() && self.evidence.seals_compared == 0 {
             return Verdict::NotChecked("no seal was compared between nodes".into());
         }
-        Verdict::met_without(counts, &self.evidence.left_out_of(checker))
+
+        // The seals from before the others dropped out say nothing about the later ones.
+        let left_out = self.evidence.left_out_of(checker);
+        if checker == Checker::Agreement && !left_out.is_empty() && self.nodes_besides(&left_out) < 2 {
+            let why = format!("without {}, no two nodes are left to compare", nodes(&left_out));
+            return Verdict::NotChecked(why);
+        }
+        Verdict::met_without(counts, &left_out)
+    }
+
+    /// The number of nodes that have run, and are not `left_out`.
+    fn nodes_besides(&self, left_out: &[u64]) -> usize {
+        let mut nodes = BTreeSet::from_iter(self.report.timeline.begun.iter().map(|(node, _)| node));
+        nodes.retain(|node| !left_out.contains(node));
+        nodes.len()
     }
 
     /// Why this run can't show that a guarantee holds, whatever its checker has examined.

@@ -276,15 +276,16 @@ pub(crate) fn agreement_summary(assessment: &Assessment) -> Vec<String> {
         [] => "the nodes".to_owned(),
         left_out => format!("apart from {}, the nodes", wording::nodes(left_out)),
     };
-    lines.extend(match assessment.nodes_agree() {
-        _ if !assessment.report.has_ledger() => None,
-        Some(true) => Some(format!(
-            "{which} agree: each computed the seals itself, and got the same results"
-        )),
-        Some(false) => Some(format!("{which} DISAGREE")),
-        None if evidence.seals_compared > 0 => Some("agreement not checked: the run ended early".to_owned()),
-        None => Some("agreement not checked: no seal was compared between nodes".to_owned()),
-    });
+    if assessment.report.has_ledger() {
+        lines.push(match assessment.guarantees.verdict(Checker::Agreement) {
+            Verdict::Met(_) => {
+                format!("{which} agree: each computed the seals itself, and got the same results")
+            }
+            Verdict::Violated(..) => format!("{which} DISAGREE"),
+            unchecked if evidence.seals_compared > 0 => format!("agreement {}", unchecked.detail()),
+            _ => "agreement not checked: no seal was compared between nodes".to_owned(),
+        });
+    }
     lines
 }
 
