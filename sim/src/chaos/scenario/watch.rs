@@ -19,6 +19,9 @@ use crate::support::trace::{self, Origin};
 /// The most blocks or contracts that one request asks for.
 const PAGE_SIZE: usize = 1_000;
 
+/// How often one poll reads the deliveries of a node that keeps making blocks meanwhile.
+const MAX_READINGS: usize = 5;
+
 /// An item of `cluster.blocks`.
 #[derive(Deserialize)]
 struct Block {
@@ -120,10 +123,21 @@ impl<'a> Watch<'a> {
             return Some(());
         }
 
-        let delivered_wh = self.read_deliveries().await?;
-        let blocks = self.read_blocks().await?;
-        self.record_blocks(&blocks, delivered_wh);
-        self.recorded.status_block = status["newest_block"].clone();
+        // Blocks and deliveries take separate requests. They belong together only if the node had the same
+        // newest block before and after the deliveries were read.
+        let mut newest_before = status["newest_block"]["index"].as_u64();
+        for _ in 0..MAX_READINGS {
+            let delivered_wh = self.read_deliveries().await?;
+            let blocks = self.read_blocks().await?;
+
+            let newest = blocks.last().map(|block| block.index);
+            if newest == newest_before {
+                self.record_blocks(&blocks, delivered_wh);
+                self.recorded.status_block = status["newest_block"].clone();
+                break;
+            }
+            newest_before = newest;
+        }
         Some(())
     }
 
