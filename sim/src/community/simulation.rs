@@ -22,6 +22,8 @@ use super::sites::RunningSites;
 use crate::clients::program::{self, Programs, SiteApi};
 use crate::env::host::Machine;
 use crate::env::world::{Setup, World};
+use crate::faults::moments::Moments;
+use crate::faults::timeline::{self, EventKind};
 use crate::faults::{Fault, Plan};
 use crate::harness::cluster::{self, ClusterSetup};
 use crate::harness::observer::Observer;
@@ -45,6 +47,9 @@ pub(super) fn simulate(
 ) -> io::Result<(Report, Option<Vec<SealedEpoch>>)> {
     let mut epochs = None;
     let run = output.run(scenario.case.seed, || {
+        let moments = Moments::of_community(scenario.clock.clone());
+        timeline::add(0, Origin::World, EventKind::Day(moments));
+
         let mut simulation = Simulation::start(scenario, shared)?;
         let mut ending = simulation.run_to_end()?;
         let run = simulation.finish(&mut ending)?;

@@ -234,16 +234,16 @@ impl Clock {
         &self.minutes
     }
 
-    /// What the clock of a single day shows at a virtual time within it, with the seconds unless they are 0.
+    /// What the clock shows at a virtual time within its period, with the seconds unless they are 0.
     pub(super) fn exact_time(&self, virtual_ms: u64) -> String {
         // A time was rounded down to a virtual millisecond, so that millisecond's last instant gives it back.
         let elapsed_s = (self.to_community(virtual_ms + 1 - self.span_ms().start) - 1) / 1_000;
         let quarter_s = QUARTER_MS / 1_000;
         let Some(start) = self.minutes.get((elapsed_s / quarter_s) as usize) else {
-            return time(self.end_minute());
+            return self.format(self.end_minute());
         };
 
-        let minute = time(start + elapsed_s % quarter_s / 60);
+        let minute = self.format(start + elapsed_s % quarter_s / 60);
         match elapsed_s % 60 {
             0 => minute,
             second => format!("{minute}:{second:02}"),

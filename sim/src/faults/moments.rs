@@ -1,5 +1,5 @@
-//! How a report gives a moment of a run: in virtual seconds, or in a scenario with a `day` as that day's
-//! time. The waits of a day are given on both clocks.
+//! How a report gives a moment of a run: in virtual seconds, or in a scenario with a `day` or a community as
+//! the time of day. The waits of such a scenario are given on both clocks.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -11,34 +11,50 @@ use super::duration::duration;
 
 /// Formats the moments of one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Moments(Option<Arc<Clock>>);
+pub(crate) struct Moments {
+    clock: Option<Arc<Clock>>,
+    is_of_community: bool,
+}
 
 impl Moments {
     pub(crate) fn on(clock: Clock) -> Self {
-        Moments(Some(Arc::new(clock)))
+        Moments {
+            clock: Some(Arc::new(clock)),
+            is_of_community: false,
+        }
+    }
+
+    pub(crate) fn of_community(clock: Clock) -> Self {
+        Moments {
+            is_of_community: true,
+            ..Moments::on(clock)
+        }
     }
 
     pub(crate) fn has_day(&self) -> bool {
-        self.0.is_some()
+        self.clock.is_some()
     }
 
     /// The same day, begun at another virtual time.
     pub(crate) fn starting_at(&self, start_ms: u64) -> Self {
         let moved = |clock: &Clock| Arc::new(clock.clone().starting_at(start_ms));
-        Moments(self.0.as_deref().map(moved))
+        Moments {
+            clock: self.clock.as_deref().map(moved),
+            ..*self
+        }
     }
 
     /// `48.000 s` or `12:00`. A moment outside the day is given in virtual seconds from its start or end.
     pub(crate) fn at(&self, at_ms: u64) -> String {
-        let Some(clock) = &self.0 else {
+        let Some(clock) = &self.clock else {
             return seconds(at_ms);
         };
 
         let day = clock.span_ms();
         if at_ms < day.start {
-            format!("00:00 - {}", seconds(day.start - at_ms))
+            format!("{} - {}", clock.exact_time(day.start), seconds(day.start - at_ms))
         } else if at_ms > day.end {
-            format!("24:00 + {}", seconds(at_ms - day.end))
+            format!("{} + {}", clock.exact_time(day.end), seconds(at_ms - day.end))
         } else {
             clock.exact_time(at_ms)
         }
@@ -46,7 +62,7 @@ impl Moments {
 
     /// What a page's script needs to give moments as [`Moments::at`] does. It is `null` without a day.
     pub(crate) fn day_as_json(&self) -> serde_json::Value {
-        let day = self.0.as_ref().map(|clock| {
+        let day = self.clock.as_ref().map(|clock| {
             let start_ms = clock.span_ms().start;
             serde_json::json!({"startMs": start_ms, "quarterMs": clock.quarter_ms, "minutes": clock.minutes()})
         });
@@ -69,7 +85,7 @@ impl Moments {
 
     /// The labels of the day's whole hours within a window, for a time axis.
     pub(crate) fn hours(&self, window: &RangeInclusive<u64>) -> Vec<(u64, String)> {
-        let Some(clock) = &self.0 else {
+        let Some(clock) = &self.clock else {
             return Vec::new();
         };
 
@@ -81,10 +97,12 @@ impl Moments {
 
     /// What follows a length in virtual time: that on the day's clock in parentheses, or nothing.
     pub(crate) fn on_day_clock(&self, ms: u64) -> String {
-        match &self.0 {
-            Some(clock) => format!(" ({} on the day's clock)", in_hours(clock.to_community(ms))),
-            None => String::new(),
-        }
+        let Some(clock) = &self.clock else {
+            return String::new();
+        };
+
+        let owner = if self.is_of_community { "community" } else { "day" };
+        format!(" ({} on the {owner}'s clock)", in_hours(clock.to_community(ms)))
     }
 }
 
@@ -133,6 +151,22 @@ mod tests {
         assert_eq!(others, ["00:00 - 0.500 s", "00:00:09", "24:00 + 0.250 s"]);
         assert_eq!(moments.starting_at(0).at(4_000), "01:00");
         assert_eq!(Moments::default().at(48_000), "48.000 s");
+    }
+
+    #[test]
+    fn a_community_has_its_own_hours_days_and_clock() {
+        let around_midnight = [1_410, 1_425, 0, 15];
+        let moments = Moments::of_community(Clock::new(9, around_midnight.into(), 4_000).starting_at(3_000));
+        assert_eq!(
+            [2_000, 3_000, 11_400, 19_500].map(|at_ms| moments.at(at_ms)),
+            [
+                "day 1 23:30 - 1.000 s",
+                "day 1 23:30",
+                "day 2 00:01:30",
+                "day 2 00:30 + 0.500 s"
+            ]
+        );
+        assert_eq!(moments.length(2_000), "2s (7m 30s on the community's clock)");
     }
 
     #[test]

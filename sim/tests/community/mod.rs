@@ -319,6 +319,10 @@ layout.columns = { "a (Wh)" = { flow = "fed-in", meter = "the roof" }, "b (Wh)" 
         json(expected.map(|(_, status)| status)),
         "{verdicts:#?}"
     );
+
+    let missed_deadline = verdicts.iter().find(|verdict| verdict["limit_ms"] == 0).unwrap();
+    let why = missed_deadline["why"].as_str().unwrap();
+    assert!(why.contains(" on the community's clock), from 1"), "{why}");
 }
 
 #[test]

@@ -194,17 +194,7 @@ impl CommunityExpectation {
     fn verdict(&self, case: &RunSpec, report: &Report) -> Verdict {
         match &self.claim {
             Claim::Within(allowed) => self.check_measured(report, allowed),
-            // A day's verdicts give both clocks anyway.
-            Claim::Translated(expect) if case.moments().has_day() => expect.verdict(case, report),
-            Claim::Translated(expect) => {
-                let mut verdict = expect.verdict(case, report);
-                if let Verdict::Met(text) | Verdict::Violated(_, text) | Verdict::NotChecked(text) =
-                    &mut verdict
-                {
-                    *text += &format!(" (in virtual time: {expect})");
-                }
-                verdict
-            }
+            Claim::Translated(expect) => expect.verdict(case, report),
         }
     }
 
