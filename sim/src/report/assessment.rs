@@ -1,6 +1,6 @@
 //! Everything that a run has shown, which the text, the page and the JSON all present.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::Checker;
 use checkers::wording::{counted, list};
@@ -12,11 +12,13 @@ use super::agreement::Agreement;
 use super::guarantees::Guarantees;
 use super::related;
 use super::verdict::Verdict;
+use super::waits::first_certified_ms;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::EventKind;
 use crate::faults::timeline::program_report::ProgramReport;
 use crate::faults::{Fault, LEADER};
 use crate::outcome::Report;
+use crate::outcome::trade::corrections::Sealed;
 use crate::outcome::trade::{NO_BILLS, TradeResult};
 use crate::report::availability::{Availability, Wait};
 use crate::report::latency::Latency;
@@ -185,8 +187,8 @@ impl<'a> Assessment<'a> {
             .collect()
     }
 
-    /// Whether the nodes computed the same seals. `None` if none was compared, or if the run ended before
-    /// that was certain.
+    /// Whether the nodes computed the same seals. `None` if none was compared, if no two nodes are left to
+    /// compare, or if the run ended before that was certain.
     pub(crate) fn nodes_agree(&self) -> Option<bool> {
         match self.guarantees.verdict(Checker::Agreement) {
             Verdict::Violated(..) => Some(false),
@@ -259,8 +261,34 @@ impl<'a> Assessment<'a> {
         object["latency"] = json!(self.latency);
         object["nodes_agree"] = json!(self.nodes_agree());
         object["agreement"] = json!(self.agreement);
-        object["trade"] = json!(self.trade);
+        object["trade"] = json!(self.trade.map(|trade| self.trade_json(trade)));
         object["drawn_settings"] = json!(self.drawn_settings);
+        object
+    }
+
+    fn trade_json(&self, trade: &TradeResult) -> Value {
+        let events = &self.report.timeline.events;
+        // All PPAs share a few blocks, and each search reads the whole timeline.
+        let mut certified_ms = BTreeMap::new();
+        let mut with_certificate = |sealed: Sealed| {
+            let mut object = json!(sealed);
+            let search = || first_certified_ms(events, sealed.block?);
+            object["certified_ms"] = json!(certified_ms.entry(sealed.block).or_insert_with(search));
+            object
+        };
+
+        let mut rows = Vec::new();
+        for delivery in trade.deliveries.iter().flatten() {
+            rows.push(json!({
+                "epoch": delivery.epoch,
+                "ppa": trade.ppas[delivery.ppa].id,
+                "first": with_certificate(delivery.first),
+                "final": with_certificate(delivery.last),
+            }));
+        }
+
+        let mut object = json!(trade);
+        object["deliveries"] = json!(trade.deliveries.is_some().then_some(rows));
         object
     }
 

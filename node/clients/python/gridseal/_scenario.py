@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, TypeAlias
 
-from . import _folder
+from . import _folder, _kept
 from ._convert import StrPath, to_toml
 from ._errors import StudyError
 from ._study import Study
@@ -18,6 +19,10 @@ Scenario: TypeAlias = StrPath | Mapping[str, Any]
 
 # By table of a scenario: the keys whose texts are paths relative to the scenario's file.
 PATH_KEYS = {"community": ["file"], "meter": ["wh", "layout"], "program": ["directory"]}
+
+# The file of a dictionary, and the folder of its study beside it.
+FILE = "scenario.toml"
+STUDY_FOLDER = "community"
 
 
 @dataclass(frozen=True)
@@ -28,17 +33,35 @@ class Prepared:
     warnings: list[str] = field(default_factory=list)
     generated: Path | None = None
     """The temporary folder with the files that were written for a dictionary."""
+    out: Path | None = None
+    """The folder that keeps those files."""
 
     def explain(self, text: str) -> str:
-        """Removes the paths and lines of generated files, which the user never sees."""
+        """Removes the paths and lines of temporary files, which the user never sees. Commands name the kept file."""
         if self.generated is None:
             return text
-        files = f"{re.escape(self.argument)}|{re.escape(str(self.generated / _folder.COMMUNITY))}"
+        study = self.generated / STUDY_FOLDER
+        files = f"{re.escape(self.argument)}|{re.escape(str(study / _folder.COMMUNITY))}"
         text = re.sub(rf"(?:{files})(?::\d+|[:,] line \d+)?: ", "", text)
-        return text.replace(self.argument, "SCENARIO").replace(f"{self.generated}{os.sep}", "")
+
+        name = "SCENARIO" if self.out is None else shlex.quote(str(self.out / FILE))
+        text = re.sub(rf"('?){re.escape(self.argument)}\1", lambda _: name, text)
+        return text.replace(f"{study}{os.sep}", "").replace(f"{self.generated}{os.sep}", "")
+
+    def explain_report(self, report: str) -> str:
+        """Like `explain`, and says how to get the file if a command needs one that isn't kept."""
+        explained = self.explain(report)
+        if self.generated is not None and self.out is None and self.argument in report:
+            explained += f"\nSCENARIO stands for your dictionary. With the option `out`, that folder keeps it as {FILE}."
+        return explained
+
+    def keep(self) -> None:
+        """Copies a dictionary's files to `out`. Call it after the run, so that invalid input replaces nothing."""
+        if self.generated is not None and self.out is not None:
+            _kept.copy(self.generated, self.out)
 
 
-def prepare(scenario: Scenario, folder: StrPath | None, temporary: Path) -> Prepared:
+def prepare(scenario: Scenario, folder: StrPath | None, temporary: Path, out: StrPath | None) -> Prepared:
     """Writes a dictionary and its study below `temporary`. The dictionary's paths are relative to `folder`."""
     if isinstance(scenario, str | os.PathLike):
         if folder is not None:
@@ -53,20 +76,24 @@ def prepare(scenario: Scenario, folder: StrPath | None, temporary: Path) -> Prep
     generated = temporary / "scenario"
     generated.mkdir()
     config = dict(scenario)
+    base = Path(folder or "").absolute()
+    for name in PATH_KEYS.keys() & config.keys():
+        config[name] = _anchored(config[name], name, base)
+
     warnings = []
     community = config.get("community")
     if isinstance(community, Study):
         community = {"file": community}
     if isinstance(community, Mapping) and isinstance(study := community.get("file"), Study):
-        warnings = study._write(generated)
-        config["community"] = {**community, "file": generated / _folder.COMMUNITY}
+        (generated / STUDY_FOLDER).mkdir()
+        warnings = study._write(generated / STUDY_FOLDER)
+        config["community"] = {**community, "file": Path(STUDY_FOLDER, _folder.COMMUNITY)}
+    (generated / FILE).write_text(to_toml(config), encoding="utf-8")
 
-    base = Path(folder or "").absolute()
-    for name in PATH_KEYS.keys() & config.keys():
-        config[name] = _anchored(config[name], name, base)
-    file = generated / "scenario.toml"
-    file.write_text(to_toml(config), encoding="utf-8")
-    return Prepared(str(file), warnings, generated)
+    if out is None:
+        return Prepared(str(generated / FILE), warnings, generated)
+    _kept.check(generated, Path(out))
+    return Prepared(str(generated / FILE), warnings, generated, Path(out))
 
 
 def _anchored(value: Any, name: str, base: Path) -> Any:

@@ -43,11 +43,15 @@ NAME_COLUMNS = ("member", "battery", "variant")
 # The columns with a time of day, and those with the same moment as seconds after the quarter-hour.
 SEAL_COLUMNS = {"first_sealed": "first_seal_delay_s", "last_sealed": "last_seal_delay_s"}
 VERDICT_COLUMNS = ["what", "status", "met", "evidence", "why"]
+# The simulator gives a trade's amounts in millionths of the currency.
+MILLIONTHS = 1_000_000
+# What `failures` has in place of a checker's name.
+EXPECTATION = "expectation"
 
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Simulation:
-    """The result of a scenario. The tables are `None` without a community, and if a run has no bills."""
+    """The result of a scenario. A table is `None` without the community or trade that it needs, and without bills."""
 
     ok: bool
     """Whether the scenario passed."""
@@ -65,6 +69,10 @@ class Simulation:
     batteries: pd.DataFrame | None = None
     orders: pd.DataFrame | None = None
     fault_free_orders: pd.DataFrame | None = None
+    bills: pd.DataFrame | None = None
+    """What each meter of a trade owes."""
+    deliveries: pd.DataFrame | None = None
+    """What each PPA of a trade delivered in each epoch, in the first seal and in the end, and when that was certified."""
 
     def __repr__(self) -> str:
         return "\n".join([*self.notes, self.verdict])
@@ -72,14 +80,14 @@ class Simulation:
 
 @dataclass(frozen=True, eq=False, repr=False)
 class Sweep:
-    """The result of a sweep. Unless it is `ok`, it has no tables besides `failures`."""
+    """The result of a sweep. If a run has violated a guarantee, it has no tables besides `failures`."""
 
     ok: bool
-    """Whether every run kept all guarantees. An unmet expectation doesn't fail a sweep."""
+    """Whether every run kept all guarantees and met all expectations."""
     report: str
     """The text that `gridseal-sim sweep` prints."""
     failures: pd.DataFrame
-    """A row for each run that violated a guarantee."""
+    """A row for each run that violated a guarantee, and for each unmet expectation of the other runs."""
     runs: pd.DataFrame | None = None
     summary: pd.DataFrame | None = None
     members: pd.DataFrame | None = None
@@ -113,7 +121,7 @@ def simulate(
             In a dictionary, `community` or its `file` may be a `Study`.
         parameters: Values that replace those in the scenario's `parameters`.
         folder: What a dictionary's paths are relative to; by default the current folder.
-        out: A folder in which to keep `report.html` and a community's tables.
+        out: A folder in which to keep `report.html`, a community's tables, and a dictionary as `scenario.toml`.
     """
     settings = {
         "seed": seed,
@@ -129,13 +137,14 @@ def simulate(
     options += [f"--parameter={name}={_text(value)}" for name, value in (parameters or {}).items()]
 
     with tempfile.TemporaryDirectory(prefix="gridseal-", ignore_cleanup_errors=True) as temporary:
-        prepared = prepare(scenario, folder, Path(temporary))
+        prepared = prepare(scenario, folder, Path(temporary), out)
         results = Path(temporary, "results") if out is None else _create(out)
         options.append(f"--community-out={results}")
         if out is not None:
             options.append(f"--html={results / 'report.html'}")
 
         details, warnings = _simulator.run("scenario", prepared, options, Path(temporary))
+        prepared.keep()
         costs = details.get("costs")
         tables = {} if costs is None else _read_tables(results, RUN_TABLES, costs["time_zone"])
 
@@ -149,6 +158,7 @@ def simulate(
         notes=tuple(notes),
         details=details,
         **tables,
+        **_trade_tables(details.get("trade")),
     )
 
 
@@ -176,7 +186,7 @@ def sweep(
         seeds: The seeds of each combination, as in `range(5)`.
         jobs: The number of parallel runs; by default one per core.
         limit_s: The timeout of one run, in real seconds.
-        out: A folder in which to keep the tables and the figure.
+        out: A folder in which to keep the tables, the figure, and a dictionary as `scenario.toml`.
     """
     settings = {
         "nodes": nodes,
@@ -195,19 +205,23 @@ def sweep(
     options += [_parameter_option(name, values) for name, values in (parameters or {}).items()]
 
     with tempfile.TemporaryDirectory(prefix="gridseal-", ignore_cleanup_errors=True) as temporary:
-        prepared = prepare(scenario, folder, Path(temporary))
+        prepared = prepare(scenario, folder, Path(temporary), out)
         results = Path(temporary, "results") if out is None else Path(out)
         found, warnings = _simulator.run("sweep", prepared, [*options, f"--out={results}"], Path(temporary))
         tables = _read_tables(results, SWEEP_TABLES, found["time_zone"])
 
-    for failure in found["failures"]:
-        if failure["is_refusal"]:
-            raise StudyError(prepared.explain(failure["what"]))
-    failures = [failure | {"options": shlex.join(failure["options"])} for failure in found["failures"]]
+        for failure in found["failures"]:
+            if failure["is_refusal"]:
+                raise StudyError(prepared.explain(failure["what"]))
+        prepared.keep()
 
-    report = prepared.explain("\n".join(found["report"]))
+    rows = [(shlex.join(run["options"]), run["checker"], run["what"]) for run in found["failures"]]
+    rows += [(shlex.join(run["options"]), EXPECTATION, what) for run in found["unmet"] for what in run["what"]]
+    failures = pd.DataFrame(rows, columns=["options", "checker", "what"])
+
+    report = prepared.explain_report("\n".join(found["report"]))
     warn(map(prepared.explain, [*warnings, *found["caveats"]]))
-    return Sweep(found["ok"], report, pd.DataFrame(failures, columns=["options", "checker", "what"]), **tables)
+    return Sweep(found["ok"] and failures.empty, report, failures, **tables)
 
 
 def _text(value: object) -> str:
@@ -250,6 +264,31 @@ def _verdict(details: dict[str, Any]) -> str:
         return str(details["verdict"])
     # A run that hangs reports only that violation.
     return f"FAILED: {details['violations'][0]['what']}"
+
+
+def _trade_tables(trade: dict[str, Any] | None) -> dict[str, pd.DataFrame]:
+    if trade is None:
+        return {}
+
+    dues = [(meter, due / MILLIONTHS) for meter, due in trade["bills"].items()]
+    tables = {"bills": pd.DataFrame(dues, columns=["meter", "bill"])}
+    if trade["deliveries"] is not None:
+        tables["deliveries"] = _deliveries(trade)
+    return tables
+
+
+def _deliveries(trade: dict[str, Any]) -> pd.DataFrame:
+    rows = trade["deliveries"]
+    ppas = {ppa["id"]: ppa for ppa in trade["ppas"]}
+    table = pd.DataFrame(rows, columns=["epoch", "ppa"])
+    for party in ("seller", "buyer"):
+        table[party] = [ppas[row["ppa"]][party] for row in rows]
+
+    for stage in ("first", "final"):
+        table[f"{stage}_wh"] = [row[stage]["wh"] for row in rows]
+        table[f"{stage}_amount"] = [row[stage]["amount"] / MILLIONTHS for row in rows]
+        table[f"{stage}_certified_ms"] = pd.array([row[stage]["certified_ms"] for row in rows], dtype="Int64")
+    return table
 
 
 def _read_tables(folder: Path, files: Mapping[str, str], zone: str | None) -> dict[str, pd.DataFrame]:

@@ -9,7 +9,8 @@ import signal
 import subprocess
 import sys
 import sysconfig
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +22,9 @@ PROGRAM = "gridseal-sim"
 VERDICTS = (0, 1)
 # The exit code for invalid input.
 REFUSED = 2
+# The leader of the simulator's process group. Its input closes when Python dies, even by SIGKILL. It then ends the group,
+# and removes the temporary folder.
+GUARD = 'trap "" HUP INT TERM; read _; kill -s TERM 0; rm -rf -- "$1"; kill -s KILL 0'
 
 
 def run(command: str, scenario: Prepared, options: list[str], temporary: Path) -> tuple[dict[str, Any], list[str]]:
@@ -30,10 +34,10 @@ def run(command: str, scenario: Prepared, options: list[str], temporary: Path) -
     path = os.pathsep.join([os.path.dirname(sys.executable), *os.get_exec_path()])
     environment = os.environ | {"PATH": path, "TMPDIR": str(temporary)}
 
-    # With standard output in a file, only one pipe can fill up. In a session of their own, a sweep and its runs stop
-    # with one signal.
+    # With standard output in a file, only one pipe can fill up.
     output = temporary / "output.json"
-    with output.open("wb") as stdout:
+    progress = ""
+    with _guarded_group(temporary) as group, output.open("wb") as stdout:
         process = subprocess.Popen(
             arguments,
             stdin=subprocess.DEVNULL,
@@ -42,20 +46,18 @@ def run(command: str, scenario: Prepared, options: list[str], temporary: Path) -
             env=environment,
             encoding="utf-8",
             errors="replace",
-            start_new_session=True,
+            process_group=group,
         )
-    progress = ""
-    with process:
-        try:
-            for line in map(scenario.explain, process.stderr or ()):
-                print(line, end="", file=sys.stderr, flush=True)
-                progress += line
-            process.wait()
-        except BaseException:
-            with suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
-            process.wait()
-            raise
+        with process:
+            try:
+                for line in map(scenario.explain, process.stderr or ()):
+                    print(line, end="", file=sys.stderr, flush=True)
+                    progress += line
+                process.wait()
+            except BaseException:
+                _kill(group)
+                process.wait()
+                raise
 
     last_line = output.read_text(encoding="utf-8").rstrip().rpartition("\n")[2]
     if process.returncode in VERDICTS and last_line:
@@ -68,6 +70,26 @@ def run(command: str, scenario: Prepared, options: list[str], temporary: Path) -
         raise StudyError(scenario.explain(json.loads(last_line).get("error", progress)))
     # An invalid option ends the program before it knows of `--json-errors`, and before any progress.
     raise StudyError(progress.removeprefix("error: ").partition("\n\n")[0].strip())
+
+
+@contextmanager
+def _guarded_group(temporary: Path) -> Iterator[int]:
+    """Yields a process group in which a sweep and its runs stop with one signal, and which doesn't outlive Python."""
+    command = ["/bin/sh", "-c", GUARD, "gridseal-guard", str(temporary)]
+    silent = subprocess.DEVNULL
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=silent, stderr=silent, process_group=0) as guard:
+        try:
+            yield guard.pid
+        finally:
+            # The guard must be gone before its input closes, because the results in the folder are still needed.
+            _kill(guard.pid)
+            guard.wait()
+
+
+def _kill(group: int) -> None:
+    # macOS refuses a signal to a group that has only zombies.
+    with suppress(ProcessLookupError, PermissionError):
+        os.killpg(group, signal.SIGKILL)
 
 
 def _find_program() -> str:

@@ -2,9 +2,11 @@
 
 import os
 import select
+import shlex
 import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 from typing import Any
 
@@ -139,6 +141,46 @@ def test_names_files_and_trades_run_too(tmp_path: Path, monkeypatch: pytest.Monk
     assert swept.runs["nodes"].tolist() == [3, 5] and swept.quarters is None
 
 
+def test_a_trade_has_its_bills_and_each_epochs_first_and_final_delivery() -> None:
+    # The roof's value of epoch 2 is due at 2 s, and arrives only after that epoch's first seal.
+    cut_off = {"at": "1700ms", "do": "partition", "nodes": [1], "for": "2s"}
+    result = gridseal.simulate(TRADE | {"duration": "5s", "fault": [{"at": "800ms", "do": "transfer", "node": 2}, cut_off]})
+    assert dict(result.bills.to_numpy()) == {"roof": -0.06, "shop": 0.06}
+
+    first, second = result.deliveries.itertuples()
+    assert (first.epoch, first.ppa, first.seller, first.buyer) == (1, "solar", "roof", "shop")
+    assert (first.first_wh, first.final_wh, second.first_wh, second.final_wh) == (300, 300, 0, 300)
+    assert (second.first_amount, second.final_amount) == (0, 0.03)
+    assert 1500 < first.first_certified_ms == first.final_certified_ms < 1700
+    assert 2500 < second.first_certified_ms < 3700 < second.final_certified_ms
+
+
+def test_a_sweep_with_an_unmet_expectation_is_not_ok_and_its_advice_works(tmp_path: Path) -> None:
+    scenario = TRADE | {"duration": "3s", "expect": ["bill of shop is 9.99"]}
+    swept = gridseal.sweep(scenario, out=tmp_path / "my results")
+    assert not swept.ok and swept.summary["passed"].tolist() == [0]
+    [(options, checker, what)] = swept.failures.to_numpy()
+    assert (options, checker) == ("--seed=0 --nodes=3", "expectation") and what.startswith("bill of shop is 9.99: ")
+
+    advice = swept.report.split("replay with `")[1].split("`")[0]
+    replayed = subprocess.run(shlex.split(advice), capture_output=True, text=True, check=False)
+    assert replayed.returncode == 1 and f"✗ {what}" in replayed.stdout
+    assert "With the option `out`" in gridseal.sweep(scenario).report
+
+
+def test_out_keeps_a_dictionary_with_its_study_and_replaces_no_edited_file(tmp_path: Path) -> None:
+    gridseal.simulate(market(title="Earlier"), out=tmp_path)
+    result = gridseal.simulate(market(), out=tmp_path)
+    kept = tmp_path / "scenario.toml"
+    assert gridseal.simulate(kept).details["report"]["trace"] == result.details["report"]["trace"]
+
+    edited = kept.read_text() + "# my remark\n"
+    kept.write_text(edited)
+    with pytest.raises(gridseal.StudyError, match="scenario.toml, which no run has written, or which was edited since"):
+        gridseal.simulate(market(), out=tmp_path)
+    assert kept.read_text() == edited
+
+
 def test_a_studys_relative_layout_is_found(tmp_path: Path) -> None:
     (tmp_path / "roof.csv").write_text("start,energy\n2026-06-10T10:00Z,500\n2026-06-10T10:15Z,400\n")
     (tmp_path / "roof.toml").write_text("unit = 'Wh'\nflow = 'fed-in'\ncounter = false")
@@ -178,7 +220,8 @@ def test_a_sweep_refuses_settings_that_the_simulator_would_misread(options: Any)
         gridseal.sweep("outage", **options)
 
 
-def test_ctrl_c_stops_a_sweep_with_its_runs_and_programs(tmp_path: Path, street: Path) -> None:
+@pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
+def test_a_sweep_with_its_runs_and_programs_ends_with_python(tmp_path: Path, street: Path, ending: signal.Signals) -> None:
     # The program writes to a pipe when it has started, and keeps that open for as long as it lives.
     os.mkfifo(tmp_path / "alive")
     program = {"command": ["sh", "-c", "exec > alive; echo started; exec sleep 1000"], "patience": "1h"}
@@ -200,8 +243,13 @@ gridseal.sweep({scenario!r})
     ):
         ready, _, _ = select.select([pipe, notebook.stdout], [], [])
         assert ready == [pipe], "the sweep ended before its program started"
-        notebook.send_signal(signal.SIGINT)
+        notebook.send_signal(ending)
         os.set_blocking(pipe.fileno(), True)
         assert pipe.read() == "started\n"
-    assert notebook.returncode == -signal.SIGINT
+    assert notebook.returncode == -ending
+
+    # After SIGKILL, another process cleans up.
+    deadline = time.monotonic() + 60
+    while ending == signal.SIGKILL and any(temporary.iterdir()) and time.monotonic() < deadline:
+        time.sleep(0.01)
     assert list(temporary.iterdir()) == []

@@ -1,6 +1,6 @@
 //! Compares what each epoch's first seal delivered with what remained after its corrections.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use serde_json::Value;
@@ -21,6 +21,41 @@ pub(crate) struct Correction {
     pub(crate) first: Vec<Delivered>,
     /// The same at the end.
     pub(crate) corrected: Vec<Delivered>,
+}
+
+/// What one PPA delivered in one epoch.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct EpochDelivery {
+    pub(crate) epoch: u64,
+    /// The PPA's position in the file.
+    pub(crate) ppa: usize,
+    pub(crate) first: Sealed,
+    /// After all corrections.
+    pub(crate) last: Sealed,
+}
+
+/// A delivery, and the block from which on it had these figures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct Sealed {
+    #[serde(flatten)]
+    pub(crate) delivered: Delivered,
+    /// `None` if the epoch delivered nothing, and no client saw it sealed.
+    pub(crate) block: Option<u64>,
+}
+
+impl Correction {
+    /// Returns the correction of the epoch with these deliveries, if it had one.
+    pub(crate) fn of(deliveries: &[EpochDelivery]) -> Option<Correction> {
+        let any = deliveries.first()?;
+        let first = Vec::from_iter(deliveries.iter().map(|of_ppa| of_ppa.first.delivered));
+        let corrected = Vec::from_iter(deliveries.iter().map(|of_ppa| of_ppa.last.delivered));
+        (first != corrected).then_some(Correction {
+            epoch: any.epoch,
+            first_block: any.first.block?,
+            first,
+            corrected,
+        })
+    }
 }
 
 /// A delivery, or with negative energy its reversal.
@@ -51,27 +86,34 @@ impl Posting {
 }
 
 impl Trade {
-    /// Returns an epoch's correction, if it had one. `seen_block` is the earliest block in which a client saw
-    /// the epoch sealed. The journals alone don't tell that, because a seal that delivers nothing leaves no
+    /// Returns each PPA's delivery in an epoch. `seen_block` is the earliest block in which a client saw the
+    /// epoch sealed. The journals alone don't tell that, because a seal that delivers nothing leaves no
     /// posting.
-    pub(crate) fn correction(
+    pub(crate) fn deliveries(
         &self,
         epoch: u64,
         seen_block: Option<u64>,
         journals: &Journals,
-    ) -> Option<Correction> {
+    ) -> Vec<EpochDelivery> {
         let postings = self.postings(epoch, journals);
         let blocks = postings.iter().flatten().map(|posting| posting.block);
-        let first_block = blocks.chain(seen_block).min()?;
+        let first_block = blocks.chain(seen_block).min();
 
-        let first = Vec::from_iter(postings.iter().map(|of_ppa| total(of_ppa, first_block)));
-        let corrected = Vec::from_iter(postings.iter().map(|of_ppa| total(of_ppa, u64::MAX)));
-        (first != corrected).then_some(Correction {
-            epoch,
-            first_block,
-            first,
-            corrected,
-        })
+        let mut deliveries = Vec::new();
+        for (ppa, of_ppa) in postings.iter().enumerate() {
+            let first = Sealed {
+                delivered: total(of_ppa, first_block.unwrap_or(0)),
+                block: first_block,
+            };
+            let last = last_change(of_ppa, first);
+            deliveries.push(EpochDelivery {
+                epoch,
+                ppa,
+                first,
+                last,
+            });
+        }
+        deliveries
     }
 
     /// Whether any PPA has delivered energy in an epoch, after all corrections.
@@ -96,6 +138,21 @@ impl Trade {
         }
         postings
     }
+}
+
+/// A correction may reverse a delivery and post the same again, which changes nothing.
+fn last_change(postings: &[Posting], first: Sealed) -> Sealed {
+    let mut last = first;
+    for block in BTreeSet::from_iter(postings.iter().map(|posting| posting.block)) {
+        let delivered = total(postings, block);
+        if delivered != last.delivered {
+            last = Sealed {
+                delivered,
+                block: Some(block),
+            };
+        }
+    }
+    last
 }
 
 fn total(postings: &[Posting], last_block: u64) -> Delivered {

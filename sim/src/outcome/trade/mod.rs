@@ -17,7 +17,7 @@ use serde::Serialize;
 use super::Report;
 use crate::faults::timeline::{self, Event, EventKind};
 use crate::outcome::trade::bills::{Bills, Delivered};
-use crate::outcome::trade::corrections::{Correction, Journals};
+use crate::outcome::trade::corrections::{Correction, EpochDelivery, Journals};
 use crate::outcome::trade::journal::Journal;
 use crate::scenario::RunSpec;
 use crate::scenario::trade::Trade;
@@ -69,6 +69,9 @@ pub(crate) struct TradeResult {
     pub(crate) bills: BTreeMap<String, i64>,
     /// `None` if the run ended before the journals were read.
     pub(crate) corrections: Option<Vec<Correction>>,
+    /// By epoch and PPA, and `None` likewise. The report adds the times of their certificates.
+    #[serde(skip)]
+    pub(crate) deliveries: Option<Vec<EpochDelivery>>,
     /// Only a trade with upstreams has one, because its energy takes ways that the PPAs don't show.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) journal: Option<Journal>,
@@ -121,19 +124,26 @@ impl TradeResult {
         });
         let dues = bills.iter().map(|(meter, bill)| (meter.clone(), bill.due));
         let journals = history.shown.values().next().map(|shown| &shown.journals);
+        let deliveries = journals.map(|journals| deliveries(trade, journals));
         Some(TradeResult {
             ppas: ppas.collect(),
             bills: dues.collect(),
-            corrections: journals.map(|journals| corrections(trade, journals)),
+            corrections: deliveries.as_deref().map(corrections),
+            deliveries,
             journal: journals.and_then(|journals| trade.sample_journal(journals)),
         })
     }
 }
 
-fn corrections(trade: &Trade, journals: &Journals) -> Vec<Correction> {
+fn deliveries(trade: &Trade, journals: &Journals) -> Vec<EpochDelivery> {
     let first_blocks = first_blocks();
-    let correction = |epoch| trade.correction(epoch, first_blocks.get(&epoch).copied(), journals);
-    (1..=trade.epochs).filter_map(correction).collect()
+    let of_epoch = |epoch| trade.deliveries(epoch, first_blocks.get(&epoch).copied(), journals);
+    (1..=trade.epochs).flat_map(of_epoch).collect()
+}
+
+fn corrections(deliveries: &[EpochDelivery]) -> Vec<Correction> {
+    let epochs = deliveries.chunk_by(|a, b| a.epoch == b.epoch);
+    epochs.filter_map(Correction::of).collect()
 }
 
 /// By epoch: the earliest block in which a client saw it sealed. The run's timeline must still be active.

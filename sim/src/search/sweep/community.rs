@@ -54,7 +54,7 @@ pub(super) fn run(runner: &Runner) -> io::Result<bool> {
         folder.replace_results(&[])?;
         return Ok(false);
     }
-    report(&points, &billed, &folder, &runner.printer)?;
+    report(&points, &billed, &folder, runner)?;
     Ok(true)
 }
 
@@ -206,8 +206,10 @@ fn report(
     points: &[Point],
     billed: &[(&Point, Vec<Run>)],
     folder: &Folder,
-    printer: &Printer,
+    runner: &Runner,
 ) -> io::Result<()> {
+    let printer = &runner.printer;
+
     // One run that diverges discredits all runs of the same programs, including those that agree by chance.
     let diverging = billed.iter().filter(|(_, runs)| runs.iter().any(Run::diverges));
     let unrepeatable = BTreeSet::from_iter(diverging.map(|(point, _)| &point.commands));
@@ -243,7 +245,17 @@ fn report(
     print_tables(&samples, &pairs, printer);
     let runs = Vec::from_iter(samples.iter().flat_map(|sample| sample.runs));
     print_caveats(&runs, printer);
-    printer.print_success(format!("All checks passed in {} runs.", runs.len()), &folder.path);
+    runner.print_unmet();
+
+    let verdict = if printer.has_unmet() {
+        format!(
+            "No guarantee was violated in {}.",
+            counted(runs.len() as u64, "run(s)")
+        )
+    } else {
+        format!("All checks passed in {} runs.", runs.len())
+    };
+    printer.print_success(verdict, &folder.path);
     Ok(())
 }
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use checkers::Checker;
+use checkers::wording::counted;
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::json;
@@ -24,6 +25,7 @@ struct Findings {
     /// About the input.
     warnings: Vec<String>,
     failures: Vec<Failure>,
+    unmet: Vec<Unmet>,
     /// The zone of the community's clock; `None` for UTC, and without a community.
     time_zone: Option<String>,
 }
@@ -37,6 +39,17 @@ struct Failure {
     what: String,
     /// Whether the run rejected its input, and so checked nothing.
     is_refusal: bool,
+}
+
+/// The expectations that a run didn't meet, although it kept all guarantees.
+#[derive(Serialize)]
+struct Unmet {
+    /// The run's place in the sweep.
+    #[serde(skip)]
+    position: usize,
+    options: Vec<String>,
+    /// Each as `sentence: reason`.
+    what: Vec<String>,
 }
 
 impl Printer {
@@ -88,6 +101,42 @@ impl Printer {
         self.print(format!(
             "FAILED: {checker}: {what}\n  replay with `{replay_command}`"
         ));
+    }
+
+    pub(super) fn record_unmet(&self, position: usize, options: &[String], what: &[String]) {
+        if what.is_empty() {
+            return;
+        }
+
+        // Parallel runs end in any order.
+        let runs = &mut self.findings.lock().unmet;
+        let unmet = Unmet {
+            position,
+            options: options.to_vec(),
+            what: what.to_vec(),
+        };
+        runs.insert(runs.partition_point(|run| run.position < position), unmet);
+    }
+
+    /// Counts the runs with unmet expectations, and says how to repeat the first.
+    pub(super) fn print_unmet(&self, replay_command: impl FnOnce(&[String]) -> String) {
+        let findings = self.findings.lock();
+        let Some(first) = findings.unmet.first() else {
+            return;
+        };
+        let paragraph = format!(
+            "Expectations were not met in {}. The first is: {}\n  replay with `{}`",
+            counted(findings.unmet.len() as u64, "run(s)"),
+            first.what[0],
+            replay_command(&first.options)
+        );
+
+        drop(findings);
+        self.print(paragraph);
+    }
+
+    pub(super) fn has_unmet(&self) -> bool {
+        !self.findings.lock().unmet.is_empty()
     }
 
     /// Prints the last sentence of a sweep that passed. A program that asks for JSON knows the folder.

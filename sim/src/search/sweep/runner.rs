@@ -82,11 +82,16 @@ impl Runner<'_> {
         )?;
 
         let Some(violation) = case.outcome.violations.first() else {
+            self.printer.record_unmet(position, options, &case.unmet);
             return Ok(Some(case));
         };
         self.printer
             .print_failure(violation, options, &self.replay_command(options));
         Ok(None)
+    }
+
+    pub(super) fn print_unmet(&self) {
+        self.printer.print_unmet(|options| self.replay_command(options));
     }
 
     pub(super) fn replay_command(&self, options: &[String]) -> String {

@@ -49,16 +49,7 @@ pub(super) fn run(runner: &Runner) -> io::Result<bool> {
         .printer
         .print(tables::text(&trade_results::columns(&samples)));
     print_notes(&runner.printer, &runs);
-
-    let unmet = Vec::from_iter(runs.iter().zip(&queue).filter(|(run, _)| !run.unmet.is_empty()));
-    if let Some((run, (point, seed))) = unmet.first() {
-        runner.printer.print(format!(
-            "Expectations were not met in {}. The first is: {}\n  replay with `{}`",
-            counted(unmet.len() as u64, "run(s)"),
-            run.unmet[0],
-            runner.replay_command(&options(point, *seed))
-        ));
-    }
+    runner.print_unmet();
 
     let verdict = format!(
         "No guarantee was violated in {}.",
