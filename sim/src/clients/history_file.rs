@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 
 use crate::support::output::write_error;
-use crate::support::trace;
+use crate::support::{trace, written};
 
 thread_local! {
     /// The history, or the first error in writing it.
@@ -29,6 +29,7 @@ impl History {
     fn writer(&mut self) -> io::Result<&mut BufWriter<File>> {
         if !self.has_begun && self.path.is_file() {
             self.file.get_ref().set_len(0)?;
+            written::begin(&self.path);
         }
         self.has_begun = true;
         Ok(&mut self.file)
@@ -52,6 +53,7 @@ pub(crate) fn record<T>(path: Option<&Path>, command: impl FnOnce() -> io::Resul
     {
         let flushed = history.and_then(|mut history| history.writer()?.flush());
         flushed.map_err(|e| write_error(path, &e))?;
+        written::finish(path);
     }
     result
 }

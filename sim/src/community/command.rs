@@ -17,7 +17,7 @@ use crate::report::overwrite;
 use crate::report::text;
 use crate::report::text::findings::{self, Detail};
 use crate::scenario::examples;
-use crate::support::output::{can_write, write_error};
+use crate::support::output::{can_write, write, write_error};
 
 /// How the calling command reports a run.
 pub(crate) struct Output<'a> {
@@ -44,10 +44,6 @@ pub(crate) fn prepare(folder: &Path, names: &[&str], inputs: &[PathBuf]) -> io::
     names
         .iter()
         .try_for_each(|name| can_write(Some(&folder.join(name))).map_err(remedy))
-}
-
-fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
-    std::fs::write(path, content).map_err(|e| write_error(path, &e))
 }
 
 /// Writes a file of results. Without content, removes that of an earlier run, so that it can't pass for this

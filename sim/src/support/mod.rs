@@ -10,3 +10,4 @@ pub(crate) mod terminal;
 pub(crate) mod trace;
 pub(crate) mod warnings;
 pub(crate) mod watchdog;
+pub(crate) mod written;

@@ -1,8 +1,10 @@
-//! Checks output files before a run, and names them in errors.
+//! Checks output files before a run, writes them, and names them in errors.
 
 use std::fs::{File, Metadata};
 use std::io;
 use std::path::Path;
+
+use super::written;
 
 /// Checks that an output file can be written, so that a long run doesn't fail at its end.
 pub(crate) fn can_write(path: Option<&Path>) -> io::Result<()> {
@@ -15,7 +17,14 @@ pub(crate) fn can_write(path: Option<&Path>) -> io::Result<()> {
     result.map_err(|e| write_error(path, &e))
 }
 
-/// Writes a file so that an interruption leaves either its old or its new content.
+/// Writes an output, which a later run may replace unless it was edited.
+pub(crate) fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
+    std::fs::write(path, content).map_err(|e| write_error(path, &e))?;
+    written::finish(path);
+    Ok(())
+}
+
+/// Like [`write()`], but an interruption leaves either the file's old or its new content.
 pub(crate) fn replace(path: &Path, text: &str) -> io::Result<()> {
     let write = || {
         // Renaming would replace a link or a device instead of writing to it.
@@ -29,7 +38,9 @@ pub(crate) fn replace(path: &Path, text: &str) -> io::Result<()> {
         draft.persist(path)?;
         Ok(())
     };
-    write().map_err(|e| write_error(path, &e))
+    write().map_err(|e| write_error(path, &e))?;
+    written::finish(path);
+    Ok(())
 }
 
 /// Adds the file's path to a write error.

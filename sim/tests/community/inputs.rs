@@ -19,8 +19,11 @@ fn no_output_replaces_an_input() {
             "title = 'Plain'\n[[program]]\nname = 'own'\ncommand = ['sh', 'own.sh']\n",
         ),
         ("own.sh", "true"),
-        ("bare.toml", "title = 'Bare'\n"),
-        ("3-voters-intact.toml", "title = 'Failed'\nnodes = 3\n"),
+        ("bare.toml", "title = 'Bare'\nclients = 1\n"),
+        (
+            "3-voters-intact.toml",
+            "title = 'Failed'\nnodes = 3\nclients = 1\n",
+        ),
         ("cluster.toml", CLUSTER),
         ("old/.fault-free-runs/noon.toml", &hidden),
     ];
@@ -59,9 +62,9 @@ fn no_output_replaces_an_input() {
 }
 
 #[test]
-fn only_an_earlier_runs_output_is_replaced() {
+fn only_an_earlier_runs_unedited_output_is_replaced() {
     let folder = Folder::with(SCENARIO);
-    folder.write("bare.toml", "title = 'Bare'\nduration = '1s'\n");
+    folder.write("bare.toml", "title = 'Bare'\nclients = 1\nduration = '1s'\n");
     let own = [
         ("members.csv", "name,iban\nAnn,XX00\n"),
         ("report.html", "<!doctype html>\n<p>The board's report</p>\n"),
@@ -91,5 +94,24 @@ fn only_an_earlier_runs_output_is_replaced() {
 
     for _ in 0..2 {
         folder.sim("scenario noon.toml --log trace --history requests", 0);
+    }
+
+    for name in [
+        "trace",
+        "requests",
+        "noon-results/members.csv",
+        "noon-results/report.html",
+    ] {
+        let written = folder.read(name);
+        let edited = format!("{written}my remark\n");
+        folder.write(name, &edited);
+
+        let said = folder.sim("scenario noon.toml --log trace --history requests", 2);
+        assert!(
+            said.contains(&format!("{name}, which no run has written, or which was edited")),
+            "{said}"
+        );
+        assert_eq!(folder.read(name), edited);
+        folder.write(name, &written);
     }
 }

@@ -251,7 +251,8 @@ fn each_value_of_a_parameter_has_one_fault_free_run() {
     let entries = std::fs::read_dir(folder.path("out")).unwrap();
     let mut files = Vec::from_iter(entries.map(|entry| entry.unwrap().file_name()));
     files.sort();
-    let results = "differences.csv members.csv quarters.csv summary.csv sweep.csv sweep.svg";
+    let results =
+        ".gridseal-sim-outputs.json differences.csv members.csv quarters.csv summary.csv sweep.csv sweep.svg";
     assert_eq!(files, Vec::from_iter(results.split(' ')));
 }
 
