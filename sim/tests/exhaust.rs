@@ -75,6 +75,13 @@ fn a_failing_program_is_reported_and_its_topology_replays() {
     let page = std::fs::read_to_string(folder.path().join("all.html")).expect("the page");
     assert!(page.contains("&lt;mine&gt;") && page.contains("<figure id=\"cut12\" class=\"failed\">"));
 
+    assert!(page.contains(" exhaust s.toml --write cut12</code>"), "{page}");
+    sim(folder.path(), "exhaust s.toml --write cut12 --out written", 0);
+    let [saved, written] = ["failed-topologies", "written"].map(|name| {
+        std::fs::read_to_string(folder.path().join(name).join("3-voters-cut12.toml")).expect(name)
+    });
+    assert_eq!(saved, written);
+
     let (printed, _) = sim(
         folder.path(),
         "replay failed-topologies/3-voters-cut12.toml --json",
@@ -109,6 +116,7 @@ fn bad_input_is_refused_before_any_run() {
             "exhaust --nodes 3 --html no/page.html",
             "can't write no/page.html",
         ),
+        ("exhaust --nodes 3 --write cut14", "no run `cut14`"),
         ("exhaust --nodes 3 --out s.toml", "expected a folder"),
     ] {
         let (_, errors) = sim(folder.path(), args, 2);

@@ -20,7 +20,12 @@ fn each_row_tells_what_a_power_cut_loses_and_a_saved_cell_replays() {
     assert_eq!([&result["epoch"], &result["requested_ms"]], [3, 3_500]);
     assert_contains(
         &folder.read("s.html"),
-        &["&lt;mine&gt;", " (leader)</th>", ">recomputed</td>"],
+        &[
+            "&lt;mine&gt;",
+            " (leader)</th>",
+            ">recomputed</td>",
+            " exhaust s.toml --steps --write power-cut-all-at-3500ms</code>",
+        ],
     );
 
     let steps = list(&result["steps"]);
@@ -91,6 +96,19 @@ fn every_node_passes_through_every_stage_and_following_changes_no_event() {
         let nodes = advances.iter().filter(|advance| advance["stage"] == stage);
         assert_eq!(nodes.count(), 3, "{stage}: {advances:?}");
     }
+}
+
+#[test]
+fn the_scenario_of_one_cell_is_written_without_the_search() {
+    let folder = Folder::with(&[("s.toml", &format!("{SMALL_TRADE}duration = '2s'"))]);
+    let unknown = folder.run("exhaust s.toml --steps=1 --write cut-off-1-at-7ms", 2);
+    assert_contains(&unknown, &["such as `cut-off-1-at-1500ms`"]);
+
+    folder.run("exhaust s.toml --steps=1 --write power-cut-2-at-1500ms", 0);
+    assert_contains(
+        &folder.run("scenario 3-voters-power-cut-2-at-1500ms.toml", 0),
+        &["from 1.500 s to 3.500 s, n2 loses power"],
+    );
 }
 
 #[test]

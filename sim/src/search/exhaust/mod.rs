@@ -6,6 +6,7 @@
 
 mod page;
 mod scenario;
+mod single_cell;
 mod steps;
 mod summary;
 mod topology;
@@ -20,6 +21,7 @@ use parking_lot::Mutex;
 use server::outln;
 
 use self::scenario::Template;
+use self::single_cell::WriteCommand;
 use self::summary::{Run, Summary};
 use self::topology::{Extras, Topology};
 use crate::report::overwrite;
@@ -28,7 +30,7 @@ use crate::scenario::parameters::read_parameter;
 use crate::scenario::timing::ClusterFile;
 use crate::scenario::{RunSpec, SealChoice};
 use crate::search::child::{self, CaseOutcome};
-use crate::support::output::{can_write, write_error};
+use crate::support::output::{self, can_write, write_error};
 use crate::support::progress::Counter;
 
 /// Arguments of `sim exhaust`.
@@ -61,6 +63,10 @@ pub(crate) struct Arguments {
     /// that is the seal of the first epoch after epoch 1 in which a PPA delivers.
     #[arg(long, value_name = "EPOCH", require_equals = true, requires = "file", conflicts_with_all = ["only", "node_faults", "refusals"])]
     steps: Option<Option<u64>>,
+    /// Writes the scenario of one run instead of searching, into the working directory or --out. The page of
+    /// --html has this command for each run.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["only", "html", "json"])]
+    write: Option<String>,
     /// The seed of every run; by default the scenario's, or else 1.
     #[arg(long)]
     seed: Option<u64>,
@@ -114,7 +120,9 @@ impl Arguments {
     }
 
     fn out(&self) -> &Path {
-        let default = if self.steps.is_some() {
+        let default = if self.write.is_some() {
+            ""
+        } else if self.steps.is_some() {
             "failed-steps"
         } else {
             "failed-topologies"
@@ -157,9 +165,8 @@ impl Arguments {
 
     /// Keeps the scenario of a run that failed.
     fn save(&self, case: &RunSpec, file: &Path) -> io::Result<()> {
-        let written =
-            std::fs::create_dir_all(self.out()).and_then(|()| std::fs::write(file, case.to_toml_for(file)));
-        written.map_err(|error| write_error(file, &error))
+        std::fs::create_dir_all(self.out()).map_err(|error| write_error(file, &error))?;
+        output::write(file, case.to_toml_for(file))
     }
 
     /// Runs each item in parallel, and counts the `items` and their failures on standard error.
@@ -207,6 +214,18 @@ fn file_name(topology: &Topology) -> String {
     format!("{}-voters-{}.toml", topology.voters, topology.name())
 }
 
+fn write_topology(args: &Arguments, template: &Template, name: &str) -> io::Result<bool> {
+    let extras = Extras {
+        node_faults: true,
+        refusals: true,
+    };
+    let topologies = Topology::all(template.case().nodes, extras);
+    let Some(topology) = topologies.iter().find(|topology| topology.name() == name) else {
+        return Err(single_cell::unknown(name, "cut12"));
+    };
+    single_cell::write(args, &template.scenario(topology), &file_name(topology))
+}
+
 /// Runs all topologies, prints the summary, and returns whether all passed. Progress goes to standard error.
 pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
     let cluster = args.cluster.as_deref().map(ClusterFile::read).transpose()?;
@@ -216,6 +235,9 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
     let drafts = tempfile::Builder::new().prefix("gridseal-exhaust-").tempdir()?;
     if let Some(epoch) = args.steps {
         return steps::run(args, &template, SealChoice::of(epoch), drafts.path());
+    }
+    if let Some(name) = &args.write {
+        return write_topology(args, &template, name);
     }
 
     let topologies = args.topologies(template.case().nodes)?;
@@ -240,7 +262,7 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
         outln!("{summary}");
     }
     if let Some(path) = &args.html {
-        std::fs::write(path, page::render(&summary)).map_err(|error| write_error(path, &error))?;
+        output::write(path, page::render(&summary, &WriteCommand::of(args)))?;
     }
     Ok(summary.is_ok())
 }

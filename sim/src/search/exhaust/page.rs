@@ -4,6 +4,7 @@ use std::f64::consts::TAU;
 
 use checkers::wording::counted;
 
+use super::single_cell::WriteCommand;
 use super::summary::{Course, Run, Summary};
 use super::topology::{LEADER, Topology};
 use crate::report::html::escaped;
@@ -40,7 +41,7 @@ pub(super) fn head(title: &str, style: &str) -> String {
     )
 }
 
-pub(super) fn render(summary: &Summary<'_>) -> String {
+pub(super) fn render(summary: &Summary<'_>, command: &WriteCommand) -> String {
     let title = escaped(&summary.title());
     let (heading, worst) = summary.worst();
     let rows = summary.table().into_iter();
@@ -75,7 +76,7 @@ pub(super) fn render(summary: &Summary<'_>) -> String {
         format!("<ul>{}</ul>\n{LEGEND}{more_legend}", String::from_iter(failures)),
         format!(
             "<div class=\"cards\">\n{}</div>",
-            String::from_iter(summary.runs.iter().map(card))
+            String::from_iter(summary.runs.iter().map(|run| card(run, command)))
         ),
         "</body>\n</html>\n".to_owned(),
     ]
@@ -93,7 +94,7 @@ fn section(heading: &str, lines: &[String]) -> String {
     )
 }
 
-fn card(run: &Run) -> String {
+fn card(run: &Run, command: &WriteCommand) -> String {
     let name = run.topology.name();
     let leaders = run.period.as_ref().map(|period| &period.leaders);
     let leader = leaders.and_then(|leaders| leaders.last().copied());
@@ -130,8 +131,10 @@ fn card(run: &Run) -> String {
         None => ("", String::new()),
     };
     format!(
-        "<figure id=\"{name}\"{class}>{}<figcaption><b>{name}</b>{failure}{results}</figcaption></figure>\n",
-        graph(&run.topology, leader)
+        "<figure id=\"{name}\"{class}>{}<figcaption><b>{name}</b>{failure}{results}\
+         <details><summary>write its scenario</summary><code>{}</code></details></figcaption></figure>\n",
+        graph(&run.topology, leader),
+        escaped(&command.for_cell(&name))
     )
 }
 

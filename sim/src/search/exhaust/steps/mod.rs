@@ -18,10 +18,11 @@ use self::step_fault::{StepFault, fault_ms};
 use self::table::{Cell, Failure, Row, Seal, Table};
 use super::Arguments;
 use super::scenario::Template;
+use super::single_cell::{self, WriteCommand};
 use crate::outcome::followed_seal::FollowedSeal;
 use crate::scenario::{RunSpec, SealChoice};
 use crate::search::child::CaseOutcome;
-use crate::support::output::write_error;
+use crate::support::output;
 
 /// How long a run goes on after its fault has ended, at least.
 const MARGIN_MS: u64 = 1_000;
@@ -42,6 +43,11 @@ pub(super) fn run(
     runner.calm.print_source_notes();
 
     let outcome = runner.run_calm(choice)?;
+    if let Some(name) = &args.write {
+        let followed = outcome.followed_seal.ok_or_else(|| runner.no_seal(choice))?;
+        return runner.write_cell(&followed, name);
+    }
+
     let calm_failure = runner.keep_failure(&runner.calm, outcome.failure(), &runner.calm_file_name())?;
     let mut seal = None;
     // A guarantee that is violated without any fault would only fail every cell.
@@ -64,7 +70,7 @@ pub(super) fn run(
         outln!("{}", text::render(&table));
     }
     if let Some(path) = &args.html {
-        std::fs::write(path, page::render(&table)).map_err(|error| write_error(path, &error))?;
+        output::write(path, page::render(&table, &WriteCommand::of(args)))?;
     }
     Ok(table.is_ok())
 }
@@ -113,7 +119,7 @@ impl Runner<'_> {
     }
 
     fn file_name(&self, at_ms: u64, fault: StepFault) -> String {
-        format!("{}-voters-{}-at-{at_ms}ms.toml", self.calm.nodes, fault.name())
+        format!("{}-voters-{}.toml", self.calm.nodes, fault.name_at(at_ms))
     }
 
     fn replay(&self, case: &RunSpec, name: &str, choice: SealChoice) -> io::Result<CaseOutcome> {
@@ -140,6 +146,23 @@ impl Runner<'_> {
             // The steps are taken from a new run, because the final checks may have begun amid them.
             self.calm.duration_ms = ends_ms + MARGIN_MS;
         }
+    }
+
+    fn write_cell(&self, seal: &FollowedSeal, name: &str) -> io::Result<bool> {
+        for at_ms in seal.steps_ms() {
+            for fault in StepFault::all(self.calm.nodes) {
+                if fault.name_at(at_ms) == name {
+                    let case = fault.scenario(&self.calm, at_ms);
+                    return single_cell::write(self.args, &case, &self.file_name(at_ms, fault));
+                }
+            }
+        }
+
+        let first_ms = seal.steps_ms().pop_first().unwrap_or(seal.requested_ms);
+        Err(single_cell::unknown(
+            name,
+            &StepFault::CutOff(1).name_at(first_ms),
+        ))
     }
 
     fn run_cells(&self, seal: &FollowedSeal) -> io::Result<Vec<Row>> {

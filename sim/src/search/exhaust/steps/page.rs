@@ -1,13 +1,14 @@
 //! Shows the table of `--steps` on a page without scripts or external resources.
 
 use super::step_fault::StepFault;
-use super::table::{Cell, DONE_HEADING, EXPLANATION, MAX_NODES_IN_ONE_TABLE, Seal, Table, describe};
+use super::table::{Cell, DONE_HEADING, EXPLANATION, MAX_NODES_IN_ONE_TABLE, Row, Seal, Table, describe};
 use crate::report::html::escaped;
 use crate::search::exhaust::page::head;
+use crate::search::exhaust::single_cell::WriteCommand;
 
 const STYLE: &str = include_str!("page.css");
 
-pub(super) fn render(table: &Table<'_>) -> String {
+pub(super) fn render(table: &Table<'_>, command: &WriteCommand) -> String {
     let title = escaped(&table.title());
     let class = if table.is_ok() { "good" } else { "bad" };
     let mut parts = vec![
@@ -36,10 +37,11 @@ pub(super) fn render(table: &Table<'_>) -> String {
         let stages =
             legend.map(|(word, meaning)| format!("<dt class=\"{word}\">{word}</dt><dd>{meaning}</dd>"));
         parts.extend([
-            format!("<p>{}</p>", EXPLANATION.join("<br>")),
+            format!("<p>{} Click a cell for the command that writes its scenario.</p>", EXPLANATION.join("<br>")),
             format!("<div class=\"wide\">{}</div>", String::from_iter(tables)),
             "<p>In <span class=\"key delayed\">these runs</span>, the fault delayed the certificate by more than a heartbeat. A node does these things in turn:</p>".to_owned(),
             format!("<dl>{}</dl>", String::from_iter(stages)),
+            commands(seal, command),
         ]);
     }
 
@@ -52,6 +54,21 @@ pub(super) fn render(table: &Table<'_>) -> String {
         String::from_iter(failures)
     ));
     parts.join("\n")
+}
+
+/// A paragraph for each cell, of which the style sheet shows only the one that was clicked.
+fn commands(seal: &Seal, command: &WriteCommand) -> String {
+    let mut html = String::new();
+    for row in &seal.rows {
+        for cell in &row.cells {
+            let name = cell.fault.name_at(row.at_ms);
+            let command = escaped(&command.for_cell(&name));
+            html += &format!(
+                "<p class=\"command\" id=\"{name}\">To write this run's scenario: <code>{command}</code></p>\n"
+            );
+        }
+    }
+    html
 }
 
 /// The columns under one heading.
@@ -72,14 +89,14 @@ fn groups(seal: &Seal, nodes: u64, delayed_ms: u64) -> Vec<Group> {
     }];
 
     for faults in StepFault::all(nodes).chunk_by(|a, b| a.kind() == b.kind()) {
-        let cells = |results: &[Cell]| {
-            let own = results.iter().filter(|result| faults.contains(&result.fault));
-            String::from_iter(own.map(|result| cell(result, delayed_ms)))
+        let cells = |row: &Row| {
+            let own = row.cells.iter().filter(|result| faults.contains(&result.fault));
+            String::from_iter(own.map(|result| cell(result, row.at_ms, delayed_ms)))
         };
         groups.push(Group {
             heading: faults[0].kind(),
             nodes: faults.iter().map(|fault| fault.node()).collect(),
-            rows: seal.rows.iter().map(|row| cells(&row.cells)).collect(),
+            rows: seal.rows.iter().map(cells).collect(),
         });
     }
     groups
@@ -119,15 +136,16 @@ fn done_cell(seal: &Seal, node: u64, at_ms: u64) -> String {
     format!("<td class=\"done {done} {}\">{done}</td>", first(Some(node)))
 }
 
-fn cell(cell: &Cell, delayed_ms: u64) -> String {
+fn cell(cell: &Cell, at_ms: u64, delayed_ms: u64) -> String {
     let (class, title) = match &cell.failure {
         Some(failure) => ("failed", escaped(&failure.why)),
         None if cell.certificate_ms > Some(delayed_ms) => ("delayed", cell.fault.name()),
         None => ("quick", cell.fault.name()),
     };
     format!(
-        "<td class=\"{class} {}\" title=\"{title}\">{}</td>",
+        "<td class=\"{class} {}\" title=\"{title}\"><a href=\"#{}\">{}</a></td>",
         first(cell.fault.node()),
+        cell.fault.name_at(at_ms),
         cell.text()
     )
 }

@@ -52,6 +52,11 @@ impl StepFault {
         }
     }
 
+    /// The name of its run at one step.
+    pub(super) fn name_at(self, at_ms: u64) -> String {
+        format!("{}-at-{at_ms}ms", self.name())
+    }
+
     fn faults(self, nodes: u64) -> Vec<Fault> {
         let power_cut = |node| Fault::power_cut(node, Loss::Everything);
         match self {
