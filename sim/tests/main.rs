@@ -8,6 +8,7 @@ mod deadlines;
 mod determinism;
 mod evidence;
 mod exhaust;
+mod failed_pages;
 mod folder;
 mod outages;
 mod own_scenarios;

@@ -134,6 +134,48 @@ def day(page, simulator, folder):
     assert "11:13" in moments and len(list(step_through(page, moments))) > 8
 
 
+def failure(page, simulator, folder):
+    (folder / "late.toml").write_text("""
+        nodes = 3
+        duration = "4s"
+        meter = [{ name = "pv", node = 1, wh = -900 }, { name = "mill", node = 2, wh = 650 }]
+        ppa = [{ seller = "pv", buyer = "mill", energy = "1kWh", price = "13ct" }]
+        fault = [{ at = "1600ms", do = "isolate-leader", for = "2s" }]
+        expect = ["writes resume within 120ms"]
+    """)
+    page.goto(replay(simulator, folder, "late.toml")[0])
+    link = page.get_by_role("link", name="the limit ran out at 1.720 s")
+    event = page.locator("#logs-event")
+    expect(link).to_be_in_viewport()
+    expect(event).to_contain_text("“writes resume within 120ms” is not met")
+    assert "#" not in page.url
+
+    for _ in range(2):
+        link.click()
+        expect(event).to_be_in_viewport()
+
+    page.get_by_role("button", name="Previous event").click()
+    expect(page).to_have_url(re.compile("#at=16\\d\\d$"))
+    page.locator("#logs-time").fill("3000")
+    page.reload()
+    expect(page.locator("#logs-now")).to_have_text("3.000 s")
+
+
+def assert_labels_are_clear(page):
+    """No two texts of the picture overlap, and none touches a node's line."""
+    collisions = page.evaluate("""() => {
+        const texts = [...document.querySelectorAll(".overview text")].map(text => [text.textContent, text.getBBox()])
+        const covers = (box, x, y) => box.x < x && x < box.x + box.width && box.y < y && y < box.y + box.height
+        const overlap = (a, b) => a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height
+        const points = [...document.querySelectorAll(".overview path.node")].flatMap(line =>
+            Array.from({ length: line.getTotalLength() / 3 }, (_, step) => line.getPointAtLength(3 * step)))
+        return texts.filter(([, box], position) =>
+            texts.slice(0, position).some(([, other]) => overlap(box, other)) || points.some(({ x, y }) => covers(box, x, y))
+        ).map(([text]) => text)
+    }""")
+    assert not collisions, (page.url, collisions)
+
+
 def without_script(browser, folder):
     page = browser.new_context(java_script_enabled=False).new_page()
     page.goto((folder / "ppa-partition.html").as_uri())
@@ -157,8 +199,9 @@ def main(simulator, folder, picture=None):
             page.goto(replay(simulator, folder, "ppa-partition")[0])
             page.locator("#logs-view").screenshot(path=picture)
         else:
-            for step in (partition, seven_nodes_and_a_hostile_name, forgery, day):
+            for step in (partition, seven_nodes_and_a_hostile_name, forgery, day, failure):
                 step(page, simulator, folder)
+                assert_labels_are_clear(page)
             without_script(browser, folder)
         browser.close()
     assert not troubles, troubles

@@ -64,6 +64,12 @@ pub(crate) struct NoEffect {
 }
 
 impl Entry {
+    /// Whether its leader has stored other content under the same id. `rivals` are all entries at its index.
+    pub(crate) fn is_forged(&self, rivals: &[Entry]) -> bool {
+        let is_leaders_own = |rival: &Entry| rival.id == self.id && rival.was_stored_by(self.id.leader.node);
+        !is_leaders_own(self) && rivals.iter().any(is_leaders_own)
+    }
+
     pub(crate) fn is_filler(&self) -> bool {
         self.parts.iter().all(Part::is_filler)
     }

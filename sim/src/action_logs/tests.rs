@@ -87,7 +87,7 @@ impl Run {
     }
 
     fn page_data(&self, max_bytes: usize) -> Value {
-        logs::data(&self.case, &self.report, &self.recording, max_bytes)
+        logs::data(&self.case, &self.report, &self.recording, &[], max_bytes)
     }
 
     fn messages_were_sent_and_respect_cuts(&self) {

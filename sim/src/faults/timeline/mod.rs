@@ -120,7 +120,7 @@ pub(crate) enum EventKind {
     ValuesConfirmed { epoch: u64, due_ms: u64, count: usize },
     /// Faults leave too few `sound` voters for a certificate, or there are enough again.
     SoundVoters { sound: usize, voters: usize },
-    /// The first event of a run with a `day`: how reports give its moments.
+    /// The first event of a run with a `day` or a community: how reports give its moments.
     Day(Moments),
 }
 
@@ -279,7 +279,12 @@ impl Timeline {
     }
 
     pub(crate) fn has_misbehaved(&self, node: u64) -> bool {
-        self.of(node).any(|event| event.what == EventKind::Misbehaves)
+        self.first_misbehaviour_ms(node).is_some()
+    }
+
+    pub(crate) fn first_misbehaviour_ms(&self, node: u64) -> Option<u64> {
+        let first = self.of(node).find(|event| event.what == EventKind::Misbehaves);
+        first.map(|event| event.at_ms)
     }
 
     pub(crate) fn first_alarm_ms(&self, node: u64) -> Option<u64> {

@@ -1,11 +1,13 @@
-//! Renders a run as a self-contained HTML file: verdict, a picture of the agreement, violations, the nodes'
-//! logs, a timeline and the evidence.
+//! Renders a run as a self-contained HTML file: verdict, [`failures`], a picture of the agreement, violations,
+//! the nodes' logs, a timeline and the evidence.
 //!
 //! The timeline ([`svg`]) has one lane per node and a tooltip on each mark. The file uses no external
 //! resources, and only the view of the [`logs`] has a script.
 
+mod failures;
 mod findings;
 pub(crate) mod logs;
+mod named_faults;
 mod overview;
 mod svg;
 
@@ -15,12 +17,13 @@ use std::path::Path;
 use checkers::Checker;
 use checkers::wording;
 
+use self::failures::When;
 use crate::outcome::Report;
 use crate::report::assessment::Assessment;
 use crate::report::text;
 use crate::report::text::findings::{self as text_findings, Detail};
 use crate::scenario::RunSpec;
-use crate::support::output::write_error;
+use crate::support::output;
 
 /// The style sheet. Its colours are distinguishable with colour blindness.
 const STYLE: &str = include_str!("style.css");
@@ -38,7 +41,7 @@ pub(crate) struct Additions {
 /// Writes the HTML report of a run to a file.
 pub(crate) fn write(path: &Path, case: &RunSpec, run: &Report) -> io::Result<()> {
     let page = page(case, run, &case.to_toml_for(path), None);
-    std::fs::write(path, page).map_err(|error| write_error(path, &error))
+    output::write(path, page)
 }
 
 /// Returns the HTML report of a run. `source` is the text of a scenario file that repeats the run, and a
@@ -46,6 +49,9 @@ pub(crate) fn write(path: &Path, case: &RunSpec, run: &Report) -> io::Result<()>
 pub(crate) fn page(case: &RunSpec, report: &Report, source: &str, additions: Option<&Additions>) -> String {
     let mut out = String::new();
     let assessment = Assessment::new(case, report);
+    let named_faults = named_faults::all(case, report);
+    let failures = failures::find(case, &assessment, &named_faults);
+
     let mut add = |text: &str| push_line(&mut out, text);
     add("<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">");
     add("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">");
@@ -55,12 +61,13 @@ pub(crate) fn page(case: &RunSpec, report: &Report, source: &str, additions: Opt
         case.seed
     ));
     add(&format!("<h1>{}</h1>", escaped(&case.title)));
+    add(&headline(&assessment));
+    add(&failures::render(&failures, case, &assessment));
     if !case.about.is_empty() {
         add(&format!("<p class=\"about\">{}</p>", escaped(&case.about)));
     }
-    add(&headline(&assessment));
     let axis = additions.map(|additions| &additions.axis[..]);
-    add(&overview::draw(case, report, &assessment, axis));
+    add(&overview::draw(case, &assessment, &named_faults, &failures, axis));
     add(&format!("<p class=\"about\">{}</p>", describe_run(case, report)));
 
     // A community has other clients and timeouts than those that the notes describe.
@@ -84,26 +91,23 @@ pub(crate) fn page(case: &RunSpec, report: &Report, source: &str, additions: Opt
     let timeline = svg::draw(case, report, faults, axis) + LEGEND;
     add(&folded("Timeline", !assessment.ok, &timeline));
     additions.iter().for_each(|additions| add(&additions.section));
+    // Without the view of the logs, the end of the run is best seen in the final results.
+    let at_end = failures
+        .iter()
+        .find(|failure| matches!(failure.when, When::End(_)));
+    if let Some(failure) = at_end
+        && report.action_logs.is_none()
+    {
+        add(&format!("<span id=\"{}\"></span>", failure.anchor()));
+    }
     add(&findings::agreement(&assessment));
     add(&findings::availability(&assessment));
     add(&findings::verdicts(&assessment));
     for program in &report.programs {
         add(&format!("<pre>{}</pre>", escaped(&program.to_string())));
     }
-    add("<h2>Injected faults</h2>\n<table>");
-    let quiet_ms = report.timeline.quiet_ms().unwrap_or(u64::MAX);
-    let first_final = report.story.partition_point(|(at_ms, _)| *at_ms < quiet_ms);
-    for (position, (at_ms, what)) in report.story.iter().enumerate() {
-        if position == first_final {
-            add("</table>\n<h2>Steps of the final checks</h2>\n<table>");
-        }
-        add(&format!(
-            "<tr><td>{}</td><td>{}</td></tr>",
-            assessment.moments.at(*at_ms),
-            escaped(what)
-        ));
-    }
-    add("</table>\n<h2>Details</h2>");
+    add(&injected_faults(case, &assessment));
+    add("<h2>Details</h2>");
     add(&format!(
         "<details><summary>as text</summary><pre>{}</pre></details>",
         escaped(&format!(
@@ -119,7 +123,10 @@ pub(crate) fn page(case: &RunSpec, report: &Report, source: &str, additions: Opt
     ));
 
     if let Some(recording) = &report.action_logs {
-        out.insert_str(logs_at, &logs::draw(case, report, recording, out.len()));
+        out.insert_str(
+            logs_at,
+            &logs::draw(case, report, recording, &failures, out.len()),
+        );
     }
     out
 }
@@ -149,6 +156,33 @@ fn headline(assessment: &Assessment) -> String {
         "<p><b class=\"{class}\">{}.</b> {agreement}</p>",
         escaped(&assessment.summary())
     )
+}
+
+/// The steps of the plan and of the final checks, each with its time.
+fn injected_faults(case: &RunSpec, assessment: &Assessment) -> String {
+    let report = assessment.report;
+    let quiet_ms = report.timeline.quiet_ms().unwrap_or(u64::MAX);
+    let first_final = report.story.partition_point(|(at_ms, _)| *at_ms < quiet_ms);
+    let (planned, of_final_checks) = report.story.split_at(first_final);
+
+    let mut faults = planned.to_vec();
+    for fault in named_faults::outside_plan(case, report) {
+        faults.push((fault.lasts.start, fault.description));
+    }
+    faults.sort_by_key(|(at_ms, _)| *at_ms);
+
+    let table = |title: &str, steps: &[(u64, String)]| {
+        let rows = steps.iter().map(|(at_ms, what)| {
+            let at = assessment.moments.at(*at_ms);
+            format!("<tr><td>{at}</td><td>{}</td></tr>\n", escaped(what))
+        });
+        format!("<h2>{title}</h2>\n<table>\n{}</table>\n", String::from_iter(rows))
+    };
+    let mut html = table("Injected faults", &faults);
+    if !of_final_checks.is_empty() {
+        html += &table("Steps of the final checks", of_final_checks);
+    }
+    html
 }
 
 fn describe_run(case: &RunSpec, report: &Report) -> String {

@@ -7,6 +7,7 @@ pub(super) mod trade_findings;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use checkers::Checker;
 use checkers::wording::{counted, list};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
@@ -26,6 +27,10 @@ use crate::support::trace::Origin;
 const TRACE_LINES: usize = 60;
 /// The width of the columns for an event's time and node.
 const NOTE_INDENT: usize = 20;
+
+/// Stands in the column of the nodes in the line of a failure.
+pub(super) const FAILURE_MARK: &str = "!";
+pub(super) const LYING_DISKS: &str = "every disk acknowledges syncs without performing them";
 
 /// Renders the report. Its last line is the verdict, which any violation fails.
 pub(crate) fn render(case: &RunSpec, run: &Report, detail: Detail) -> String {
@@ -141,20 +146,11 @@ fn describe_setup(case: &RunSpec) -> String {
         text.push_str("; link quality and clock skew chosen by the seed");
     }
     if case.lying_disks {
-        text.push_str("; every disk acknowledges syncs without performing them");
+        let _ = write!(text, "; {LYING_DISKS}");
     }
     // The timeline has the others.
     for (node, ByzantineConfig { from, what }) in &case.corrupt_from_start() {
-        let (part, does) = match what {
-            Misbehaviour::Books => ("the ledger of ", "books incorrectly"),
-            Misbehaviour::Seals => ("the ledger of ", "seals incorrectly"),
-            Misbehaviour::Signs => ("", "signs forged headers"),
-            Misbehaviour::Withholds => ("", "withholds its signatures"),
-            Misbehaviour::ForgedArchive => ("", "sends forged archive files"),
-            what if what.forges_snapshots() => ("", "sends forged snapshots"),
-            _ => ("", "sends forged log entries"),
-        };
-        let _ = write!(text, "; {part}n{node} {does} from entry {from} on");
+        let _ = write!(text, "; from entry {from} on, {}", misbehaviour(*node, *what));
     }
     if !case.mute.is_empty() {
         let _ = write!(
@@ -164,6 +160,22 @@ fn describe_setup(case: &RunSpec) -> String {
         );
     }
     text
+}
+
+/// What a dishonest or miscalculating node does, as a clause.
+pub(super) fn misbehaviour(node: u64, what: Misbehaviour) -> String {
+    let does = match what {
+        Misbehaviour::Books => return format!("the ledger of n{node} books incorrectly"),
+        Misbehaviour::Seals => return format!("the ledger of n{node} seals incorrectly"),
+        Misbehaviour::Signs => "signs forged headers",
+        Misbehaviour::Withholds => "withholds its signatures",
+        Misbehaviour::ForgedArchive => "sends forged archive files",
+        Misbehaviour::TwoLogs => "sends some nodes log entries without the meter values",
+        Misbehaviour::DropsWrites => "confirms meter values, but sends log entries without them",
+        what if what.forges_snapshots() => "sends forged snapshots",
+        _ => "sends forged log entries",
+    };
+    format!("the dishonest n{node} {does}")
 }
 
 /// Returns the lines of the timeline in chronological order: faults, starts, exits, leaders, alarms and
@@ -222,14 +234,27 @@ pub(super) fn timeline_lines(case: &RunSpec, report: &Report) -> Vec<Line> {
             ..line
         }));
     }
-    lines.extend(report.violations.iter().map(|violation| Line {
-        at_ms: violation.at_ms,
-        who: "!".to_owned(),
-        what: format!("{} is violated", violation.checker),
-    }));
+    for (node, how) in case.corrupt_from_start() {
+        lines.extend(report.timeline.first_misbehaviour_ms(node).map(|at_ms| Line {
+            at_ms,
+            who: String::new(),
+            what: misbehaviour(node, how.what),
+        }));
+    }
+    for violation in &report.violations {
+        lines.push(violation_line(violation.checker, violation.at_ms));
+    }
     lines.sort_by_key(|line| line.at_ms);
     lines.dedup();
     lines
+}
+
+pub(super) fn violation_line(checker: Checker, at_ms: u64) -> Line {
+    Line {
+        at_ms,
+        who: FAILURE_MARK.to_owned(),
+        what: format!("{checker} is violated"),
+    }
 }
 
 /// Summarizes in one line what happened to a node.
@@ -330,7 +355,7 @@ mod tests {
     use super::*;
     use crate::faults::timeline::Timeline;
     use crate::report::test_events;
-    use checkers::{Checker, Violation};
+    use checkers::Violation;
 
     fn event(at_ms: u64, who: Origin, what: EventKind) -> Event {
         Event { at_ms, who, what }

@@ -1,4 +1,5 @@
 // Lets the reader choose a moment, with the slider, the buttons, the arrow keys, or `#at=MILLISECONDS` in the address.
+// The address follows, so that a moment can be passed on.
 
 /** @import { Run, View } from "./model.js" */
 import { allMarks, drawDiagram } from "./diagram.js";
@@ -23,11 +24,20 @@ const chosen = { nowMs: 0, showsFillers: false, showsRoutine: false, unfolded: n
 let wantedMarks = allMarks(recorded, chosen);
 
 /**
+ * Shows a moment that the reader has chosen.
  * @param {number | undefined} atMs Without a time, nothing changes.
  */
-function show(atMs) {
+function go(atMs) {
   if (atMs === undefined) return;
 
+  show(atMs);
+  window.history.replaceState(null, "", `#at=${chosen.nowMs}`);
+}
+
+/**
+ * @param {number} atMs
+ */
+function show(atMs) {
   const nowMs = Math.max(0, Math.min(recorded.endMs, atMs));
   if (nowMs !== chosen.nowMs) chosen.unfolded.clear();
   chosen.nowMs = nowMs;
@@ -50,7 +60,7 @@ function drawEvent(nowMs) {
   const latestMs = recorded.events.findLast((event) => event.atMs <= nowMs)?.atMs;
   const lines = element("div", "");
   for (const event of recorded.events.filter(({ atMs }) => atMs === latestMs)) {
-    lines.append(element("div", "", `${event.who} ${event.what}`.trim()));
+    lines.append(element("div", event.who === "!" ? "failure" : "", `${event.who} ${event.what}`.trim()));
     lines.append(...event.notes.map((note) => element("div", "note", note)));
   }
 
@@ -89,8 +99,8 @@ function drawTrack() {
     mark.style.left = share(startMs);
     mark.style.width = share(endMs - startMs);
   }
-  for (const { atMs } of recorded.events) {
-    control("marks").appendChild(element("i", "")).style.left = share(atMs);
+  for (const { atMs, who } of recorded.events) {
+    control("marks").appendChild(element("i", who === "!" ? "failure" : "")).style.left = share(atMs);
   }
 }
 
@@ -106,7 +116,7 @@ function onKey(event) {
 
   event.preventDefault();
   const items = event.shiftKey ? wantedMarks : recorded.events;
-  show(event.key === "ArrowLeft" ? before(items) : after(items));
+  go(event.key === "ArrowLeft" ? before(items) : after(items));
 }
 
 /**
@@ -128,26 +138,51 @@ function onChoice() {
   show(chosen.nowMs);
 }
 
-/** Shows the moment in the address, or else the first at which a request is discarded, or else the first fault. */
-function showFirstMoment() {
+/**
+ * Shows the moment in the address, and brings the view into sight.
+ * @returns {boolean} Whether the address has a moment.
+ */
+function showLinkedMoment() {
   const linked = /^#at=(\d+)$/.exec(window.location.hash);
+  if (!linked) return false;
+
+  show(Number(linked[1]));
+  control("view").closest("details")?.setAttribute("open", "");
+  control("view").scrollIntoView();
+  return true;
+}
+
+/** Shows the first failure, or else the first moment at which a request is discarded, or else the first fault. */
+function showFirstMoment() {
   const event = recorded.events.find((one) => one.discardsRequest) ?? recorded.events.find((one) => one.who === "");
-  show(linked ? Number(linked[1]) : (event?.atMs ?? recorded.endMs));
+  show(recorded.firstFailureMs ?? event?.atMs ?? recorded.endMs);
+}
+
+/**
+ * A link to the moment that is already in the address causes no `hashchange`.
+ * @param {MouseEvent} event
+ */
+function onPageClick(event) {
+  const link = /** @type {Element} */ (event.target).closest("a");
+  if (link?.hash === window.location.hash) showLinkedMoment();
 }
 
 control("view").hidden = false;
 control("view").style.setProperty("--nodes", String(recorded.nodes.length));
 control("time").max = String(recorded.endMs);
 control("time").addEventListener("input", () => show(Number(control("time").value)));
-control("previous").addEventListener("click", () => show(before(recorded.events)));
-control("next").addEventListener("click", () => show(after(recorded.events)));
-control("earlier").addEventListener("click", () => show(before(wantedMarks)));
-control("later").addEventListener("click", () => show(after(wantedMarks)));
+// Browsers limit how often the address may change, so it waits until the slider is released.
+control("time").addEventListener("change", () => go(chosen.nowMs));
+control("previous").addEventListener("click", () => go(before(recorded.events)));
+control("next").addEventListener("click", () => go(after(recorded.events)));
+control("earlier").addEventListener("click", () => go(before(wantedMarks)));
+control("later").addEventListener("click", () => go(after(wantedMarks)));
 control("fillers").addEventListener("change", onChoice);
 control("routine").addEventListener("change", onChoice);
 control("table").addEventListener("click", onTableClick);
 document.addEventListener("keydown", onKey);
-window.addEventListener("hashchange", showFirstMoment);
+document.addEventListener("click", onPageClick);
+window.addEventListener("hashchange", showLinkedMoment);
 
 drawTrack();
-showFirstMoment();
+if (!showLinkedMoment()) showFirstMoment();

@@ -118,10 +118,6 @@ pub(super) fn rows(recording: &Recording, timeline: &Timeline, texts: &mut Texts
 
 impl Context<'_> {
     fn row(&mut self, entry: &Entry, rivals: &[Entry]) -> Row {
-        let leader = entry.id.leader.node;
-        let is_leaders_own = |rival: &Entry| rival.id == entry.id && rival.was_stored_by(leader);
-        let is_forged = !is_leaders_own(entry) && rivals.iter().any(is_leaders_own);
-
         // A forged entry may make no block where its rival does.
         let has_block = |copy: &StoredCopy| self.blocks.contains(&(Origin::Node(copy.node), entry.id.index));
         let makes_block =
@@ -134,10 +130,10 @@ impl Context<'_> {
             first: entry.id.index,
             last: None,
             term: entry.id.leader.term,
-            leader,
+            leader: entry.id.leader.node,
             rank: rank(entry, makes_block),
             committed_ms: entry.committed_ms.map(|at_ms| self.gaps.postpone(at_ms)),
-            is_forged,
+            is_forged: entry.is_forged(rivals),
             makes_block,
             copies: copies.iter().map(|copy| self.copy(entry, copy)).collect(),
             parts: self.parts(entry),

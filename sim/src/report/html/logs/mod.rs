@@ -9,11 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
+use super::failures::Failure;
 use super::folded;
 use crate::action_logs::Recording;
 use crate::faults::moments::Moments;
 use crate::outcome::Report;
 use crate::report::log_timeline::{self, Item};
+use crate::report::related::Line;
 use crate::report::text;
 use crate::scenario::RunSpec;
 
@@ -54,13 +56,19 @@ impl Texts {
 }
 
 /// Returns the view as HTML, with as many details as fit beside the page's `other_bytes`.
-pub(super) fn draw(case: &RunSpec, report: &Report, recording: &Recording, other_bytes: usize) -> String {
+pub(super) fn draw(
+    case: &RunSpec,
+    report: &Report,
+    recording: &Recording,
+    failures: &[Failure],
+    other_bytes: usize,
+) -> String {
     let mut detail_bytes = MAX_DETAIL_BYTES;
     loop {
         let view = folded(
             "The nodes' logs",
             true,
-            &with_data(&data(case, report, recording, detail_bytes)),
+            &with_data(&data(case, report, recording, failures, detail_bytes)),
         );
         if other_bytes + view.len() <= MAX_PAGE_BYTES || detail_bytes < MIN_DETAIL_BYTES {
             return view;
@@ -84,9 +92,18 @@ fn with_data(data: &Value) -> String {
 }
 
 /// Everything that the script shows, with details of at most `max_detail_bytes`.
-pub(crate) fn data(case: &RunSpec, report: &Report, recording: &Recording, max_detail_bytes: usize) -> Value {
+pub(crate) fn data(
+    case: &RunSpec,
+    report: &Report,
+    recording: &Recording,
+    failures: &[Failure],
+    max_detail_bytes: usize,
+) -> Value {
     let moments = Moments::of(&report.timeline.events);
-    let items = log_timeline::merged(text::timeline_lines(case, report), Some(recording), &moments);
+    let mut items = log_timeline::merged(text::timeline_lines(case, report), Some(recording), &moments);
+    for failure in failures {
+        add_failure(&mut items, failure);
+    }
 
     let mut events_ms = BTreeSet::from_iter(items.iter().map(|item| item.line.at_ms));
     events_ms.insert(report.end_ms());
@@ -100,6 +117,7 @@ pub(crate) fn data(case: &RunSpec, report: &Report, recording: &Recording, max_d
     json!({
         "nodes": report.timeline.nodes(case.nodes),
         "endMs": report.end_ms(),
+        "firstFailureMs": failures.first().map(|failure| failure.when.at_ms()),
         "day": moments.day_as_json(),
         "gaps": Value::from_iter(gaps.map(|gap| json!([gap.start, gap.end]))),
         "events": Value::from_iter(items.iter().map(event)),
@@ -108,6 +126,25 @@ pub(crate) fn data(case: &RunSpec, report: &Report, recording: &Recording, max_d
         "messages": messages,
         "texts": texts.in_order,
     })
+}
+
+/// Makes a failure an event, with its reason and its circumstances.
+fn add_failure(items: &mut Vec<Item>, failure: &Failure) {
+    let at_ms = failure.when.at_ms();
+    let mut item = Item::from(Line {
+        at_ms,
+        who: text::FAILURE_MARK.to_owned(),
+        what: failure.what.clone(),
+    });
+    item.notes.push(format!("Reason: {}.", failure.reason));
+    item.notes.extend(failure.circumstances.iter().cloned());
+
+    // The timeline already has a bare line for a violation.
+    if let Some(checker) = failure.violated {
+        let bare = text::violation_line(checker, at_ms);
+        items.retain(|other| other.line != bare);
+    }
+    items.insert(items.partition_point(|other| other.line.at_ms <= at_ms), item);
 }
 
 fn event(item: &Item) -> Value {

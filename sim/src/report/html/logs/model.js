@@ -21,7 +21,7 @@
  *
  * @typedef {object} RunEvent A line of the timeline.
  * @property {number} atMs
- * @property {string} who
+ * @property {string} who A node, "" for a fault, or "!" for a failure.
  * @property {string} what
  * @property {string[]} notes
  * @property {boolean} discardsRequest
@@ -42,6 +42,7 @@
  * @typedef {object} Run
  * @property {number[]} nodes
  * @property {number} endMs
+ * @property {number | null} firstFailureMs
  * @property {{startMs: number, quarterMs: number, minutes: number[]} | null} day
  *   For a scenario with a day: the minute of the day at which each quarter-hour starts.
  * @property {[startMs: number, endMs: number][]} gaps The periods without details.

@@ -11,6 +11,9 @@ pub(super) const LEFT: f64 = 84.0;
 /// Where it ends.
 pub(super) const RIGHT: f64 = WIDTH - 24.0;
 
+/// The space between the texts of a legend, which holds a shape.
+const LEGEND_GAP: f64 = 38.0;
+
 pub(super) const INK: &str = "#1b1f24";
 pub(super) const GREY: &str = "#59616b";
 pub(super) const BLUE: &str = "#0072b2";
@@ -89,17 +92,27 @@ impl Canvas {
 
     /// Begins a panel. Each entry of the legend is a shape around the origin, and its meaning.
     pub(super) fn heading(&mut self, title: &str, legend: &[(String, String)]) {
-        let y = self.y + 26.0;
+        let mut y = self.y + 26.0;
         self.add(&format!(
             r#"<text x="{LEFT}" y="{y}" font-size="14.5" font-weight="600" fill="{INK}">{title}</text>"#
         ));
+
+        // The title's letters are a little larger than a label's.
+        let title_width = 1.1 * label_width(title);
+        let legend_width: f64 = legend
+            .iter()
+            .map(|(_, meaning)| text_width(meaning) + LEGEND_GAP)
+            .sum();
+        if LEFT + title_width + legend_width > RIGHT {
+            y += 18.0;
+        }
 
         let mut x = RIGHT;
         for (shape, meaning) in legend.iter().rev() {
             x -= text_width(meaning);
             self.text(x, y, Anchor::Start, GREY, meaning);
             self.place(x - 12.0, y - 4.5, shape);
-            x -= 38.0;
+            x -= LEGEND_GAP;
         }
         self.y = y + 12.0;
     }
@@ -117,7 +130,7 @@ impl Canvas {
 
     /// Fills a period, unless it begins after the picture.
     pub(super) fn bar(&mut self, lasts: &Range<u64>, y: f64, height: f64, colour: &str, title: &str) {
-        if lasts.start >= self.end_ms {
+        if lasts.start > self.end_ms {
             return;
         }
         let x = self.x(lasts.start);

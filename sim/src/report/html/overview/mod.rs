@@ -2,20 +2,25 @@
 //! one time axis.
 
 mod canvas;
-mod faults;
+mod deception;
 mod gap;
+mod labels;
 mod latency;
 mod leaders;
 mod sealed;
 mod series;
+mod strips;
 
 use checkers::Checker;
 use formatting::short_decimal;
 
 use self::canvas::{Anchor, Canvas, GREY, LEFT, WIDTH, round_step, text_width};
-use self::faults::Strips;
+use self::deception::Deception;
 use self::gap::Gap;
-use self::sealed::Alarm;
+use self::sealed::{Alarm, Findings};
+use self::strips::Strips;
+use super::failures::{Failure, When};
+use super::named_faults::NamedFault;
 use crate::faults::timeline::EventKind;
 use crate::outcome::Report;
 use crate::report::assessment::Assessment;
@@ -25,37 +30,46 @@ use crate::scenario::RunSpec;
 /// otherwise.
 pub(super) fn draw(
     case: &RunSpec,
-    run: &Report,
     assessment: &Assessment,
+    faults: &[NamedFault],
+    failures: &[Failure],
     axis: Option<&[(u64, String)]>,
 ) -> String {
+    let run = assessment.report;
     let timeline = &run.timeline;
     let left_out = assessment.guarantees.evidence.left_out_of(Checker::Agreement);
-    let agreement = assessment.agreement.as_ref();
-    let gap = agreement.and_then(|agreement| Gap::widest(&agreement.faults, &left_out));
-    let spans = timeline.spans();
-    let end_ms = end_ms(case, run, gap.as_ref());
+    let deception = Deception::of(case, run);
 
-    let strips = Strips::arrange(&spans, end_ms);
+    // A deceived node isn't behind, whatever it lacks.
+    let not_compared = Vec::from_iter(left_out.iter().chain(deception.deceived_ms.keys()).copied());
+    let agreement = assessment.agreement.as_ref();
+    let gap = agreement.and_then(|agreement| Gap::widest(&agreement.faults, &not_compared));
+
+    let end_ms = end_ms(case, run, gap.as_ref(), failures);
+    let strips = Strips::arrange(faults, failures, end_ms, &assessment.moments);
 
     let mut panels = Canvas::new(end_ms, strips.height());
     let mut shown = timeline.events.iter().take_while(|event| event.at_ms <= end_ms);
     if shown.any(|event| matches!(event.what, EventKind::NewestBlock { .. })) {
-        let series = series::sample(&timeline.events, &run.deliveries, &left_out, end_ms);
-        sealed::draw(
-            &mut panels,
-            &series,
-            run.deliveries.last_change_ms().is_some(),
-            gap.as_ref(),
-            &alarms(case, assessment),
-            &assessment.moments,
-        );
+        let series = series::sample(&timeline.events, &run.deliveries, &left_out, &deception, end_ms);
+        let findings = Findings {
+            gap: gap.as_ref(),
+            alarms: alarms(case, assessment),
+            deception: &deception,
+        };
+        let is_energy = run.deliveries.last_change_ms().is_some();
+        sealed::draw(&mut panels, &series, is_energy, &findings, &assessment.moments);
     }
     leaders::draw(&mut panels, timeline, &timeline.nodes(case.nodes));
     latency::draw(&mut panels, timeline);
 
     let mut background = Canvas::new(end_ms, panels.y);
-    strips.draw(&mut background, gap.as_ref(), &assessment.moments);
+    strips.draw(
+        &mut background,
+        gap.as_ref(),
+        &assessment.moments,
+        run.action_logs.is_none(),
+    );
     let own_axis = if assessment.moments.has_day() {
         assessment.moments.hours(&(0..=end_ms))
     } else {
@@ -89,9 +103,14 @@ fn alarms(case: &RunSpec, assessment: &Assessment) -> Vec<Alarm> {
 }
 
 /// The picture covers the scenario. It reaches into the final checks only to show a catch-up, a trade's last
-/// correction or a violation.
-fn end_ms(case: &RunSpec, run: &Report, gap: Option<&Gap>) -> u64 {
+/// correction, a violation or another failure.
+fn end_ms(case: &RunSpec, run: &Report, gap: Option<&Gap>, failures: &[Failure]) -> u64 {
     let mut last_ms = run.violations.first().map(|violation| violation.at_ms);
+    for failure in failures {
+        if !matches!(failure.when, When::End(_)) {
+            last_ms = last_ms.max(Some(failure.when.at_ms()));
+        }
+    }
     if let Some(gap) = gap.filter(|gap| gap.closed.is_some()) {
         last_ms = last_ms.max(Some(gap.fault.after_ms));
     }

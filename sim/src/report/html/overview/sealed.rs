@@ -5,20 +5,24 @@ use std::collections::BTreeMap;
 use checkers::wording::nodes;
 use formatting::short_decimal;
 
-use super::canvas::{Anchor, BLUE, Canvas, PURPLE, RED, RIGHT, label_width, round_step, swatch};
+use super::canvas::{BLUE, Canvas, PURPLE, RED, round_step, swatch};
+use super::deception::Deception;
 use super::gap::Gap;
+use super::labels::{Area, Label, Layout, Point};
 use super::series::{Sample, Standing, plotted};
 use crate::faults::moments::Moments;
 use crate::report::html::svg::{to_f64, tooltip};
 
 const HEIGHT: f64 = 220.0;
+const RING_SIZE: f64 = 14.0;
 const GREEN: &str = "#00704f";
 
 /// Each kind of line with its colour, thickness and meaning. The thinner ones come later, so that they stay
 /// visible.
-const LINES: [(Standing, &str, f64, &str); 4] = [
+const LINES: [(Standing, &str, f64, &str); 5] = [
     (Standing::Current, "#56b4e9", 5.0, "same results"),
     (Standing::Behind, PURPLE, 2.0, "behind"),
+    (Standing::Deceived, RED, 2.0, "deceived"),
     (Standing::Differs, RED, 2.0, "different results"),
     (Standing::Alarmed, RED, 2.5, "alarm, not signing"),
 ];
@@ -30,12 +34,20 @@ pub(super) struct Alarm {
     pub(super) meaning: &'static str,
 }
 
-/// The line of a node with an alarm lies on top of the others', which must show through.
+/// What the panel points out.
+pub(super) struct Findings<'a> {
+    pub(super) gap: Option<&'a Gap<'a>>,
+    pub(super) alarms: Vec<Alarm>,
+    pub(super) deception: &'a Deception,
+}
+
+/// The line of a node with an alarm lies on top of the others', which must show through. The dots tell a
+/// deceived node from one with different results.
 fn dashes(standing: Standing) -> &'static str {
-    if standing == Standing::Alarmed {
-        "6 4"
-    } else {
-        "none"
+    match standing {
+        Standing::Alarmed => "6 4",
+        Standing::Deceived => "2 2",
+        _ => "none",
     }
 }
 
@@ -68,8 +80,7 @@ pub(super) fn draw(
     canvas: &mut Canvas,
     series: &BTreeMap<u64, Vec<Sample>>,
     is_energy: bool,
-    gap: Option<&Gap>,
-    alarms: &[Alarm],
+    findings: &Findings,
     moments: &Moments,
 ) {
     let samples = || series.values().flatten();
@@ -106,149 +117,186 @@ pub(super) fn draw(
         canvas.grid_line(scale.y(value), &scale.format(value));
     }
 
-    for (standing, colour, thickness, meaning) in LINES {
-        for (node, samples) in series {
-            let path = path(canvas, &scale, samples, standing);
-            if !path.is_empty() {
-                let title = tooltip(&format!("n{node}: {meaning}"));
-                canvas.add(&format!(
-                    r#"<path d="{path}" fill="none" stroke="{colour}" stroke-width="{thickness}" stroke-dasharray="{}" stroke-linejoin="round">{title}</path>"#, dashes(standing)
-                ));
+    let mut panel = Panel {
+        layout: Layout::new(canvas.y, scale.bottom + 20.0),
+        canvas,
+        scale,
+        series,
+        labels: Vec::new(),
+    };
+    panel.draw_lines();
+
+    // The first labels get the best places.
+    panel.annotate_difference();
+    panel.annotate_deception(findings.deception);
+    panel.annotate_alarms(&findings.alarms);
+    if let Some(gap) = findings.gap {
+        panel.annotate_gap(gap, moments);
+    }
+
+    panel.layout.draw(panel.canvas, &panel.labels);
+    panel.canvas.y = panel.layout.bottom;
+}
+
+struct Panel<'a> {
+    canvas: &'a mut Canvas,
+    scale: Scale,
+    series: &'a BTreeMap<u64, Vec<Sample>>,
+    layout: Layout,
+    /// They are placed once everything else is drawn.
+    labels: Vec<Label>,
+}
+
+impl Panel<'_> {
+    fn point(&self, at_ms: u64, value: u64) -> Point {
+        Point {
+            x: self.canvas.x(at_ms),
+            y: self.scale.y(value),
+        }
+    }
+
+    fn ring(&mut self, centre: Point, colour: &str) {
+        let ring = format!(r##"<circle r="5.5" fill="#fff" stroke="{colour}" stroke-width="2.5"/>"##);
+        self.canvas.place(centre.x, centre.y, &ring);
+        self.layout.keep_free(Area::of_line(centre, centre, RING_SIZE));
+    }
+
+    fn label(&mut self, about: Point, colour: &'static str, text: String) {
+        self.labels.push(Label { about, colour, text });
+    }
+
+    fn draw_lines(&mut self) {
+        for (standing, colour, thickness, meaning) in LINES {
+            for (node, samples) in self.series {
+                let path = self.path(samples, standing, thickness);
+                if !path.is_empty() {
+                    let title = tooltip(&format!("n{node}: {meaning}"));
+                    self.canvas.add(&format!(
+                        r#"<path class="node" d="{path}" fill="none" stroke="{colour}" stroke-width="{thickness}" stroke-dasharray="{}" stroke-linejoin="round">{title}</path>"#,
+                        dashes(standing)
+                    ));
+                }
             }
         }
     }
 
-    if let Some(gap) = gap {
-        annotate_gap(canvas, &scale, gap, moments);
+    /// The steps of a node's line while it had this standing. Labels keep off them.
+    fn path(&mut self, samples: &[Sample], standing: Standing, thickness: f64) -> String {
+        let mut corners = samples.to_vec();
+        corners.dedup_by_key(|sample| (sample.value, sample.standing));
+        corners.extend(samples.last());
+
+        let mut path = String::new();
+        let mut is_drawing = false;
+        for (from, to) in corners.iter().zip(corners.iter().skip(1)) {
+            if from.standing != standing {
+                is_drawing = false;
+                continue;
+            }
+
+            let start = self.point(from.at_ms, from.value);
+            let corner = self.point(to.at_ms, from.value);
+            let end = self.point(to.at_ms, to.value);
+            if !is_drawing {
+                path += &format!("M{:.1} {:.1}", start.x, start.y);
+                is_drawing = true;
+            }
+            path += &format!("H{:.1}", corner.x);
+            self.layout.keep_free(Area::of_line(start, corner, thickness));
+            if to.standing != Standing::Absent {
+                path += &format!("V{:.1}", end.y);
+                self.layout.keep_free(Area::of_line(corner, end, thickness));
+            }
+        }
+        path
     }
-    annotate_difference(canvas, &scale, series);
-    annotate_alarms(canvas, &scale, series, alarms);
-    canvas.y = scale.bottom + 20.0;
-}
 
-/// The steps of a node's line while it had this standing.
-fn path(canvas: &Canvas, scale: &Scale, samples: &[Sample], standing: Standing) -> String {
-    let mut corners = samples.to_vec();
-    corners.dedup_by_key(|sample| (sample.value, sample.standing));
-    corners.extend(samples.last());
+    fn annotate_gap(&mut self, gap: &Gap, moments: &Moments) {
+        let fault = gap.fault;
+        for (group, colour) in [(&gap.behind, PURPLE), (&gap.ahead, BLUE)] {
+            let verb = if group.nodes.len() == 1 { "has" } else { "have" };
+            let text = format!(
+                "{} {verb} {}",
+                nodes(&group.nodes),
+                self.scale.format(group.value)
+            );
+            self.label(self.point(fault.until_ms, group.value), colour, text);
+        }
 
-    let mut path = String::new();
-    let mut is_drawing = false;
-    for (from, to) in corners.iter().zip(corners.iter().skip(1)) {
-        if from.standing != standing {
-            is_drawing = false;
-            continue;
-        }
-        if !is_drawing {
-            path += &format!("M{:.1} {:.1}", canvas.x(from.at_ms), scale.y(from.value));
-            is_drawing = true;
-        }
-        path += &format!("H{:.1}", canvas.x(to.at_ms));
-        if to.standing != Standing::Absent {
-            path += &format!("V{:.1}", scale.y(to.value));
+        if let Some(newest) = gap.closed
+            && fault.after_ms <= self.canvas.end_ms
+        {
+            let closed = self.point(fault.after_ms, plotted(newest.delivered_wh, newest.block));
+            self.ring(closed, GREEN);
+
+            // This is not the wait of `catches up`, because the others may have made further blocks meanwhile.
+            let waited_ms = fault.after_ms - fault.until_ms;
+            let text = format!(
+                "gap closed in {} s{}",
+                short_decimal(waited_ms, 3, 0),
+                moments.on_day_clock(waited_ms)
+            );
+            self.label(closed, GREEN, text);
         }
     }
-    path
-}
 
-fn annotate_gap(canvas: &mut Canvas, scale: &Scale, gap: &Gap, moments: &Moments) {
-    let fault = gap.fault;
-    // After a correction, the nodes that are ahead may have less.
-    let mut groups = [(&gap.behind, PURPLE), (&gap.ahead, BLUE)];
-    groups.sort_by_key(|(group, _)| group.value);
-    for ((group, colour), offset) in groups.into_iter().zip([17.0, -10.0]) {
-        let verb = if group.nodes.len() == 1 { "has" } else { "have" };
-        let text = format!("{} {verb} {}", nodes(&group.nodes), scale.format(group.value));
-        canvas.label(
-            canvas.x(fault.until_ms) - 8.0,
-            scale.y(group.value) + offset,
-            Anchor::End,
-            colour,
-            &text,
+    /// Marks where digests first differed. A run may end at that moment, and then has no line to show it.
+    fn annotate_difference(&mut self) {
+        let mut differing = BTreeMap::new();
+        for (node, samples) in self.series {
+            if let Some(first) = samples.iter().find(|sample| sample.standing == Standing::Differs) {
+                differing.insert(*node, self.point(first.at_ms, first.value));
+            }
+        }
+        self.mark_nodes(
+            &differing,
+            format!("different results on {}", nodes(differing.keys())),
         );
     }
 
-    if let Some(newest) = gap.closed
-        && fault.after_ms <= canvas.end_ms
-    {
-        let x = canvas.x(fault.after_ms);
-        let y = scale.y(plotted(newest.delivered_wh, newest.block));
-        canvas.place(x, y, &ring(GREEN));
+    fn annotate_deception(&mut self, deception: &Deception) {
+        let mut deceived = BTreeMap::new();
+        for (node, at_ms) in &deception.deceived_ms {
+            if let Some(point) = self.on_line(*node, *at_ms) {
+                deceived.insert(*node, point);
+            }
+        }
 
-        // This is not the wait of `catches up`, because the others may have made further blocks meanwhile.
-        let waited_ms = fault.after_ms - fault.until_ms;
+        let verb = if deceived.len() == 1 { "is" } else { "are" };
         let text = format!(
-            "gap closed in {} s{}",
-            short_decimal(waited_ms, 3, 0),
-            moments.on_day_clock(waited_ms)
+            "{} {verb} deceived by {}",
+            nodes(deceived.keys()),
+            nodes(&deception.forgers)
         );
-        // Near the edge, the label moves to the left, and must stay below the other two.
-        let fits_beside = canvas.x(fault.until_ms) + label_width(&text) <= RIGHT;
-        let lowest = gap.behind.value.min(gap.ahead.value);
-        let label_y = if fits_beside {
-            y + 22.0
-        } else {
-            scale.y(lowest) + 33.0
-        };
-        canvas.label(x + 12.0, label_y, Anchor::Start, GREEN, &text);
+        self.mark_nodes(&deceived, text);
     }
-}
 
-/// Marks where digests first differed. A run may end at that moment, and then has no line to show it.
-fn annotate_difference(canvas: &mut Canvas, scale: &Scale, series: &BTreeMap<u64, Vec<Sample>>) {
-    let mut differing = BTreeMap::new();
-    for (node, samples) in series {
-        if let Some(first) = samples.iter().find(|sample| sample.standing == Standing::Differs) {
-            canvas.place(canvas.x(first.at_ms), scale.y(first.value), &ring(RED));
-            differing.insert(*node, first);
+    /// Marks a point of each of several nodes, and labels the earliest.
+    fn mark_nodes(&mut self, points: &BTreeMap<u64, Point>, text: String) {
+        for point in points.values() {
+            self.ring(*point, RED);
+        }
+        if let Some(first) = points.values().min_by(|a, b| a.x.total_cmp(&b.x)) {
+            self.label(*first, RED, text);
         }
     }
 
-    if let Some(first) = differing.values().min_by_key(|sample| sample.at_ms) {
-        let text = format!("different results on {}", nodes(differing.keys()));
-        canvas.label(
-            canvas.x(first.at_ms) - 8.0,
-            scale.y(first.value) - 12.0,
-            Anchor::End,
-            RED,
-            &text,
-        );
+    fn annotate_alarms(&mut self, alarms: &[Alarm]) {
+        for Alarm { node, at_ms, meaning } in alarms {
+            if let Some(point) = self.on_line(*node, *at_ms) {
+                self.ring(point, RED);
+                self.label(point, RED, format!("alarm on n{node}: {meaning}"));
+            }
+        }
     }
-}
 
-/// Marks each alarm on its node's line. The labels are at the top, where they cover no line that is still
-/// rising.
-fn annotate_alarms(
-    canvas: &mut Canvas,
-    scale: &Scale,
-    series: &BTreeMap<u64, Vec<Sample>>,
-    alarms: &[Alarm],
-) {
-    let mut label_y = scale.y(scale.max) + 14.0;
-    for Alarm { node, at_ms, meaning } in alarms {
-        let samples = series.get(node).map_or(&[][..], Vec::as_slice);
-        let Some(sample) = samples.iter().find(|sample| sample.at_ms >= *at_ms) else {
-            continue;
-        };
-
-        let x = canvas.x(*at_ms);
-        let y = scale.y(sample.value);
-        canvas.add(&format!(
-            r#"<path d="M{x:.1} {:.1}V{y:.1}" stroke="{RED}"/>"#,
-            label_y + 4.0
-        ));
-        canvas.place(x, y, &ring(RED));
-        canvas.label(
-            x - 6.0,
-            label_y,
-            Anchor::Start,
-            RED,
-            &format!("alarm on n{node}: {meaning}"),
-        );
-        label_y += 16.0;
+    /// Where a node's line is at a time, unless that is after the picture.
+    fn on_line(&self, node: u64, at_ms: u64) -> Option<Point> {
+        let sample = self
+            .series
+            .get(&node)?
+            .iter()
+            .find(|sample| sample.at_ms >= at_ms)?;
+        Some(self.point(at_ms, sample.value))
     }
-}
-
-fn ring(colour: &str) -> String {
-    format!(r##"<circle r="5.5" fill="#fff" stroke="{colour}" stroke-width="2.5"/>"##)
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use checkers::consensus::agreement::MajorityDigests;
 
+use super::deception::Deception;
 use crate::faults::timeline::{Event, EventKind};
 use crate::outcome::deliveries::Deliveries;
 use crate::support::trace::Origin;
@@ -22,6 +23,8 @@ pub(super) enum Standing {
     Differs,
     /// It has raised an alarm, and no longer signs what its ledger has.
     Alarmed,
+    /// It has applied a forged entry, although no block of it differs yet.
+    Deceived,
     /// The node is down, or hasn't read its disk yet.
     Absent,
 }
@@ -39,6 +42,7 @@ struct NodeState {
     is_present: bool,
     block: Option<u64>,
     differs: bool,
+    differs_from_forger: bool,
     has_alarm: bool,
 }
 
@@ -53,9 +57,13 @@ pub(super) fn sample(
     events: &[Event],
     deliveries: &Deliveries,
     left_out: &[u64],
+    deception: &Deception,
     end_ms: u64,
 ) -> BTreeMap<u64, Vec<Sample>> {
-    let agreed = agreed_digests(events, left_out);
+    let references = References {
+        of_forgers: majority_digests(events, |node| deception.forgers.contains(&node)),
+        of_compared: majority_digests(events, |node| !left_out.contains(&node)),
+    };
     let mut events = events.iter().peekable();
     let mut states: BTreeMap<u64, NodeState> = BTreeMap::new();
     let mut newest = None;
@@ -65,8 +73,8 @@ pub(super) fn sample(
         while let Some(event) = events.next_if(|event| event.at_ms <= at_ms) {
             if let Origin::Node(node) = event.who {
                 let state = states.entry(node).or_default();
-                state.update(&event.what, &agreed);
-                if !state.differs {
+                state.update(&event.what, &references);
+                if !state.differs && !deception.has_deceived(node, at_ms) {
                     newest = newest.max(state.block);
                 }
             }
@@ -75,7 +83,7 @@ pub(super) fn sample(
             series.entry(*node).or_default().push(Sample {
                 at_ms,
                 value: plotted(deliveries.before(*node, at_ms + 1), state.block),
-                standing: state.standing(newest),
+                standing: state.standing(newest, deception.has_deceived(*node, at_ms)),
             });
         }
     }
@@ -86,8 +94,15 @@ pub(super) fn sample(
     series
 }
 
+/// The digests with which a node's are compared.
+struct References<'a> {
+    /// Where a forger has a block, that is the right one; see [`Deception::forgers`].
+    of_forgers: MajorityDigests<'a>,
+    of_compared: MajorityDigests<'a>,
+}
+
 impl NodeState {
-    fn update(&mut self, event: &EventKind, agreed: &MajorityDigests) {
+    fn update(&mut self, event: &EventKind, references: &References) {
         match event {
             EventKind::Up => self.is_present = self.block.is_none(),
             EventKind::Down | EventKind::Stopped(_) => self.is_present = false,
@@ -95,21 +110,27 @@ impl NodeState {
             EventKind::NewestBlock { index, digest, .. } => {
                 self.is_present = true;
                 self.block = Some(*index);
-                if let Some(differs) = agreed.differs(*index, digest) {
+                if let Some(differs) = references.of_forgers.differs(*index, digest) {
                     self.differs = differs;
+                    self.differs_from_forger = differs;
+                } else if let Some(differs) = references.of_compared.differs(*index, digest) {
+                    // Nodes that were deceived alike agree with each other.
+                    self.differs = differs || self.differs_from_forger;
                 }
             }
             _ => {}
         }
     }
 
-    fn standing(&self, newest: Option<u64>) -> Standing {
+    fn standing(&self, newest: Option<u64>, is_deceived: bool) -> Standing {
         if !self.is_present {
             Standing::Absent
         } else if self.differs {
             Standing::Differs
         } else if self.has_alarm {
             Standing::Alarmed
+        } else if is_deceived {
+            Standing::Deceived
         } else if self.block < newest {
             Standing::Behind
         } else {
@@ -118,12 +139,12 @@ impl NodeState {
     }
 }
 
-/// By block: the digest of more than half of the nodes that had it, if there is one.
-fn agreed_digests<'a>(events: &'a [Event], left_out: &[u64]) -> MajorityDigests<'a> {
+/// By block: the digest of more than half of the counted nodes that had it, if there is one.
+fn majority_digests(events: &[Event], is_counted: impl Fn(u64) -> bool) -> MajorityDigests<'_> {
     let mut seen: BTreeMap<u64, BTreeSet<(u64, &str)>> = BTreeMap::new();
     for event in events {
         if let (EventKind::NewestBlock { index, digest, .. }, Origin::Node(node)) = (&event.what, event.who)
-            && !left_out.contains(&node)
+            && is_counted(node)
         {
             seen.entry(*index).or_default().insert((node, digest));
         }
@@ -147,16 +168,48 @@ fn ignore_short_lags(samples: &mut [Sample]) {
 
 #[cfg(test)]
 mod tests {
-    use super::Standing::{Absent, Behind, Current, Differs};
+    use super::Standing::{Absent, Behind, Current, Deceived, Differs};
     use super::*;
 
-    #[test]
-    fn digests_decide_the_standing_and_a_line_can_fall_or_break() {
-        let block = |index, digest: &str| EventKind::NewestBlock {
+    fn block(index: u64, digest: &str) -> EventKind {
+        EventKind::NewestBlock {
             index,
             digest: digest.to_owned(),
             new_seals: 0,
+        }
+    }
+
+    #[test]
+    fn only_the_deceived_nodes_differ_even_if_they_are_the_majority_or_make_no_block() {
+        let events = [
+            (0, 5, block(3, "a")),
+            (100, 1, block(5, "true")),
+            (100, 2, block(5, "true")),
+            (100, 3, block(5, "forged")),
+            (100, 4, block(5, "forged")),
+            (500, 3, block(7, "forged too")),
+            (500, 4, block(7, "forged too")),
+        ];
+        let events = events.map(|(at_ms, node, what)| Event {
+            at_ms,
+            who: Origin::Node(node),
+            what,
+        });
+        let deception = Deception {
+            forgers: [1].into(),
+            deceived_ms: [(3, 90), (4, 90), (5, 90)].into(),
         };
+
+        let series = sample(&events, &Deliveries::default(), &[1], &deception, 1_000);
+        let at_end = series.values().map(|samples| samples[samples.len() - 1].standing);
+        assert_eq!(
+            Vec::from_iter(at_end),
+            [Current, Current, Differs, Differs, Deceived]
+        );
+    }
+
+    #[test]
+    fn digests_decide_the_standing_and_a_line_can_fall_or_break() {
         let events = [
             (0, 1, block(3, "a")),
             (0, 2, block(3, "a")),
@@ -184,7 +237,7 @@ mod tests {
             deliveries.note(at_ms, node, wh);
         }
 
-        let series = sample(&events, &deliveries, &[], 1_000);
+        let series = sample(&events, &deliveries, &[], &Deception::default(), 1_000);
         let course = |node: u64| {
             let mut course =
                 Vec::from_iter(series[&node].iter().map(|sample| (sample.value, sample.standing)));

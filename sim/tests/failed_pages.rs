@@ -1,0 +1,104 @@
+//! The page of a failed run begins with what failed, when, and under which faults.
+
+use crate::folder::{Folder, assert_contains};
+
+const TRADE: &str = "nodes = 3\nduration = '3s'
+    meter = [{ name = 'pv', node = 1, wh = -900 }, { name = 'ann', node = 2, wh = 500 }]
+    ppa = [{ seller = 'pv', buyer = 'ann', energy = '1kWh', price = '20ct' }]\n";
+
+struct Page {
+    /// Everything above the picture, without the style sheet.
+    top: String,
+    picture: String,
+    rest: String,
+}
+
+fn page(keys: &str, code: i32) -> Page {
+    let folder = Folder::with(&[("s.toml", &format!("{TRADE}{keys}"))]);
+    folder.run("scenario s.toml --html s.html", code);
+
+    let page = folder.read("s.html");
+    let (_, body) = page.split_once("<body>").expect("a body");
+    let (top, from_picture) = body.split_once("<svg").expect("a picture");
+    let (picture, rest) = from_picture.split_once("</svg>").expect("its end");
+    Page {
+        top: top.to_owned(),
+        picture: picture.to_owned(),
+        rest: rest.to_owned(),
+    }
+}
+
+#[test]
+fn each_unmet_expectation_is_named_with_its_reason_its_moment_and_its_faults() {
+    let page = page(
+        "fault = [{ at = '900ms', do = 'transfer', node = 1 }, { at = '1600ms', do = 'kill', node = 1, for = '1s' }]
+        expect = ['bill of ann is 9.99', 'node 1 leads at 2500ms', 'writes resume within 120ms', 'the nodes agree']",
+        1,
+    );
+
+    let failures = Vec::from_iter(page.top.split("<li>").skip(1));
+    let [deadline, leader, bill] = failures[..] else {
+        panic!("{}", page.top);
+    };
+    assert_contains(
+        deadline,
+        &[
+            "“writes resume within 120ms” is not met",
+            "<a href=\"#at=1720\">the limit ran out at 1.720 s</a>",
+            "Faults during the wait: n1 is killed; the page cache survives (1.600 s to 2.600 s).",
+        ],
+    );
+    assert_contains(
+        leader,
+        &["<a href=\"#at=2500\">at 2.500 s</a>", " is the leader."],
+    );
+    assert_contains(bill, &["at the end of the run", "Reason: 3 nodes billed 0.20"]);
+
+    assert_contains(
+        &page.picture,
+        &[">“writes resume within 120ms” is not met: waited 0."],
+    );
+    assert_contains(&page.rest, &["\"firstFailureMs\":1720"]);
+}
+
+#[test]
+fn a_dishonest_leader_is_a_fault_and_only_its_victim_is_red() {
+    let page = page(
+        "corrupt = [{ node = 1, from_entry = 17, what = 'two-logs' }]
+        fault = [{ at = '600ms', do = 'transfer', node = 1 }]
+        expect = ['the nodes agree']",
+        1,
+    );
+
+    let fault = "the dishonest n1 sends some nodes log entries without the meter values";
+    assert_contains(
+        &page.top,
+        &["agreement is violated, so “the nodes agree” is not met", fault],
+    );
+    assert_contains(
+        &page.picture,
+        &[&format!(">{fault}</text>"), ">n3 is deceived by n1</text>"],
+    );
+    assert_contains(&page.rest, &[&format!("<td>{fault}</td>")]);
+    for wrong in [
+        "n3: behind",
+        "n1: different results",
+        "n2: different results",
+        "n2: deceived",
+    ] {
+        assert!(!page.picture.contains(wrong), "{wrong}");
+    }
+}
+
+#[test]
+fn a_run_that_passes_with_an_expected_violation_lists_no_failure() {
+    let page = page(
+        "corrupt = [{ node = 1, from_entry = 17, what = 'two-logs' }]
+        fault = [{ at = '600ms', do = 'transfer', node = 1 }]
+        expect = ['breaks agreement']",
+        0,
+    );
+
+    assert!(!page.top.contains("<li>"), "{}", page.top);
+    assert_contains(&page.rest, &["\"firstFailureMs\":null"]);
+}
