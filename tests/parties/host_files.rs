@@ -145,7 +145,7 @@ fn a_backup_has_no_private_key_and_restores_a_host_with_the_files_that_it_names(
     let private = ["data/admin.key", "data/https.key", "data/node-1/node.key"];
     let manifest: Value = serde_json::from_str(&read("../copy/backup.json")).expect("JSON");
     assert_eq!(manifest["private_files"], json!(private));
-    assert!(printed.contains("data/node-1/has-run"), "{printed}");
+    assert!(!coop.dir.join("data/node-1/founding-permit").exists());
     let new = Party::new(dir.path().join("new"), 1);
     fs::create_dir_all(new.dir.join("data/node-1")).expect("a directory");
     for name in private {

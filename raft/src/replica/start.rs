@@ -49,9 +49,11 @@ use crate::types::TypeConfig;
 #[derive(Default)]
 pub struct StartOptions {
     /// The initial quarantine, if the disk is a copy that may have forgotten votes and entries. The replica
-    /// then takes no part in Raft until a leader confirms its leadership without it, or at least half of the
-    /// voters turn out to be copies.
+    /// then takes no part in Raft until a leader confirms its leadership without it, or, if the quarantine
+    /// allows it, at least half of the voters turn out to be copies.
     pub quarantine: Option<Quarantine>,
+    /// Whether an empty disk starts in [`Quarantine::UntilLeader`], so that it helps nobody to form the group.
+    pub quarantines_empty_disk: bool,
     /// Encrypts the connections to peers, and authenticates them by their keys.
     pub tls: Option<PeerTls>,
 }
@@ -82,7 +84,11 @@ impl Replica {
 
     fn open(
         faults: FatalReporter,
-        StartOptions { quarantine, tls }: StartOptions,
+        StartOptions {
+            mut quarantine,
+            quarantines_empty_disk,
+            tls,
+        }: StartOptions,
         config: Config,
         disk: Arc<dyn Disk>,
         network: Arc<dyn Network>,
@@ -91,11 +97,16 @@ impl Replica {
     ) -> BoxFuture<'static, Result<Replica, StartError>> {
         Box::pin(async move {
             let mut openraft_config = config.to_openraft().map_err(StartError::Config)?;
-            let storage = Storage::open(&config, disk, machine, quarantine.is_some(), &faults).await?;
+            let mut storage = Storage::open(&config, disk, machine, quarantine.is_some(), &faults).await?;
+            if quarantines_empty_disk && storage.started_empty {
+                storage.condition.is_suspect = true;
+                quarantine = Some(Quarantine::UntilLeader);
+            }
 
-            // Disable elections after a data loss. The quarantine only blocks vote requests, and a sole voter
-            // wins without sending any.
-            openraft_config.enable_elect = storage.condition.loss.is_none();
+            // The quarantine only blocks vote requests, and a sole voter wins without sending any.
+            let awaits_leader =
+                storage.condition.loss.is_some() || matches!(quarantine, Some(Quarantine::UntilLeader));
+            openraft_config.enable_elect = !awaits_leader;
 
             let listener = listen(&*network, &config.listen).await?;
             let context = new_context(&config, &storage, network, tls, &*service, &faults);
@@ -208,7 +219,8 @@ impl Storage {
 
 /// Whether a disk may have forgotten votes or entries.
 struct DiskCondition {
-    is_copy: bool,
+    /// Whether it is a copy, or is empty and may replace another.
+    is_suspect: bool,
     /// Whether a required file is missing, now or since an earlier start.
     is_incomplete: bool,
     /// Why the disk is incomplete, unless it is a copy.
@@ -221,14 +233,14 @@ impl DiskCondition {
 
         // A copy that also lacks a file is treated as a copy, so that a cluster can be restored from it.
         Ok(DiskCondition {
-            is_copy,
+            is_suspect: is_copy,
             is_incomplete: loss.is_some(),
             loss: if is_copy { None } else { loss },
         })
     }
 
     fn needs_quarantine(&self) -> bool {
-        self.is_incomplete || self.is_copy
+        self.is_incomplete || self.is_suspect
     }
 }
 

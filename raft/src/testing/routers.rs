@@ -170,7 +170,7 @@ async fn a_home_joins_from_a_snapshot_and_later_leaves_its_quarantine() {
         let starting = Replica::start(
             crate::StartOptions {
                 quarantine,
-                tls: None,
+                ..Default::default()
             },
             config,
             Arc::new(disk),

@@ -10,7 +10,8 @@
 //!   restored. Unless all voters are copies, they first only vote, so that a node with its original disk wins
 //!   if there is one.
 //!
-//! Only the first applies after a lost file, because nobody chose to go back to an earlier state.
+//! Only the first applies after a lost file, because nobody chose to go back to an earlier state, and with
+//! [`Quarantine::UntilLeader`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -48,6 +49,8 @@ pub enum Quarantine {
     Undecided(BoxFuture<'static, io::Result<()>>),
     /// An earlier run has recorded that the cluster is being restored.
     Restoring,
+    /// Only a leader ends the wait, however many voters are copies.
+    UntilLeader,
 }
 
 /// The response to a probe.
@@ -174,13 +177,13 @@ pub(crate) async fn run(
     let timing = &context.config.timing;
     let head_start = HEAD_START.max(4 * timing.election_max);
 
-    // After a lost file both stay `None`, so the node never takes part in a restore.
+    // If both stay `None`, the node never takes part in a restore.
     let mut record_restore = None;
     let mut restoring_since = None;
     match quarantine {
         Some(Quarantine::Undecided(record)) => record_restore = Some(record),
         Some(Quarantine::Restoring) => restoring_since = Some(Instant::now()),
-        None => {}
+        Some(Quarantine::UntilLeader) | None => {}
     }
 
     let mut needed_index = None;

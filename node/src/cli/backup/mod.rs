@@ -158,12 +158,6 @@ impl Backup {
             let note = if path.exists() { "" } else { " (not found here)" };
             outln!("  {}{note}", path.display());
         }
-        for path in &host_files.run_records {
-            outln!(
-                "  {} (a directory; it stops a new host from founding an empty cluster)",
-                path.display()
-            );
-        }
 
         if let Some(unelectable) = unelectable {
             outln!(

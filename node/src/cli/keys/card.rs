@@ -125,6 +125,9 @@ impl MakeCard {
         }
 
         let node_path = cards::node_key(data).unwrap_or_else(|| cards::unnumbered_key_path(data));
+        if !is_member {
+            identity::ensure_node_key(&node_path, &mut os_entropy)?;
+        }
         let key = |path| {
             if is_member {
                 identity::read_key(path)

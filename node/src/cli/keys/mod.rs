@@ -239,7 +239,7 @@ impl NewKey {
                 json,
             };
             let path = identity::node_key_path(&new.data, new.id);
-            return new.print(&identity::ensure_key(&path, &mut os_entropy)?);
+            return new.print(&identity::ensure_node_key(&path, &mut os_entropy)?);
         };
         let file = std::path::Path::new(".").join(file);
         let public = identity::public(&identity::ensure_key(&file, &mut os_entropy)?);

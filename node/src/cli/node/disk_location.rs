@@ -31,19 +31,24 @@ fn fingerprint(file: &Metadata) -> String {
 }
 
 /// Returns how to start the node if `disk` was copied since the node last ran.
-pub(super) fn detect_copy(disk: &Path) -> io::Result<Option<State>> {
+pub(super) fn detect_copy(disk: &Path, is_development: bool) -> io::Result<Option<State>> {
     let stamp = disk.join(STAMP);
     match fs::read(&stamp) {
         Ok(recorded) => {
             let is_copy = recorded != fingerprint(&fs::metadata(&stamp)?).as_bytes();
             Ok(is_copy.then_some(State::Quarantined))
         }
-        // An earlier build ran here last. A copy that preserves times was created after it was modified. Its
-        // peers may run that build too, and could not end a quarantine.
+        // An earlier build ran here last. A copy that preserves times was created after it was modified. In a
+        // development cluster, its peers may run that build too, and could not end a quarantine.
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let preserved = |file: Metadata| Some(file.created().ok()? > file.modified().ok()?);
             let lock = fs::metadata(disk.join("lock")).ok().and_then(preserved);
-            Ok((lock == Some(true)).then_some(State::Joined))
+            let state = if is_development {
+                State::Joined
+            } else {
+                State::Quarantined
+            };
+            Ok((lock == Some(true)).then_some(state))
         }
         Err(error) => Err(error),
     }

@@ -4,6 +4,7 @@ mod disk_location;
 mod encryption;
 mod fd_reserve;
 mod file_monitor;
+pub(super) mod founding;
 mod host_monitor;
 mod join;
 mod listen;
@@ -24,6 +25,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use self::encryption::EncryptionFlags;
 use self::fd_reserve::ReservingNetwork;
 use self::file_monitor::{MemberMonitor, Watched};
+use self::founding::Founding;
 use self::host_monitor::HostMonitor;
 use self::join::Join;
 use self::log_queue::LogQueue;
@@ -35,8 +37,8 @@ use server::base::seams::{Seams, SystemClock, SystemEntropy};
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 use server::cluster::restored;
 use server::fault_injection::{CutNetwork, ParentChannel, SlowDisk};
-use server::keys::identity::host_certificate;
 use server::keys::identity::{Identity, gateway_key_path, load_lineage, load_time_zone, node_dir};
+use server::keys::identity::{has_permit, host_certificate, node_key_path};
 use server::start::{Home, NodeConfig, NodeOptions, StartError};
 
 /// In a development cluster, this variable corrupts the node's ledger from the given log index on, which must
@@ -67,6 +69,8 @@ pub(super) struct Node {
     join: Join,
     #[command(flatten)]
     encryption: EncryptionFlags,
+    #[command(flatten)]
+    founding: Founding,
     /// Log as JSON, one object per line.
     #[arg(long)]
     log_json: bool,
@@ -202,9 +206,14 @@ impl Node {
 
         let falsify = self.falsification(&identity)?;
         self.check_gateway_key(&cluster, &identity)?;
+        self.founding
+            .check(data, &cluster, &identity.genesis, &[self.id])
+            .await?;
+        let has_permit = has_permit(&node_key_path(data, self.id), &identity.genesis)?;
         let home = Home {
             lineage: load_lineage(data, &identity.genesis)?,
             directory: Some(Arc::new(FileDisk::new(self.directory()))),
+            lacks_permit: !has_permit && !self.founding.is_accepted(),
             time_zone: load_time_zone(data)?,
         };
 
@@ -378,7 +387,9 @@ fn install_handler(kind: SignalKind) -> Result<Signal, Failure> {
 /// Starts the node on its disk, which is first marked as restored if it is a copy.
 async fn start(settings: Settings, seams: Seams, disk: &Path) -> Result<server::start::Node, Failure> {
     let unusable = |error: std::io::Error| Failure::Broken(format!("{}: {error}", disk.display()));
-    if let Some(state) = disk_location::detect_copy(disk).map_err(unusable)? {
+    if let Some(state) =
+        disk_location::detect_copy(disk, settings.config.genesis.development).map_err(unusable)?
+    {
         restored::mark(Arc::clone(&seams.disk), state)
             .await
             .map_err(unusable)?;

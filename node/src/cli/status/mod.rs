@@ -396,8 +396,9 @@ async fn survey(client: &Client, targets: &Targets) -> Result<(Vec<Report>, Caus
         let may_resolve = answered.iter().any(|status| {
             status.certification_blocked.is_some() || !unknown_keys::of(status, &answered).is_empty()
         });
-        // A stalemate must outlast an election, because its remedy is a recovery.
-        let is_led = leadership.is_empty() && causes.stalemate.is_none();
+        // A stalemate or a wait must outlast an election, because its remedy is a recovery. The copies of a
+        // development cluster stop waiting by themselves.
+        let is_led = leadership.is_empty() && causes.stalemate.is_none() && causes.blockers.is_empty();
         if (is_led && !is_reconnecting && !may_resolve) || !poll.again().await {
             return Ok((reports, causes, leadership));
         }

@@ -107,7 +107,7 @@ pub(in crate::cli) fn node_key(data: &Path) -> Option<PathBuf> {
         .or_else(numbered)
 }
 
-/// Durably moves the node's key to the directory of its id.
+/// Durably moves the node's key, and any permit to found a cluster, to the directory of its id.
 pub(in crate::cli) fn number_key(data: &Path, path: &Path, id: NodeId) -> Result<(), Failure> {
     let numbered = identity::node_key_path(data, id);
     if numbered.exists() && identity::read_key(&numbered)? != identity::read_key(path)? {
@@ -117,6 +117,10 @@ pub(in crate::cli) fn number_key(data: &Path, path: &Path, id: NodeId) -> Result
         )));
     }
     identity::create_private_dir(&identity::node_dir(data, id)).map_err(at(data))?;
+    let permit = identity::permit_path(path);
+    if permit.exists() {
+        fs::rename(&permit, identity::permit_path(&numbered)).map_err(at(&permit))?;
+    }
     fs::rename(path, &numbered).map_err(at(path))?;
     fs::File::open(identity::node_dir(data, id))
         .and_then(|dir| dir.sync_all())

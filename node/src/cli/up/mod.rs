@@ -11,6 +11,7 @@ use std::net::{TcpListener, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use admin::founding::NewCluster;
 use clap::Args;
 use futures::FutureExt as _;
 use futures::future::LocalBoxFuture;
@@ -25,6 +26,7 @@ use super::demo::live::{self, Live};
 use super::demo::market::{self, StreetMarket};
 use super::fault_controller::FaultController;
 use super::founding_zone::FoundingZone;
+use super::node::founding::Founding;
 use super::node::log_filter;
 use super::printed_commands::{self, as_called, quoted};
 use super::support::poll::Poll;
@@ -89,6 +91,8 @@ pub(super) struct Up {
     rules: rules::FirstRules,
     #[command(flatten)]
     zone: FoundingZone,
+    #[command(flatten)]
+    founding: Founding,
     /// Found a development cluster that doesn't keep its whole action log. That saves disk space, but the log
     /// can't be read or audited.
     #[arg(long)]
@@ -151,6 +155,8 @@ impl Up {
             );
         }
         outln!("Cluster {}.", genesis.cluster());
+        let nodes = Vec::from_iter(cluster.nodes.iter().map(|node| node.id));
+        self.founding.check(data, &cluster, &genesis, &nodes).await?;
         wait_for_ports(&cluster, PORTS).await?;
 
         if cfg!(debug_assertions) {
@@ -172,6 +178,13 @@ impl Up {
         if cluster.development {
             let breakable = |recipe: &mut Recipe| recipe.arguments.push("--breakable".into());
             recipes.iter_mut().for_each(breakable);
+        }
+        if self.founding.is_accepted() {
+            for recipe in &mut recipes {
+                recipe
+                    .arguments
+                    .extend(["--accept".into(), NewCluster::NAME.into()]);
+            }
         }
 
         let logs = Vec::from_iter(recipes.iter().map(|recipe| recipe.log.display().to_string()));

@@ -5,6 +5,7 @@
 //! | [`status`] | finds problems by comparing the nodes' responses |
 //! | [`backup`] | decides what a backup needs, and writes it so that an interruption shows |
 //! | [`recovery`] | plans a new generation, finds what it would give up, and replaces the disks |
+//! | [`founding`] | finds nodes that would found a second ledger |
 //! | [`member_files`] | edits the cluster file and its bundle of certificates |
 //!
 //! The other modules are what these share.
@@ -16,6 +17,7 @@ pub mod dial_out;
 pub mod disk_source;
 pub mod drafts;
 mod failure;
+pub mod founding;
 pub mod local_nodes;
 pub mod member_files;
 pub mod recovery;

@@ -38,6 +38,8 @@ pub(super) struct Site {
     pub(super) disks: BTreeMap<NodeId, SimDisk>,
     /// The directories of the nodes' keys.
     pub(super) directories: BTreeMap<NodeId, SimDisk>,
+    /// The nodes that have lost those directories, and got only their keys back.
+    pub(super) restored_keys: BTreeSet<NodeId>,
     /// Each machine's `generation.json`.
     pub(super) lineages: BTreeMap<NodeId, Lineage>,
     /// The node that forges its snapshots.
@@ -72,6 +74,7 @@ impl Site {
             setup,
             disks: BTreeMap::new(),
             directories: (1..=nodes).map(home).collect(),
+            restored_keys: BTreeSet::new(),
             lineages: (1..=nodes).map(|node| (node, Lineage::default())).collect(),
             kept_down: BTreeSet::new(),
             gateways: BTreeMap::new(),
@@ -128,6 +131,7 @@ pub(super) async fn node(site: SharedSite, machine: Machine) -> Result<(), Strin
         let home = Home {
             lineage: site.lineages[&id].clone(),
             directory: Some(Arc::new(site.directories[&id].mount())),
+            lacks_permit: site.restored_keys.contains(&id),
             time_zone: None,
         };
         let mut config = site.setup.config(id);

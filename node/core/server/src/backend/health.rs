@@ -34,10 +34,12 @@ pub struct Health {
     pub round_trips: BTreeMap<NodeId, Duration>,
     /// How far the clock of each member that has responded recently is ahead of this node's, in milliseconds.
     pub(crate) clocks_ahead_ms: BTreeMap<NodeId, i64>,
-    /// Whether this node takes no part in elections yet, because its disk is a copy or has lost data.
+    /// Whether this node takes no part in elections yet, because its disk is a copy, is empty or has lost data.
     pub(crate) is_quarantined: bool,
     /// Whether that is because it has lost data.
     pub(crate) has_lost_data: bool,
+    /// Whether its disk was empty when it started.
+    pub(crate) started_empty: bool,
     /// The number of damaged or missing archive files that no other node has supplied.
     pub(crate) unrepaired_files: u64,
     /// The end of this node's log.

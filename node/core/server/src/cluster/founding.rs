@@ -1,15 +1,15 @@
 //! Forms the Raft group, and ensures that this happens only once.
 //!
 //! Founders with empty disks form the Raft group. If a majority did that a second time after losing their
-//! disks, they would start a second ledger under the same cluster id. Two guards prevent it:
+//! disks, they would start a second ledger under the same cluster id. Three guards prevent it:
 //!
 //! 1. A node records the id of its disk next to its key ([`RunRecord`]), and refuses to start with another
 //!    disk.
 //! 2. A founder with an empty log first contacts the other founders, and stops if one knows it with another
 //!    disk ([`FoundingGuard`]).
-//!
-//! Keys that were restored without the record, while no surviving founder is reachable, can't be told from a
-//! new cluster.
+//! 3. A founder with an empty log needs the [permit](crate::keys::identity::has_permit) that was made with its
+//!    key, and which its first log entry uses up. Without that, it neither forms the group nor votes, but
+//!    still follows a leader.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,6 +20,7 @@ use futures::future::join_all;
 use ledger::NodeId;
 use raft::{Disk, PeerAddr, Rejection, Replica};
 
+use crate::keys::identity::PERMIT;
 use crate::runtime::notices::Notices;
 
 /// The directory of the record: an empty file named `<group id>-<disk id>`.
@@ -30,12 +31,23 @@ const WAIT_FOR_ALL: Duration = Duration::from_secs(3);
 /// The delay between two attempts to reach a founder.
 const RETRY: Duration = Duration::from_millis(20);
 
+/// The topic of the notice that a node waits for a leader, because it has no permit.
+const NO_PERMIT: &str = "no permit";
+
 /// The recovery instructions for a node that has lost its disk.
 pub(crate) fn lost_disk_remedy(node: NodeId) -> String {
     format!(
         "If the disk was only moved or unmounted, put it back. If the other nodes have a leader or can elect one, replace this node: \
          `gridseal member remove --id {node}`, then `gridseal member add` with a new id. Only if a majority has lost its data, run \
          `gridseal recover`"
+    )
+}
+
+fn no_permit(node: NodeId) -> String {
+    format!(
+        "node {node} has no data and no permit to found the cluster, so it waits for the other nodes' leader. If the cluster has run \
+         before and a majority has lost its data, stop all nodes and run `gridseal recover`. Only if it has never run, start the \
+         founders with --accept new-cluster"
     )
 }
 
@@ -86,6 +98,21 @@ impl RunRecord {
             tracing::warn!(%error, "can't record that this node has run; it won't notice by itself if it loses its disk");
         }
     }
+
+    /// Deletes the permit to found the cluster, if there is one. A failure is only logged, and the next start
+    /// tries again.
+    async fn use_up_permit(&self) {
+        let deleting = async {
+            match self.home.remove(PERMIT).await {
+                Ok(()) => self.home.sync_dir("").await,
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+                Err(error) => Err(error),
+            }
+        };
+        if let Err(error) = deleting.await {
+            tracing::warn!(%error, "can't delete {PERMIT} beside this node's key; delete it, or it could found a second ledger");
+        }
+    }
 }
 
 /// Forms the group if this node is a founder, and watches for peers that reject the node.
@@ -95,6 +122,8 @@ pub(crate) struct FoundingGuard {
     pub(crate) founders: Option<BTreeMap<NodeId, PeerAddr>>,
     /// Whether the node started with an empty log.
     pub(crate) is_new: bool,
+    /// Whether it is a founder without a permit.
+    pub(crate) may_only_join: bool,
     pub(crate) record: Option<RunRecord>,
     pub(crate) notices: Notices,
 }
@@ -108,6 +137,13 @@ impl FoundingGuard {
         if let Some(founders) = founders {
             self.greet(founders).await;
         }
+        if self.is_new && self.may_only_join {
+            founders = None;
+            let me = self.replica.status().id;
+            self.notices.set(NO_PERMIT, Some(no_permit(me)));
+        }
+
+        let mut awaits_entry = self.record.is_some() || self.may_only_join;
         loop {
             let current = rejections.borrow_and_update().clone();
             if let Some(reason) = self.judge(&current).await {
@@ -121,11 +157,33 @@ impl FoundingGuard {
                     Err(error) => return Some(format!("can't form the group: {error}")),
                 }
             }
+            if awaits_entry && self.replica.status().last_log.is_some() {
+                awaits_entry = false;
+                self.note_first_entry().await;
+            }
+
+            let is_stopped = |status: &raft::Status| status.role == raft::Role::Stopped;
+            let is_news =
+                |status: &raft::Status| is_stopped(status) || (awaits_entry && status.last_log.is_some());
             tokio::select! {
                 changed = rejections.changed() => changed.ok()?,
-                _ = status.wait_for(|status| status.role == raft::Role::Stopped) => return None,
+                news = status.wait_for(is_news) => if is_stopped(&*news.ok()?) {
+                    return None;
+                },
             }
         }
+    }
+
+    /// From now on, the cluster exists for this node, and an empty disk would be a loss.
+    async fn note_first_entry(&self) {
+        self.notices.set(NO_PERMIT, None);
+        let Some(record) = &self.record else {
+            return;
+        };
+        if self.is_new && self.may_only_join {
+            record.write(self.replica.disk_id()).await;
+        }
+        record.use_up_permit().await;
     }
 
     /// Waits until every other founder has accepted or refused a hello, or for [`WAIT_FOR_ALL`]. Founders

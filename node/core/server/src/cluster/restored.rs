@@ -3,6 +3,9 @@
 //! The process that starts the node detects the copy and calls [`mark`]. The node then starts in Raft's
 //! quarantine ([`raft::StartOptions::quarantine`]), and shows a notice until an operator deletes the
 //! mark or recovers the cluster.
+//!
+//! Copies may lack certified seals, so those of a production cluster never elect a leader by themselves. Those
+//! of a development cluster do, so that its folder can be moved.
 
 use std::io;
 use std::sync::Arc;
@@ -43,10 +46,11 @@ impl State {
     }
 
     /// The quarantine that a node in this state starts in.
-    pub(crate) fn quarantine(self, disk: &Arc<dyn Disk>) -> Option<Quarantine> {
+    pub(crate) fn quarantine(self, disk: &Arc<dyn Disk>, is_development: bool) -> Option<Quarantine> {
         let disk = Arc::clone(disk);
         let record = async move { change(&*disk, State::Quarantined, State::Restoring).await };
         match self {
+            State::Quarantined | State::Restoring if !is_development => Some(Quarantine::UntilLeader),
             State::Quarantined => Some(Quarantine::Undecided(Box::pin(record))),
             State::Restoring => Some(Quarantine::Restoring),
             State::Joined => None,
@@ -57,9 +61,8 @@ impl State {
         let mark = format!("node-{node}/disk/{DIR} in its data directory");
         match self {
             State::Quarantined => format!(
-                "node {node} was started from a copy of its data, and doesn't vote until the other nodes have a leader without it, or \
-                 half of them are copies too. To end the wait, delete {mark}, but only if the copy was taken after the old node had \
-                 stopped for good{advice}"
+                "node {node} was started from a copy of its data, and doesn't vote until the other nodes have a leader without it. \
+                 To end the wait, delete {mark}, but only if the copy was taken after the old node had stopped for good{advice}"
             ),
             State::Restoring | State::Joined => format!(
                 "node {node} was started from a copy of its data. If a majority was restored that way, what was sealed after the copy \
@@ -124,8 +127,8 @@ fn recovery_advice(replica: &Replica, started: Instant) -> &'static str {
     if replica.live_leader().is_some() || started.elapsed() < replica.timing().append {
         return "";
     }
-    ". Only if nothing else ends the wait, because a majority is lost for good or the others all only dial out, stop all nodes and \
-     run `gridseal recover`"
+    ". Only if nothing else ends the wait, because a majority is lost for good or runs on older copies, or the others all only dial \
+     out, stop all nodes and run `gridseal recover`"
 }
 
 /// Keeps the mark and the notice up to date, until the mark is deleted.

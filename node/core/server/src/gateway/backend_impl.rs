@@ -231,6 +231,7 @@ impl Backend for Gateway {
             unlinkable: dial_out::unlinkable(&status, &probed.registry),
             is_quarantined: self.inner.replica.is_quarantined(),
             has_lost_data: self.inner.replica.data_loss().is_some(),
+            started_empty: self.inner.replica.started_empty(),
             unrepaired_files: self.inner.archive.attachments().unrepaired(),
             last_entry: LastEntry { term, index },
             stalls,

@@ -67,6 +67,8 @@ pub struct Home {
     /// The directory in which the node records that it has run. Without it, only its peers notice that it has
     /// lost its disk.
     pub directory: Option<Arc<dyn Disk>>,
+    /// Whether the node must not found the cluster. With an empty log, it then waits for a leader.
+    pub lacks_permit: bool,
     /// The IANA name of the cluster's time zone, which the node only reports.
     pub time_zone: Option<String>,
 }

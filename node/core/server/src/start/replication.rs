@@ -134,8 +134,12 @@ async fn start_replica(
         .map(|node| (node.id, node.peer.clone()))
         .collect();
 
+    let is_development = setup.config.genesis.development;
     let options = StartOptions {
-        quarantine: setup.copy.and_then(|copy| copy.quarantine(&seams.disk)),
+        quarantine: setup
+            .copy
+            .and_then(|copy| copy.quarantine(&seams.disk, is_development)),
+        quarantines_empty_disk: setup.may_only_join(),
         tls: setup.tls.clone(),
     };
     Replica::start(
@@ -165,7 +169,11 @@ pub(super) fn monitor_tls(setup: &Setup, state: &SharedState) {
 
 /// Records which disk the node runs on, and reports it if that disk is a copy or has lost data.
 pub(super) async fn record_disk(setup: &Setup, state: &SharedState, replica: &Replica) {
-    if let Some(record) = &setup.run_record {
+    // A node that only waits for a leader must accept its real disk, if that is put back meanwhile.
+    let is_waiting = setup.may_only_join() && replica.started_empty();
+    if let Some(record) = &setup.run_record
+        && !is_waiting
+    {
         record.write(replica.disk_id()).await;
     }
     if setup.copy.is_some() {
@@ -192,6 +200,7 @@ pub(super) fn join_cluster(setup: Setup, state: SharedState, replica: Replica) {
             .is_founder()
             .then(|| founders(&setup.config.cluster, &setup.config.genesis)),
         is_new: replica.started_empty(),
+        may_only_join: setup.may_only_join(),
         replica,
         record: setup.run_record,
         notices: state.notices,

@@ -88,4 +88,9 @@ impl Setup {
         let NodeConfig { id, genesis, .. } = &self.config;
         self.home.lineage.number() == 0 && genesis.nodes.iter().any(|(founder, _)| founder == id)
     }
+
+    /// Whether the node, if its log is empty, neither forms the group nor votes until it has found a leader.
+    pub(super) fn may_only_join(&self) -> bool {
+        self.is_founder() && self.home.lacks_permit
+    }
 }

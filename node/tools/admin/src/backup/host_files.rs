@@ -46,8 +46,6 @@ pub struct HostFiles {
     pub certificates: Vec<CertificateFile>,
     /// What it only names.
     pub private: BTreeSet<PathBuf>,
-    /// The directories in which the nodes record that they have run.
-    pub run_records: Vec<PathBuf>,
 }
 
 impl HostFiles {
@@ -85,15 +83,9 @@ impl HostFiles {
             }
         }
 
-        let run_records = local
-            .iter()
-            .map(|node| identity::node_key_path(data, *node).with_file_name("has-run"))
-            .filter(|path| path.exists())
-            .collect();
         Ok(HostFiles {
             certificates,
             private,
-            run_records,
         })
     }
 }

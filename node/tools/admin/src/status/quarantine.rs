@@ -13,8 +13,18 @@ use crate::Failure;
 #[derive(Debug, PartialEq, Eq)]
 pub struct Blocker {
     node: NodeId,
-    /// Whether it runs on a copy of its data. Otherwise it has lost some.
-    is_copy: bool,
+    reason: Reason,
+}
+
+/// Why a node waits for a leader.
+#[derive(Debug, PartialEq, Eq)]
+enum Reason {
+    /// It runs on a copy of its data.
+    Copy,
+    /// It has no data, and no permit to found the cluster.
+    Empty,
+    /// It has lost some data.
+    Loss,
 }
 
 /// Empty if starting the other nodes, or repairing their links, would bring a leader.
@@ -27,7 +37,11 @@ pub fn blockers(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Vec<Block
         if let Some(reason) = &status.quarantine {
             waiting.push(Blocker {
                 node: status.node,
-                is_copy: reason == "copy",
+                reason: match reason.as_str() {
+                    "copy" => Reason::Copy,
+                    "empty" => Reason::Empty,
+                    _ => Reason::Loss,
+                },
             });
         }
     }
@@ -35,9 +49,7 @@ pub fn blockers(statuses: &[&Status], dial_outs: &BTreeSet<NodeId>) -> Vec<Block
     let is_waiting = |node: &NodeId| waiting.iter().any(|blocker| blocker.node == *node);
     let others = Vec::from_iter(voters.iter().filter(|node| !is_waiting(node)));
     let can_elect = 2 * others.len() > voters.len() && others.iter().any(|node| !dial_outs.contains(node));
-    // So many copies stop waiting by themselves.
-    let is_restore = 2 * waiting.iter().filter(|blocker| blocker.is_copy).count() >= voters.len();
-    if can_elect || is_restore {
+    if can_elect {
         return Vec::new();
     }
     waiting
@@ -47,14 +59,21 @@ impl Blocker {
     pub(super) fn problem(&self) -> Problem {
         let node = self.node;
         let recovery = "stop all nodes, and run `gridseal recover` on the node with the newest data";
-        let (cause, remedy) = if self.is_copy {
-            let remedy = format!(
-                "if the copy was taken after the old node had stopped for good, delete the directory node-{node}/disk/copy in its data \
-                 directory. Otherwise it may lack confirmed writes, so {recovery}"
-            );
-            ("was started from a copy of its data", remedy)
-        } else {
-            ("has lost data", recovery.to_owned())
+        let (cause, remedy) = match self.reason {
+            Reason::Copy => {
+                let remedy = format!(
+                    "if the copy was taken after the old node had stopped for good, delete the directory node-{node}/disk/copy in its data \
+                     directory. Otherwise it may lack confirmed writes, so {recovery}"
+                );
+                ("was started from a copy of its data", remedy)
+            }
+            Reason::Empty => {
+                let remedy = format!(
+                    "{recovery}. Only if the cluster has never had a leader, start this node with --accept new-cluster"
+                );
+                ("has no data and no permit to found the cluster", remedy)
+            }
+            Reason::Loss => ("has lost data", recovery.to_owned()),
         };
 
         let what = format!("{cause}, and waits for an election that the other nodes can't hold without it");
@@ -69,8 +88,8 @@ mod tests {
     use super::*;
     use crate::status::example_status;
 
-    /// A voter for each letter: `r` is reachable and `d` only dials out, `c` is a reachable copy and `l` has
-    /// lost data.
+    /// A voter for each letter: `r` is reachable and `d` only dials out, `c` is a reachable copy, `e` is
+    /// empty and `l` has lost data.
     fn blockers_of(kinds: &str) -> Vec<Blocker> {
         let voters = Vec::from_iter(1..=kinds.len());
         let mut statuses = Vec::new();
@@ -78,6 +97,7 @@ mod tests {
         for (node, kind) in (1..).zip(kinds.chars()) {
             let quarantine = match kind {
                 'c' => Some("copy"),
+                'e' => Some("empty"),
                 'l' => Some("loss"),
                 _ => None,
             };
@@ -91,7 +111,7 @@ mod tests {
 
     #[test]
     fn a_wait_is_the_problem_only_if_it_can_never_end() {
-        for kinds in ["rdd", "crr", "crd", "lrd", "ccd", "cd", "c", "d", "ccrdd"] {
+        for kinds in ["rdd", "crr", "crd", "lrd", "err", "d", "ccrdd"] {
             assert_eq!(blockers_of(kinds), [], "{kinds}");
         }
         for (kinds, expected) in [
@@ -99,6 +119,9 @@ mod tests {
             ("dld", &[2]),
             ("lcr", &[1, 2]),
             ("ccddd", &[1, 2]),
+            ("c", &[1]),
+            ("ccc", &[1, 2, 3]),
+            ("ree", &[2, 3]),
         ] {
             let nodes = Vec::from_iter(blockers_of(kinds).iter().map(|blocker| blocker.node));
             assert_eq!(nodes, expected, "{kinds}");

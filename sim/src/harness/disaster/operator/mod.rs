@@ -86,12 +86,12 @@ impl Operator {
             self.site.borrow().disks[node].wipe();
             if with_directories {
                 self.site.borrow().directories[node].wipe();
+                self.site.borrow_mut().restored_keys.insert(*node);
             }
         }
 
-        // If no survivor is reachable, this is a rollback to the empty ledger, which is indistinguishable
-        // from a new cluster.
-        if with_directories && self.rough {
+        // After a recovery, empty nodes must vote, and may elect a lagging survivor that has never met them.
+        if with_directories && self.rough && self.lineage().number() > 0 {
             self.record_rollback();
         }
         self.start(nodes).await;
@@ -141,7 +141,12 @@ impl Operator {
 
         self.stop(nodes).await;
         self.restore(copies).await?;
-        self.record_rollback();
+
+        // Only the copies of a development cluster elect a leader.
+        let is_development = self.site.borrow().setup.config(1).genesis.development;
+        if is_development {
+            self.record_rollback();
+        }
 
         self.start(restored).await;
         self.pause(0..=10_000).await;

@@ -93,9 +93,9 @@ pub struct Status {
     /// The cluster's id according to this node's genesis file. Unlike `cluster`, it is known before the first
     /// election.
     pub configured_cluster: Option<Hex>,
-    /// Why this node doesn't vote until the others have a leader: it runs on a `copy` of its data, or after a
-    /// `loss` of some.
-    #[schemars(extend("enum" = ["copy", "loss", null]))]
+    /// Why this node doesn't vote until the others have a leader: it runs on a `copy` of its data, after a
+    /// `loss` of some, or is `empty` and has no permit to found the cluster.
+    #[schemars(extend("enum" = ["copy", "loss", "empty", null]))]
     pub quarantine: Option<String>,
     /// The number of archive files that this node has found damaged or missing, and that no other node could
     /// supply.

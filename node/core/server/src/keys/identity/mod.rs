@@ -9,6 +9,7 @@
 //! DATA/peers.key            the shared secret that authenticates peers
 //! DATA/https.key            the private key and the certificate of a card that names a host
 //! DATA/node-<id>/node.key   signs that node's block headers
+//! DATA/node-<id>/founding-permit   lets that node found the cluster, once
 //! ```
 //!
 //! [`init`] never overwrites and writes `genesis.json` last, so a data directory is either complete or can be
@@ -21,6 +22,7 @@ pub mod card;
 mod generation;
 pub mod host_certificate;
 mod key_file;
+mod permit;
 mod time_zone;
 
 use std::path::{Path, PathBuf};
@@ -39,6 +41,8 @@ use self::key_file::write_new;
 pub use self::key_file::{
     Fill, create_private_dir, earlier_key_paths, ensure_key, os_entropy, read_key, renew_key,
 };
+pub(crate) use self::permit::PERMIT;
+pub use self::permit::{ensure_node_key, has_permit, permit_path};
 pub use self::time_zone::{load_time_zone, time_zone_path, write_time_zone};
 use crate::base::config::Cluster;
 
@@ -202,7 +206,7 @@ pub fn init(
     }
     let mut nodes = Vec::new();
     for id in cluster.founders() {
-        nodes.push((id, public(&ensure_key(&node_key_path(data, id), fill)?)));
+        nodes.push((id, public(&ensure_node_key(&node_key_path(data, id), fill)?)));
     }
     let gateway = public(&ensure_key(&gateway_key_path(data), fill)?);
     let admin = public(&ensure_key(&admin_key_path(data), fill)?);
@@ -448,6 +452,23 @@ mod tests {
             genesis.cluster(),
             "a new salt and time make another cluster"
         );
+    }
+
+    #[test]
+    fn only_a_founders_key_comes_with_a_permit_and_only_once() {
+        let (dir, genesis) = made();
+        let key_file = node_key_path(dir.path(), 1);
+        let may_found = || has_permit(&key_file, &genesis).expect("readable");
+        assert!(may_found());
+
+        fs::remove_file(permit_path(&key_file)).expect("the permit");
+        init(dir.path(), &two_nodes(), at(9), NEWEST, false, &mut counting()).expect("nothing to do");
+        ensure_node_key(&key_file, &mut counting()).expect("the old key");
+        assert!(!may_found());
+
+        fs::remove_file(&key_file).expect("the key");
+        ensure_node_key(&key_file, &mut os_entropy).expect("a replacement");
+        assert!(!may_found());
     }
 
     #[test]

@@ -33,7 +33,13 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         node: *node,
         key: base64url(key),
     });
-    let quarantine = if health.has_lost_data { "loss" } else { "copy" };
+    let quarantine = if health.has_lost_data {
+        "loss"
+    } else if health.started_empty {
+        "empty"
+    } else {
+        "copy"
+    };
     let lineage = backend.lineage();
     // An empty ledger is under rules 1, whatever rules its genesis will bring.
     let rules_in_force = if ledger.begun {
