@@ -316,7 +316,14 @@ fn an_admin_links_what_the_nodes_cannot_and_a_recovery_links_its_members() {
         &["Amount due: 0.45", "VALID: "],
     );
     cluster.kill9(1);
-    assert_says(admin(&cluster, &["recover", "--from", &backup, "--yes"]), 0, &[]);
+    assert_says(
+        admin(
+            &cluster,
+            &["recover", "--from", &backup, "--yes", "--accept=lost-actions"],
+        ),
+        0,
+        &[],
+    );
     cluster.restart(1);
     trade(&cluster, &[1], &[NOVEMBER + 2], 200);
     assert_says(

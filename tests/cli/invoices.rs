@@ -466,7 +466,11 @@ fn only_a_run_that_a_recovery_has_kept_stays_valid() {
     assert_says(bill(&cluster, "2016-02 --final"), 0, &[]);
 
     cluster.kill9(1);
-    assert_says(run(&cluster, "recover --from backup --yes"), 0, &[]);
+    assert_says(
+        run(&cluster, "recover --from backup --yes --accept lost-actions"),
+        0,
+        &[],
+    );
     assert_says(verify(&cluster, "invoices/2016-01"), 0, &["VALID"]);
     assert_says(verify(&cluster, "invoices/2016-02"), 1, &["ABANDONED"]);
 }

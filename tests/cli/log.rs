@@ -213,7 +213,15 @@ fn following_ends_with_a_recovery_and_a_backup_has_the_log() {
 
     cluster.kill9(1);
     assert_says(
-        cluster.cli(&["recover", "--from", &backup, "--yes", "--data", &cluster.data()]),
+        cluster.cli(&[
+            "recover",
+            "--from",
+            &backup,
+            "--yes",
+            "--accept=lost-actions",
+            "--data",
+            &cluster.data(),
+        ]),
         0,
         &[],
     );

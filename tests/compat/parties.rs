@@ -1,6 +1,7 @@
 //! Opens the clusters and the backup that `parties.sh` had an earlier build write.
 
 use std::fs;
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 
 use local_cluster::free_address;
@@ -42,10 +43,23 @@ fn unpack(archive: &Path) -> Parties {
     Parties { all, dir }
 }
 
+/// Starts the nodes of a fixture. It is a copy of nodes that had stopped for good, so its operators may end
+/// their wait.
+fn start_copies(parties: &mut [Party]) {
+    parties.iter_mut().for_each(Party::spawn);
+    for party in parties.iter().filter(|party| !party.genesis().development) {
+        let mark = party.dir.join(format!("data/node-{}/disk/copy", party.id));
+        eventually("the node listens, and has no mark of a copy", SOON, || {
+            TcpStream::connect(&party.api).ok()?;
+            (!mark.exists() || fs::remove_dir_all(&mark).is_ok()).then_some(())
+        });
+    }
+    parties.iter_mut().for_each(Party::wait_ready);
+}
+
 /// Starts the nodes, and waits until the ledger's time has jumped from the fixture's to the present.
 pub(super) fn start(parties: &mut [Party]) {
-    parties.iter_mut().for_each(Party::spawn);
-    parties.iter_mut().for_each(Party::wait_ready);
+    start_copies(parties);
     for party in parties {
         eventually("the ledger's time has caught up", SOON, || {
             let healthy = party.run(&["status"]).code == 0;
@@ -274,8 +288,7 @@ fn a_node_connects_with_its_registered_key_after_two_renewals() {
         for file in ["node.key", "node.old", "node.old-1"] {
             fs::rename(renewed.join(file), keys.join(file)).expect(file);
         }
-        parties.all.iter_mut().for_each(Party::spawn);
-        parties.all.iter_mut().for_each(Party::wait_ready);
+        start_copies(&mut parties.all);
     }
 }
 

@@ -119,10 +119,10 @@ book 12 12 1
 call grid balancing.proof assetId=coop/roof epoch=$((first + 12)) >documents/abandoned.json
 stop TERM
 offset=$((offset + 3600))
-at coop recover --from ../earlier --yes
+at coop recover --from ../earlier --yes --accept lost-actions
 request=$work/coop/data/recovery.json
-at factory recover --sign "$request" --yes
-at coop recover --from ../earlier --signed "$request" --yes
+at factory recover --sign "$request" --yes --accept lost-actions
+at coop recover --from ../earlier --signed "$request" --yes --accept lost-actions
 rm -r "$request" coop/data/node-1/disk/before-* {factory,grid}/data/node-*/disk
 for party in factory grid; do cp coop/data/generation.json "$party/data"; done
 start "${parties[@]}"

@@ -29,7 +29,7 @@ forward 4
 cp -a node/forward-data node/unaware
 stop TERM
 
-at node recover --from ../backup --yes
+at node recover --from ../backup --yes --accept lost-actions
 start node
 
 # This key has no role, so the lost totals are found but not delivered.

@@ -20,9 +20,15 @@ fn recover(parties: &mut Parties) {
     parties.all.iter_mut().for_each(Party::kill9);
 
     let [coop, factory, grid] = &parties.all;
-    let recover = ["recover", "--from", "backup", "--yes"];
+    let recover = ["recover", "--from", "backup", "--yes", "--accept=lost-actions"];
     coop.ok(&recover);
-    factory.ok(&["recover", "--sign", "../coop/data/recovery.json", "--yes"]);
+    factory.ok(&[
+        "recover",
+        "--sign",
+        "../coop/data/recovery.json",
+        "--yes",
+        "--accept=lost-actions",
+    ]);
     coop.ok(&[&recover[..], &["--signed", "data/recovery.json"]].concat());
     for party in [factory, grid] {
         let file = "data/generation.json";

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::hosts::{Running, refused};
 use crate::common::cluster::SOON;
 use crate::common::parties::Party;
-use crate::common::{Output, eventually};
+use crate::common::{Output, copy, eventually};
 
 const HOME: &[&str] = &["--dial-out"];
 const SERVER: &[&str] = &["--host", "127.0.0.1"];
@@ -233,7 +233,7 @@ fn gate_a_copied_server_is_the_problem_that_status_reports() {
     drop(server);
     let old = dir.path().join("old");
     fs::rename(coop.dir.join("data"), &old).expect("moved");
-    crate::common::copy(&old, &coop.dir.join("data"));
+    copy(&old, &coop.dir.join("data"));
     let _server = Running::start(coop, &[]);
     for party in &parties {
         eventually("the wait is the reported problem", SOON, || {
@@ -338,6 +338,53 @@ fn gate_one_of_three_homes_is_recovered_on_the_server_and_not_at_home() {
         fs::remove_dir_all(home.dir.join(format!("data/node-{}/disk", home.id))).expect("the disk");
     }
 
+    let _nodes = start();
+    healthy(villa, "nodes 1, 3 and 4 only dial out");
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_home_recovers_for_a_server_without_an_admins_key() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let parties = found_with_mill(dir.path(), HOME);
+    let [barn, coop, mill, villa] = &parties;
+    let start = || parties.each_ref().map(|party| Running::start(party, &[]));
+    let nodes = start();
+    healthy(barn, "nodes 1, 3 and 4 only dial out");
+    coop.ok(&["backup", "backup"]);
+    drop(nodes);
+
+    // Like a party that joined later, the server has a key that is no admin's.
+    fs::remove_dir_all(coop.dir.join("data/node-2/disk")).expect("the disk");
+    fs::remove_file(coop.dir.join("data/admin.key")).expect("the key");
+    let on_server = ["recover", "--from", "backup", "--yes"];
+    refused(coop, &on_server, 2, "`gridseal recover --id 2`");
+    coop.admin();
+    refused(coop, &on_server, 2, "`gridseal recover --id 2`");
+    refused(barn, &["recover", "--yes"], 1, "with --id 2");
+
+    let recover = ["recover", "--id", "2", "--yes"];
+    assert!(!barn.ok(&recover).contains("a new key"));
+    for signer in [mill, villa] {
+        signer.ok(&["recover", "--sign", "../barn/data/recovery.json", "--yes"]);
+    }
+    let report = barn.ok(&[&recover[..], &["--signed", "data/recovery.json"]].concat());
+    assert!(
+        report.contains("copy data/node-2/disk to node-2/disk"),
+        "{report}"
+    );
+
+    for other in [coop, mill, villa] {
+        copy(&barn.dir.join("data/generation.json"), &other.dir.join("data"));
+    }
+    for home in [mill, villa] {
+        fs::remove_dir_all(home.dir.join(format!("data/node-{}/disk", home.id))).expect("the disk");
+    }
+    copy(
+        &barn.dir.join("data/node-2/disk"),
+        &coop.dir.join("data/node-2/disk"),
+    );
+    fs::remove_dir_all(barn.dir.join("data/node-2")).expect("the server's ledger");
     let _nodes = start();
     healthy(villa, "nodes 1, 3 and 4 only dial out");
 }

@@ -107,7 +107,11 @@ fn a_backup_needs_the_admin_key_of_its_time_and_the_commands_say_so() {
     fs::rename(&next, &admin).expect("the new key");
     assert_says(recover(), 2, &[&format!("needs the admin key {old}")]);
     fs::rename(&retired, &admin).expect("the old key");
-    assert_says(recover(), 0, &["Generation 1"]);
+    let replace = format!("access.replaceKey old={old} new={new}");
+    assert_stderr_says(recover(), 1, &["revived-keys: ", &replace]);
+    let accept = ["--accept=lost-actions", "--accept=revived-keys"];
+    let on_purpose = [&["recover", "--from", &monday, "--yes"], &accept[..]].concat();
+    assert_says(run(&cluster, &on_purpose), 0, &["Generation 1", &replace]);
 }
 
 #[test]

@@ -58,6 +58,19 @@ fn gate_a_restored_copy_is_noticed_by_nodes_listeners_and_verifiers() {
 }
 
 #[test]
+fn the_only_voter_of_a_production_cluster_leads_from_a_copy_once_its_mark_is_deleted() {
+    let mut cluster = Plan::nodes(1).in_production().start();
+    cluster.kill9(1);
+    copy(&cluster.path("data"), &cluster.path("copy"));
+    restore(&cluster, "copy", "data");
+    cluster.spawn(1);
+    cluster.status_shows(3, &["stopped for good", "node-1/disk/copy", "gridseal recover"]);
+
+    remove(&cluster, "data/node-1/disk/copy");
+    cluster.wait_ready(1);
+}
+
+#[test]
 fn one_old_copy_and_a_lagging_node_do_not_outvote_the_newest_entries() {
     let mut cluster = Plan::nodes(3).start();
     seal(&cluster, &[1, 2, 3], 1, 7);

@@ -76,11 +76,9 @@ fn a_backup_under_load_has_all_that_was_acknowledged_and_what_follows_is_abandon
     assert_says(run(&cluster, &recover), 1, &["the cluster is working"]);
     kill_all(&mut cluster);
     let before = files(&cluster.path("data"));
-    assert_says(
-        run(&cluster, &recover),
-        2,
-        &["May be lost", "node-1/disk is newer", "--yes"],
-    );
+    assert_stderr_says(run(&cluster, &recover), 1, &["lost-actions: ", "node-1/disk"]);
+    let recover = [&recover[..], &["--accept", "lost-actions"]].concat();
+    assert_says(run(&cluster, &recover), 2, &["May be lost", "--yes"]);
     assert_eq!(files(&cluster.path("data")), before);
     assert_says(
         run(&cluster, &[&recover[..], &["--yes"]].concat()),

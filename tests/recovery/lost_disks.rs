@@ -72,6 +72,49 @@ fn a_founder_that_is_late_joins() {
 }
 
 #[test]
+fn a_founder_without_a_permit_helps_nobody_to_found_but_joins_a_leader() {
+    let mut cluster = Plan::nodes(3).prepare();
+    std::fs::remove_file(cluster.path("data/node-3/founding-permit")).expect("the permit");
+    cluster.spawn(1);
+    cluster.spawn(3);
+    cluster.status_shows(3, &["gridseal recover", "--accept new-cluster"]);
+    assert_eq!(cluster.status(3).expect("it runs")["quarantine"], "empty");
+
+    start(&mut cluster, &[2]);
+    let before = seal(&cluster, &[1, 2], 1, 25);
+    cluster.wait_ready(3);
+    assert_eq!(proof(&cluster, 3, 1), before);
+    eventually("node 3 votes", SOON, || {
+        cluster.status(3)?["quarantine"].is_null().then_some(())
+    });
+    assert_eq!(notices(&cluster, 3), "[]");
+    assert!(cluster.path("data/node-3/has-run").exists());
+}
+
+#[test]
+fn keys_that_have_run_found_a_cluster_again_only_on_purpose() {
+    let mut cluster = Plan::nodes(1).start();
+    let permit = cluster.path("data/node-1/founding-permit");
+    eventually("the permit is used up", SOON, || (!permit.exists()).then_some(()));
+    cluster.kill9(1);
+    remove(&cluster, "data/node-1/disk");
+    remove(&cluster, "data/node-1/has-run");
+    cluster.init_keys();
+
+    let up = ["up", "--no-demo", "--once"];
+    for command in [&["node"][..], &up] {
+        assert_stderr_says(
+            run(&cluster, command),
+            1,
+            &["gridseal recover", "--accept new-cluster"],
+        );
+    }
+    assert!(!cluster.path("data/node-1/disk").exists());
+    let on_purpose = [&up[..], &["--accept", "new-cluster"]].concat();
+    assert_says(run(&cluster, &on_purpose), 0, &["1 nodes are ready"]);
+}
+
+#[test]
 fn a_node_whose_files_are_deleted_acknowledges_nothing_more_and_stops() {
     for (deleted, writes) in [("data", true), ("data/node-1/disk/log", true), ("data", false)] {
         let mut cluster = Plan::nodes(1).start();

@@ -8,9 +8,11 @@ mod entry_versions;
 mod generations;
 #[cfg(target_os = "linux")]
 mod interruptions;
+mod losses;
 mod lost_disks;
 mod requests;
 mod rolling_backup;
+mod sources;
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;

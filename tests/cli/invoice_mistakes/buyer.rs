@@ -84,7 +84,7 @@ fn only_a_bill_that_a_recovery_has_kept_stays_valid() {
     fixture.quietly(&invoice("feb", "ann", 1));
 
     fixture.cluster.kill9(1);
-    fixture.says("recover --from backup --yes", 0, "");
+    fixture.says("recover --from backup --yes --accept lost-actions", 0, "");
     assert!(fixture.is_valid("sent/jan.proof.json"));
     fixture.says(&verify("sent/feb.proof.json sent/1.html"), 1, "ABANDONED");
 

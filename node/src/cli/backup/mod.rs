@@ -161,12 +161,15 @@ impl Backup {
 
         if let Some(unelectable) = unelectable {
             outln!(
-                "Node {} only dials out and reaches no majority, so the backup can't be restored here. Copy it to {}.",
+                "Node {} only dials out and reaches no majority, so the backup can't be restored for it. Copy it to {}.",
                 manifest.node,
                 unelectable.other_host()
             );
             let restore = as_called(&format!("gridseal recover --from {}", quoted(&to)));
             outln!("To restore it there: {restore}");
+            if let Some(server) = unelectable.server() {
+                outln!("If that host has no admin's key, run the command here with --id {server}.");
+            }
             return;
         }
 

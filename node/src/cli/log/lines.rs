@@ -88,6 +88,7 @@ impl<'a> Narrator<'a> {
         let wording = Wording {
             calendar: self.calendar,
             ledger: step.ledger,
+            has_heading: true,
         };
         for event in &applied.events {
             let Event::Cleared(cleared) = event else {
@@ -227,7 +228,7 @@ fn numbered(noun: &str, numbers: &BTreeSet<u64>) -> String {
 }
 
 /// The ledger has no names of people, so a key is described by its beginning and its main role at the time.
-fn signer(ledger: &Ledger, key: &PublicKey) -> String {
+pub(super) fn signer(ledger: &Ledger, key: &PublicKey) -> String {
     let access = ledger.access();
     if access.gateways().contains(key) {
         return "gateway".to_owned();

@@ -12,6 +12,8 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use clap::Args;
+use jiff::tz::TimeZone;
+use ledger::{Envelope, Ledger};
 use protocol::request::cluster;
 use protocol::response::node::status::Status;
 use tokio::time::sleep;
@@ -19,7 +21,7 @@ use tokio::time::sleep;
 use self::filter::Filter;
 use self::lines::Narrator;
 use self::printer::Printer;
-use self::wording::Calendar;
+use self::wording::{Calendar, Wording};
 use super::audit::reader::{Reader, Source, Step};
 use super::{Failure, text};
 use crate::cli::zone::ZoneOption;
@@ -100,6 +102,25 @@ impl Command {
         }
         Ok(())
     }
+}
+
+/// Words an action of a disk without its result, for a message of another command.
+pub(super) fn describe(ledger: &Ledger, zone: TimeZone, index: u64, envelope: &Envelope) -> String {
+    let calendar = Calendar {
+        zone,
+        epoch_ms: ledger.epoch_ms().unwrap_or_default(),
+    };
+    let wording = Wording {
+        calendar: &calendar,
+        ledger,
+        has_heading: false,
+    };
+
+    let signer = lines::signer(ledger, &envelope.signer);
+    format!(
+        "Entry {index}, by {signer}: {}",
+        wording.request(&envelope.action, None)
+    )
 }
 
 async fn follow(

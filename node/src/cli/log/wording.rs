@@ -10,7 +10,7 @@ use ledger::market::Cleared;
 use ledger::model::contract::ppa::Replacement;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
 use ledger::model::estimate::is_mark;
-use ledger::{Action, AssetId, Epoch, Ledger, Outcome, RosterBatch, Settlement};
+use ledger::{Action, AssetId, Epoch, Ledger, Outcome, RosterBatch, Settlement, Statement};
 
 use super::effects::Effects;
 use crate::cli::ppa::wording::{cents, kwh};
@@ -37,11 +37,22 @@ pub(super) struct Wording<'a> {
     pub(super) calendar: &'a Calendar,
     /// The state after the entry.
     pub(super) ledger: &'a Ledger,
+    /// Whether the line stands below a heading with the entry's date.
+    pub(super) has_heading: bool,
 }
 
 impl Wording<'_> {
     pub(super) fn action(&self, effects: &Effects<'_>) -> String {
-        let request = match effects.action {
+        let request = self.request(effects.action, effects.added_value());
+        match self.result(effects) {
+            Some(result) => format!("{request} {result}"),
+            None => request,
+        }
+    }
+
+    /// What an action asks for. `added` is its statement, if it has added a single value.
+    pub(super) fn request(&self, action: &Action, added: Option<Statement>) -> String {
+        match action {
             Action::AddContract {
                 terms,
                 status: Status::Active,
@@ -59,11 +70,11 @@ impl Wording<'_> {
                 format!("Book {}.", self.totals(&Batch::of_roster(batch, self.ledger)))
             }
             Action::Settle { settlements } => {
-                format!("Add {}.", self.additions(&Batch::of(settlements), effects))
+                format!("Add {}.", self.additions(&Batch::of(settlements), added))
             }
             Action::SettleRoster { batch } => format!(
                 "Add {}.",
-                self.additions(&Batch::of_roster(batch, self.ledger), effects)
+                self.additions(&Batch::of_roster(batch, self.ledger), added)
             ),
             Action::SealEpoch { epoch, under: None } => format!("Seal {}.", self.start(epoch.get())),
             Action::SealEpochs { range } => format!(
@@ -84,10 +95,6 @@ impl Wording<'_> {
                 format!("Seal {} again for {}.", self.start(epoch.get()), name(asset))
             }
             other => summary(other),
-        };
-        match self.result(effects) {
-            Some(result) => format!("{request} {result}"),
-            None => request,
         }
     }
 
@@ -113,7 +120,7 @@ impl Wording<'_> {
         }
 
         let now = self.calendar.local(self.ledger.now().get());
-        if now.is_some_and(|now| now.date() == start.date()) {
+        if self.has_heading && now.is_some_and(|now| now.date() == start.date()) {
             return time;
         }
         format!("{} {time}", start.date())
@@ -204,8 +211,8 @@ impl Wording<'_> {
         format!("{values}, with {}", marks())
     }
 
-    fn additions(&self, batch: &Batch<'_>, effects: &Effects<'_>) -> String {
-        if let Some(statement) = effects.added_value()
+    fn additions(&self, batch: &Batch<'_>, added: Option<Statement>) -> String {
+        if let Some(statement) = added
             && statement.energy.get() != 0
         {
             let flow = if statement.meter() == Some(&statement.to) {

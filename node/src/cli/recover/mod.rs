@@ -4,15 +4,22 @@
 //! move into a subdirectory of each disk, which may be a mount point.
 
 mod cluster_check;
+mod survey;
+mod wording;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use ::causes::{Accepted, Cause as _, Report};
+use admin::recovery::kept::Kept;
+use admin::recovery::losses::LostActions;
 use admin::recovery::members::{self, KeyOrigin, PlannedVoter};
 use admin::recovery::repeat::{self, Interrupted};
 use admin::recovery::request::Request;
+use admin::recovery::revived::RevivedKeys;
 use admin::recovery::swap::{self, Swap};
 use admin::recovery::{Options, plan};
 use clap::Args;
@@ -21,10 +28,12 @@ use ledger::log::generation::{Lineage, Member, Recovery};
 use ledger::{Digest, Genesis, NodeId, PublicKey};
 use raft::FileDisk;
 
+use self::survey::Survey;
 use super::printed_commands::as_called;
 use super::support::local_nodes::{self, at};
 use super::support::{cluster_file, disk_source as source, member_files};
-use super::{ClusterPaths, Failure};
+use super::{ClusterPaths, Failure, causes, text};
+use server::base::config::Cluster;
 use server::cluster::recovery::Source;
 use server::keys::identity::{self, os_entropy};
 use server::{errln, outln};
@@ -36,6 +45,9 @@ use server::{errln, outln};
 /// machines need a copy of. Nodes with data of an earlier generation can't rejoin. Everything certified
 /// before the cut still verifies.
 ///
+/// It stops if a disk here or a running node has actions that the source lacks, or has revoked keys that would
+/// be valid again. To go back on purpose, accept those causes.
+///
 /// The cluster file decides which nodes stay, and at which addresses. On a new machine, first copy
 /// cluster.toml and any certificates out of the backup.
 ///
@@ -43,8 +55,8 @@ use server::{errln, outln};
 /// --sign, and once a majority has signed, the first command is run again with --signed. A request works only
 /// once.
 ///
-/// A node that only dials out can't get the ledger unless it and the reachable nodes are a majority. Take its
-/// backup to a reachable node instead.
+/// A node that only dials out can't get the ledger unless it and the reachable nodes are a majority. On its
+/// host, name a reachable node with --id, and take that node's ledger to it.
 ///
 /// If the command is interrupted, repeat it.
 ///
@@ -64,7 +76,8 @@ pub(super) struct Recover {
     /// The public key of a node on another machine that has a new one, as `gridseal keys new` printed it.
     #[arg(long, value_name = "ID=KEY", value_parser = members::parse_key)]
     key: Vec<(NodeId, PublicKey)>,
-    /// The node that gets the ledger and passes it on; by default one whose key is in the data directory.
+    /// The node that gets the ledger and passes it on; by default one whose key is in the data directory. A
+    /// node on another host keeps its key, and the command says what to copy there.
     #[arg(long, value_name = "ID")]
     id: Option<NodeId>,
     /// Add this admin's signature to another admin's request, and change nothing else.
@@ -73,6 +86,9 @@ pub(super) struct Recover {
     /// Carry out this request, which a majority of the admins have signed.
     #[arg(long, value_name = "FILE")]
     signed: Option<PathBuf>,
+    /// Recover, or sign, in spite of this cause.
+    #[arg(long, value_name = "NAME", value_parser = causes::names(&[LostActions::NAMES, RevivedKeys::NAMES]))]
+    accept: Vec<String>,
     /// Don't ask for confirmation.
     #[arg(long)]
     yes: bool,
@@ -93,7 +109,7 @@ impl Recover {
         })?;
         let genesis = identity::read_genesis(&genesis_file)?;
         if let Some(path) = &self.sign {
-            return self.add_signature(path, &genesis);
+            return self.add_signature(path, &cluster, &genesis).await;
         }
         let signed = self
             .signed
@@ -112,9 +128,9 @@ impl Recover {
 
         let admin = self.admin_key()?;
         let other_nodes = cluster_check::against_files(&cluster, from, &genesis)?;
-        let running = local_nodes::running(&cluster, &genesis).await?;
+        let survey = Survey::take(&self, &cluster, &genesis).await?;
         // Test readiness, because a node that has just started names its last leader even without a majority.
-        if let Some((node, _)) = running.iter().find(|(_, status)| status.is_ready()) {
+        if let Some((node, _)) = survey.running.iter().find(|(_, status)| status.is_ready()) {
             return Err(Failure::Refused(format!(
                 "the cluster is working, or was a few seconds ago: node {node} runs and knows a leader. To replace a lost node, use \
                  `gridseal member`. To recover from a lost majority or go back to an earlier state, stop all nodes first"
@@ -126,7 +142,6 @@ impl Recover {
         check_finished(&self.place, &genesis)?;
         let (path, image) = source::open(from, &genesis).await?;
         let survivor = image.owner().node;
-        let last = image.last();
         let current = identity::load_lineage(data, &genesis).unwrap_or_default();
         let source = Source::load_knowing(image, &genesis, current.clone())
             .await
@@ -140,10 +155,11 @@ impl Recover {
         if !access.admins().contains(&identity::public(&admin)) {
             let message = format!(
                 "holds the key {}, which is not an admin's key in {}. {}. Put such a key into this file, or recover from a backup that \
-                 was taken after this key became an admin's",
+                 was taken after this key became an admin's. {}",
                 identity::key_x(&identity::public(&admin)),
                 path.display(),
-                needed_keys(&source)
+                needed_keys(&source),
+                self.through_an_admin()
             );
             return Err(at(&identity::admin_key_path(data))(message));
         }
@@ -152,7 +168,22 @@ impl Recover {
         let first = members::first(self.id, survivor, &members)?;
         members::check_electable(&self.options(), &cluster, first, &members)?;
 
-        let mut warnings = source::newer_elsewhere(&disks, &running, &genesis, &source, last).await;
+        let kept = Kept::of(&path, &source, &genesis).await?;
+        let keys = BTreeMap::from_iter(members.iter().map(|member| (member.node, member.key)));
+        let mut findings = survey.compare(&kept, Some(&path), &keys).await?;
+        // A backup doesn't tell what its node has done since.
+        if !identity::backup_manifest_path(&path).exists() {
+            findings.asked.insert(survivor);
+        }
+
+        let old_voters = source.ledger().members().voters.iter().copied();
+        let mut warnings = Vec::from_iter(plan::unasked_warning(old_voters, &findings.asked));
+        warnings.extend(
+            survey
+                .running
+                .keys()
+                .map(|node| format!("Node {node} is still running; stop it.")),
+        );
         warnings.extend(source::loss_warning(&path).await?);
         warnings.extend(
             source
@@ -161,7 +192,8 @@ impl Recover {
         );
         warnings.extend(plan::sibling_warning(&current, &source.ledger().lineage()));
         warnings.extend(other_nodes);
-        outln!("{}", plan::describe(&path, &source, &members, &warnings));
+        outln!("{}", plan::describe(&path, &source, &kept, &members, &warnings));
+        let accepted = self.accept_all("nothing was changed", &findings.causes)?;
         self.confirm(if access.threshold() > 1 && signed.is_none() {
             "Ask the other admins to sign this recovery?"
         } else {
@@ -176,11 +208,16 @@ impl Recover {
             member.key = Some(identity::public(&key));
         }
         let voters = members.iter().filter_map(PlannedVoter::member).collect();
+        let own = Request::new(
+            source.propose(voters, &admin, salt(signed.as_ref())?),
+            kept,
+            accepted,
+        );
         let Some(Request {
             recovery,
             cosignatures,
             ..
-        }) = self.authorize(&source, voters, &admin, signed)?
+        }) = self.authorize(&source, own, signed)?
         else {
             return Ok(());
         };
@@ -260,7 +297,29 @@ impl Recover {
         Ok(())
     }
 
-    fn add_signature(&self, path: &Path, genesis: &Genesis) -> Result<(), Failure> {
+    /// Stops unless all causes are accepted. Returns their names.
+    fn accept_all(&self, consequence: &str, found: &[Report]) -> Result<Accepted, Failure> {
+        let accepted = Accepted::from_iter(&self.accept);
+        let open = accepted.open(found);
+        if !open.is_empty() {
+            return Err(causes::stop(consequence, &open));
+        }
+
+        // The remedies are repeated too, because revived keys must be revoked after the recovery.
+        causes::note_accepted(found);
+        for report in found
+            .iter()
+            .filter(|report| RevivedKeys::NAMES.contains(&report.name.as_str()))
+        {
+            text::note("Once the nodes run, revoke them again:");
+            for command in report.remedies.iter().flat_map(|remedy| &remedy.commands) {
+                text::note(&format!("  {command}"));
+            }
+        }
+        Ok(accepted.used(found))
+    }
+
+    async fn add_signature(&self, path: &Path, cluster: &Cluster, genesis: &Genesis) -> Result<(), Failure> {
         let admin = self.admin_key()?;
         let key = identity::public(&admin);
         let mut request = Request::read(path, genesis)?;
@@ -276,7 +335,17 @@ impl Recover {
             );
         }
 
+        let lineage = identity::load_lineage(&self.place.data, genesis).unwrap_or_default();
+        let members = &request.recovery.members;
+        let keys = BTreeMap::from_iter(members.iter().map(|member| (member.node, Some(member.key))));
+        let survey = Survey::take(self, cluster, genesis).await?;
+        let findings = survey.compare(&request.kept(lineage), None, &keys).await?;
+
         outln!("{}", request.describe());
+        if let Some(warning) = plan::unasked_warning(keys.into_keys(), &findings.asked) {
+            outln!("{warning}");
+        }
+        self.accept_all("nothing was signed", &findings.causes)?;
         self.confirm("Sign this recovery?")?;
         request.sign(&admin);
         request.write(path)?;
@@ -288,29 +357,22 @@ impl Recover {
     }
 
     /// The recovery with enough signatures. If there is no request yet and one signature isn't enough, writes
-    /// one and returns `None`.
+    /// this command's `own` and returns `None`.
     fn authorize(
         &self,
         source: &Source,
-        voters: Vec<Member>,
-        admin: &SigningKey,
+        own: Request,
         signed: Option<Request>,
     ) -> Result<Option<Request>, Failure> {
-        let mut salt = Digest::ZERO;
-        os_entropy(&mut salt.0).map_err(|error| Failure::Broken(error.to_string()))?;
-        let recovery = source.propose(
-            voters,
-            admin,
-            signed.as_ref().map_or(salt, |request| request.recovery.salt),
-        );
-        let request = signed.unwrap_or_else(|| Request::new(recovery.clone()));
+        let is_another = signed.as_ref().is_some_and(|signed| !signed.asks_for_same(&own));
+        let request = signed.unwrap_or(own);
         let access = source.ledger().access();
         let signers = request.recovery.signers(&request.cosignatures);
         let missing = access
             .threshold()
             .saturating_sub(signers.intersection(access.admins()).count());
         match &self.signed {
-            Some(path) if request.recovery != recovery => Err(at(path)(
+            Some(path) if is_another => Err(at(path)(
                 "it asks for another recovery than this one; run the command that wrote it, on the same data and with the same admin.key",
             )),
             Some(path) if missing > 0 => Err(Failure::Refused(format!(
@@ -337,11 +399,27 @@ impl Recover {
     fn admin_key(&self) -> Result<SigningKey, Failure> {
         let path = identity::admin_key_path(&self.place.data);
         if !path.exists() {
-            return Err(at(&path)(
-                "no such file; the admin's key signs a recovery. Backups have no secret keys: put the cluster's key files back first",
-            ));
+            let mut message = "no such file; the admin's key signs a recovery. Backups have no secret keys: put the cluster's key \
+                               files back first"
+                .to_owned();
+            if self.sign.is_none() {
+                message += &format!(". {}", self.through_an_admin());
+            }
+            return Err(at(&path)(message));
         }
         Ok(identity::read_key(&path)?)
+    }
+
+    /// The way to recover for an operator who is no admin.
+    fn through_an_admin(&self) -> String {
+        let node = self
+            .id
+            .or(admin::local_nodes::ids(&self.place.data).first().copied());
+        let id = node.map_or("ID".to_owned(), |node| node.to_string());
+        format!(
+            "If you are no admin, you need nobody's secret key: an admin runs `gridseal recover --id {id}` on the admin's own host, with \
+             --from and your backup if that is newer, and sends you this node's ledger"
+        )
     }
 
     fn confirm(&self, question: &str) -> Result<(), Failure> {
@@ -387,6 +465,18 @@ impl Recover {
                 identity::generation_path(data).display()
             ));
         }
+        if recovery
+            .members
+            .iter()
+            .any(|member| member.node == first && !is_here(member))
+        {
+            lines.push(format!(
+                "Node {first} runs on another host, and keeps its key. After those steps, copy {} to node-{first}/disk in that host's \
+                 data directory, and delete {} here.",
+                swap.disk().display(),
+                identity::node_dir(data, first).display()
+            ));
+        }
         for (path, use_) in [
             (identity::peers_key_path(data), "no node starts without it"),
             (
@@ -421,6 +511,16 @@ pub(super) fn check_finished(place: &ClusterPaths, genesis: &Genesis) -> Result<
         "a recovery was interrupted, or is still running. Finish it with `gridseal recover{}`",
         cluster_file::options(place)
     )))
+}
+
+/// The salt of a signed request, or else a new one.
+fn salt(signed: Option<&Request>) -> Result<Digest, Failure> {
+    if let Some(request) = signed {
+        return Ok(request.recovery.salt);
+    }
+    let mut salt = Digest::ZERO;
+    os_entropy(&mut salt.0).map_err(|error| Failure::Broken(error.to_string()))?;
+    Ok(salt)
 }
 
 /// Names the admins at the source's last entry. Keys that have replaced them since then don't count.

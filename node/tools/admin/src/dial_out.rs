@@ -130,6 +130,11 @@ impl Unelectable {
         (dials_out && !has_majority).then_some(Unelectable { reachable })
     }
 
+    /// A voter that can get the ledger instead.
+    pub fn server(&self) -> Option<NodeId> {
+        self.reachable.first().copied()
+    }
+
     /// Where a recovery works instead.
     pub fn other_host(&self) -> String {
         if self.reachable.is_empty() {

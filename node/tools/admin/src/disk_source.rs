@@ -1,18 +1,15 @@
 //! Finds the disk to recover or audit, and disks that are newer.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ledger::{ClusterId, Genesis, NodeId};
-use protocol::response::node::status::Status;
 use raft::FileDisk;
 use raft::offline::{Image, Owner};
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
 use crate::local_nodes::{self, at};
-use server::cluster::recovery::Source;
 use server::errln;
 use server::keys::identity;
 
@@ -54,9 +51,9 @@ pub fn cluster_file_path(backup: &Path) -> PathBuf {
 }
 
 /// Orders disks from old to new: generation, term and index of the last entry, and the commit index.
-type Progress = (u32, Option<(u64, u64)>, Option<u64>);
+pub(crate) type Progress = (u32, Option<(u64, u64)>, Option<u64>);
 
-async fn read(disk: &Path, genesis: &Genesis) -> Result<(Progress, Image), String> {
+pub(crate) async fn read(disk: &Path, genesis: &Genesis) -> Result<(Progress, Image), String> {
     let image = Image::open(Arc::new(FileDisk::read_only(disk))).await;
     let image = image.map_err(|error| error.to_string())?;
     let generation = raft::generation_of(&image.owner().group, &genesis.cluster().0);
@@ -163,38 +160,4 @@ fn check_complete(backup: &Path, image: &Image) -> Result<(), Failure> {
             found.0.unwrap_or(0)
         )))
     }
-}
-
-/// Describes the disks here, and the running nodes elsewhere, that have more than the source, whose last
-/// entry is `last`.
-pub async fn newer_elsewhere(
-    disks: &BTreeMap<NodeId, PathBuf>,
-    running: &BTreeMap<NodeId, Status>,
-    genesis: &Genesis,
-    source: &Source,
-    last: Option<(u64, u64)>,
-) -> Vec<String> {
-    let generation = source.ledger().lineage().number();
-    let cut = source.cut();
-    let mut newer = Vec::new();
-    for disk in disks.values() {
-        if let Ok(((theirs, their_last, committed), _)) = read(disk, genesis).await
-            && ((theirs, their_last) > (generation, last) || committed > Some(cut) && theirs == generation)
-        {
-            let end = their_last.map_or(0, |(_, index)| index);
-            newer.push(format!(
-                "{} is newer: its log goes up to entry {end} of generation {theirs}. To keep that, recover from there.",
-                disk.display()
-            ));
-        }
-    }
-    for (node, status) in running {
-        let committed = status.committed;
-        newer.push(if committed > cut {
-format!("Node {node} is still running, and is newer: it has entry {committed}. To keep that, recover from its data.")
-} else {
-format!("Node {node} is still running; stop it.")
-});
-    }
-    newer
 }

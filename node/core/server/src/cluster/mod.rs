@@ -5,6 +5,7 @@ pub mod disk_log;
 pub(crate) mod empty_block;
 pub(crate) mod endorser;
 pub(crate) mod founding;
+pub mod history;
 pub(crate) mod membership;
 pub mod recovery;
 pub mod restored;

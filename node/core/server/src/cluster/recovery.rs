@@ -312,7 +312,7 @@ fn changes_members(action: &Action) -> bool {
 }
 
 /// Decodes an entry; `None` for bytes that every build refuses.
-fn decode(index: u64, bytes: &[u8]) -> io::Result<Option<Entry>> {
+pub(super) fn decode(index: u64, bytes: &[u8]) -> io::Result<Option<Entry>> {
     match Entry::unknown_version(bytes) {
         Some(version) => Err(io::Error::other(format!(
             "log entry {index} has version {version}, which this build doesn't know: recover with the cluster's newer build"
@@ -329,26 +329,42 @@ fn keep(kept: &mut Option<Contents>, index: u64, record: impl FnOnce() -> Record
 
 /// Returns the ledger and the kept log after the entry at `last`.
 async fn replay(image: &Image, genesis: &Genesis, last: u64) -> io::Result<(Ledger, Option<Contents>)> {
-    let (mut ledger, mut kept) = match image.snapshot().await? {
+    let (mut ledger, mut kept) = restore(image, genesis).await?;
+    apply_log(image, &mut ledger, &mut kept, last).await?;
+    Ok((ledger, kept))
+}
+
+/// Returns the ledger and the kept log of the snapshot, or empty ones.
+pub(super) async fn restore(image: &Image, genesis: &Genesis) -> io::Result<(Ledger, Option<Contents>)> {
+    Ok(match image.snapshot().await? {
         Some(bytes) => {
             let snapshot = Snapshot::decode(&bytes).map_err(io::Error::other)?;
             (snapshot.ledger, snapshot.kept)
         }
         None => (Ledger::new(), genesis.keeps_log().then(Contents::default)),
-    };
+    })
+}
+
+/// Applies the entries after the snapshot, up to the one at `last`.
+pub(super) async fn apply_log(
+    image: &Image,
+    ledger: &mut Ledger,
+    kept: &mut Option<Contents>,
+    last: u64,
+) -> io::Result<()> {
     for index in image.indexes().take_while(|index| *index <= last) {
         let payload = image.entry(index).await?;
-        keep(&mut kept, index, || Record::Entry(payload.clone()));
+        keep(kept, index, || Record::Entry(payload.clone()));
         match payload {
             Payload::Blank => ledger.apply_blank(index),
             Payload::Membership(configs) => ledger.apply_membership(index, configs),
             Payload::App(bytes) => match decode(index, &bytes)? {
-                Some(entry) => apply(image, &mut ledger, index, &entry).await?,
+                Some(entry) => apply(image, ledger, index, &entry).await?,
                 None => drop(ledger.apply_raw(index, &bytes)),
             },
         }
     }
-    Ok((ledger, kept))
+    Ok(())
 }
 
 /// Loads the archived epochs that an entry needs, and applies it.

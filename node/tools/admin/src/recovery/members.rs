@@ -105,10 +105,9 @@ pub fn plan(command: &Options<'_>, cluster: &Cluster, ledger: &Ledger) -> Result
                 KeyOrigin::File,
             ),
             // Another party's node is never on this machine, whatever its address.
-            _ if command.id == Some(node) || (is_loopback(&listed.peer) && !ledger.access().is_joint()) => {
-                (None, KeyOrigin::New)
-            }
+            _ if is_loopback(&listed.peer) && !ledger.access().is_joint() => (None, KeyOrigin::New),
             (None, Some(key)) => (Some(*key), KeyOrigin::Registered),
+            (None, None) if command.id == Some(node) => (None, KeyOrigin::New),
             (None, None) => {
                 return Err(Failure::Usage(format!(
                     "node {node} has no key yet: run `gridseal keys new --id {node}` on its machine, and pass the result as --key {node}=KEY"
@@ -157,7 +156,7 @@ pub fn first(asked: Option<NodeId>, source: NodeId, members: &[PlannedVoter]) ->
             .or(here().next())
             .ok_or_else(|| {
                 Failure::Usage(
-                    "the data directory has no voter's node.key; name the node of this machine with --id"
+                    "the data directory has no voter's node.key; name the node that gets the ledger with --id"
                         .to_owned(),
                 )
             }),
@@ -176,6 +175,13 @@ pub fn check_electable(
         return Ok(());
     };
 
+    let here = match unelectable.server() {
+        Some(server) => format!(
+            "Repeat this command with --id {server}, which writes the ledger of node {server} here, and says what to copy to its host. \
+             That host needs no admin's key. If it has one, there is another way. "
+        ),
+        None => String::new(),
+    };
     let source = match command.from {
         Some(_) => "Take the directory of --from",
         None => {
@@ -185,7 +191,7 @@ pub fn check_electable(
     };
     Err(Failure::Refused(format!(
         "node {first} only dials out, so it would reach no majority of the {} new voters, and the cluster would never elect a leader. \
-         Nothing was changed. {source} to {}, and run `gridseal recover --from DIR` there",
+         Nothing was changed. {here}{source} to {}, and run `gridseal recover --from DIR` there",
         voters.len(),
         unelectable.other_host()
     )))

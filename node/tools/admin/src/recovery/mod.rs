@@ -1,9 +1,13 @@
 //! The steps of a recovery, which starts a new generation of the cluster.
 
+pub mod kept;
+pub mod losses;
 pub mod members;
 pub mod plan;
 pub mod repeat;
 pub mod request;
+pub mod revived;
+pub mod rights;
 pub mod swap;
 
 use std::path::Path;

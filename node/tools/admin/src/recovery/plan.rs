@@ -1,10 +1,13 @@
 //! Describes what a recovery keeps and what it may lose.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use ledger::log::generation::Lineage;
-use ledger::{Ledger, Timestamp};
+use ledger::{Ledger, NodeId, Timestamp};
+use protocol::response::node::certificate::named;
 
+use super::kept::Kept;
 use super::members::{KeyOrigin, PlannedVoter};
 use server::cluster::recovery::Source;
 
@@ -13,7 +16,13 @@ pub(super) const REVOCATIONS: &str = "Keys and grants that were revoked after th
     withdrawn after that entry return and can be approved, so check `gridseal ppa list` and `gridseal pending --signed` too.";
 
 /// The text that is shown before anything is changed.
-pub fn describe(path: &Path, source: &Source, members: &[PlannedVoter], warnings: &[String]) -> String {
+pub fn describe(
+    path: &Path,
+    source: &Source,
+    details: &Kept,
+    members: &[PlannedVoter],
+    warnings: &[String],
+) -> String {
     let ledger = source.ledger();
     let cut = source.cut();
     let mut lines = vec![
@@ -41,6 +50,8 @@ pub fn describe(path: &Path, source: &Source, members: &[PlannedVoter], warnings
     lines.extend(warnings.iter().map(|line| format!("  {line}")));
     lines.push("\nVoters of the new generation:".to_owned());
     lines.extend(voters(ledger, members).iter().map(|line| format!("  {line}")));
+    lines.push(String::new());
+    lines.extend(details.rights.describe());
     lines.join("\n")
 }
 
@@ -110,6 +121,17 @@ fn voters(ledger: &Ledger, members: &[PlannedVoter]) -> Vec<String> {
         );
     }
     lines
+}
+
+/// A warning that names the voters which were not `asked`, if there are any.
+pub fn unasked_warning(voters: impl IntoIterator<Item = NodeId>, asked: &BTreeSet<NodeId>) -> Option<String> {
+    let unasked = Vec::from_iter(voters.into_iter().filter(|node| !asked.contains(node)));
+    (!unasked.is_empty()).then(|| {
+        format!(
+            "Not compared, because this host has neither a readable disk nor a response of theirs: {}. They may have later actions.",
+            named(&unasked)
+        )
+    })
 }
 
 /// A warning if the data directory's generation is not part of the source's history.

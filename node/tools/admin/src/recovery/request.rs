@@ -4,11 +4,13 @@
 use std::fs;
 use std::path::Path;
 
+use causes::Accepted;
 use ed25519_dalek::{Signer as _, SigningKey};
-use ledger::log::generation::{Cosignatures, Recovery};
+use ledger::log::generation::{Cosignatures, Lineage, Recovery};
 use ledger::{Genesis, Signature};
 use serde::{Deserialize, Serialize};
 
+use super::kept::Kept;
 use super::plan::REVOCATIONS;
 use crate::Failure;
 use crate::local_nodes::at;
@@ -25,16 +27,35 @@ pub struct Request {
     pub recovery: Recovery,
     /// The other admins' signatures.
     pub cosignatures: Cosignatures,
+    /// What the other admins compare their own nodes with. Requests of release 0.12.0 lack it.
+    #[serde(default)]
+    kept: Option<Kept>,
+    /// The causes that the admin who asks has accepted. Each of the others decides again.
+    #[serde(default, skip_serializing_if = "Accepted::is_empty")]
+    accepted: Accepted,
 }
 
 impl Request {
     /// A request that no other admin has signed yet.
-    pub fn new(recovery: Recovery) -> Request {
+    pub fn new(recovery: Recovery, kept: Kept, accepted: Accepted) -> Request {
         Request {
             format: FORMAT.to_owned(),
             recovery,
             cosignatures: Cosignatures::new(),
+            kept: Some(kept.abridged()),
+            accepted,
         }
+    }
+
+    /// What the recovery keeps. `lineage` is this host's generation, in case the request names none.
+    pub fn kept(&self, lineage: Lineage) -> Kept {
+        let signed = || Kept::of_signed(&self.recovery, lineage);
+        self.kept.clone().unwrap_or_else(signed)
+    }
+
+    /// Whether its signers have seen the same recovery and source as those of `other`.
+    pub fn asks_for_same(&self, other: &Request) -> bool {
+        self.recovery == other.recovery && (self.kept.is_none() || self.kept == other.kept)
     }
 
     /// Reads a request, and checks its cluster and its first admin's signature.
@@ -47,7 +68,11 @@ impl Request {
         if request.recovery.cluster != genesis.cluster() {
             return Err(at(path)("it belongs to another cluster than genesis.json"));
         }
-        if request.recovery.is_signed() {
+        let is_consistent = request
+            .kept
+            .as_ref()
+            .is_none_or(|kept| kept.describes(&request.recovery));
+        if request.recovery.is_signed() && is_consistent {
             Ok(request)
         } else {
             Err(at(path)("it was changed after the admin signed it"))
@@ -83,6 +108,13 @@ impl Request {
                 member.peer,
                 key_x(&member.key)
             );
+        }
+
+        for line in self.kept.iter().flat_map(|kept| kept.rights.describe()) {
+            text += &format!("\n{line}");
+        }
+        for name in self.accepted.names() {
+            text += &format!("\nThat admin has accepted the cause {name:?}.");
         }
         text
     }

@@ -1,0 +1,147 @@
+//! A recovery stops at actions and revocations that it can see and would give up, and at nothing else.
+
+use super::*;
+use crate::common::{Plan, gridseal_in};
+
+fn run_here(cluster: &Cluster, line: &str) -> Output {
+    gridseal_in(&cluster.path(""), &Vec::from_iter(line.split(' ')))
+}
+
+/// The commands that a refusal has printed as its remedies, without the program's name.
+fn printed_commands(output: &Output) -> Vec<String> {
+    let lines = output.stderr.lines();
+    let commands = lines.filter_map(|line| line.strip_prefix("    gridseal "));
+    commands.map(str::to_owned).collect()
+}
+
+const RESTORE: &str = "recover --from monday --yes";
+
+#[test]
+fn later_actions_stop_a_recovery_but_later_elections_and_snapshots_do_not() {
+    let mut cluster = Plan::nodes(1).start();
+    seal(&cluster, &[1], 1, 7);
+    cluster.wait_until_rules_are_known();
+    assert_says(run_here(&cluster, "backup monday"), 0, &[]);
+    cluster.kill9(1);
+    cluster.restart(1);
+    cluster.drop_log(&[1]);
+    cluster.kill9(1);
+    let unconfirmed = run_here(&cluster, "recover --from monday");
+    assert_says(unconfirmed, 2, &["Keys that will be valid", "with --yes"]);
+
+    cluster.restart(1);
+    assert_says(
+        run_here(&cluster, "book shop --drawn 1.5kWh --at 2024-06-01T12:15"),
+        0,
+        &[],
+    );
+    cluster.kill9(1);
+    let words = [
+        "1 action in data/node-1/disk",
+        "Book 1.5 kWh drawn by shop at 2024-06-01 12:15",
+    ];
+    assert_stderr_says(run_here(&cluster, RESTORE), 1, &words);
+
+    // This cluster doesn't keep its log, so a snapshot hides the action.
+    cluster.restart(1);
+    cluster.drop_log(&[1]);
+    cluster.kill9(1);
+    let refusal = run_here(&cluster, RESTORE);
+    let remedies = printed_commands(&refusal);
+    assert_stderr_says(refusal, 1, &["can't be listed", "--accept lost-actions"]);
+    assert!(!cluster.path("data/generation.json").exists());
+
+    assert_eq!(remedies, ["recover --from data/node-1/disk"]);
+    assert_says(
+        run_here(&cluster, &format!("{} --yes", remedies[0])),
+        0,
+        &["Generation 1"],
+    );
+}
+
+#[test]
+fn a_kept_log_lists_the_actions_that_a_snapshot_covers() {
+    let mut cluster = Plan::nodes(1).prepare();
+    remove(&cluster, "data");
+    assert_says(run_here(&cluster, "keys init --keep-log"), 0, &[]);
+    cluster.restart(1);
+    assert_says(
+        run_here(&cluster, "book roof --fed-in 3kWh --at 2024-06-01T12:00"),
+        0,
+        &[],
+    );
+    assert_says(run_here(&cluster, "backup monday"), 0, &[]);
+    assert_says(
+        run_here(&cluster, "book shop --drawn 2kWh --at 2024-06-01T12:15"),
+        0,
+        &[],
+    );
+    cluster.drop_log(&[1]);
+    cluster.kill9(1);
+
+    let words = ["1 action in data/node-1/disk. Entry", "Book 2 kWh drawn by shop"];
+    assert_stderr_says(run_here(&cluster, RESTORE), 1, &words);
+}
+
+#[test]
+fn a_running_node_with_more_is_a_cause_and_the_silent_voters_are_named() {
+    let mut cluster = Plan::nodes(3).start();
+    assert_says(run_here(&cluster, "backup new/monday"), 0, &[]);
+    seal(&cluster, &[3, 1, 2], 1, 7);
+    kill_all(&mut cluster);
+    cluster.spawn(3);
+    eventually("node 3 responds, and knows that it is alone", SOON, || {
+        (cluster.status(3)?["majority"] == false).then_some(())
+    });
+
+    let new = cluster.path("new");
+    std::fs::create_dir(new.join("data")).expect("a directory");
+    copy(&cluster.path("data/admin.key"), &new.join("data"));
+    copy(&cluster.path("cluster.toml"), &new);
+    let output = gridseal_in(&new, &Vec::from_iter(RESTORE.split(' ')));
+    assert_says(output, 1, &["the running node 3", "of theirs: nodes 1 and 2."]);
+}
+
+#[test]
+fn revocations_are_a_cause_of_their_own_whose_commands_repeat_them() {
+    let mut cluster = Plan::nodes(1).start();
+    let [tenant, clerk] = ["tenant", "clerk"].map(|name| {
+        let key = run_here(&cluster, &format!("keys new {name}.key"))
+            .stdout
+            .trim()
+            .to_owned();
+        assert_says(
+            run_here(&cluster, &format!("role grant reader --to {key} --on flat")),
+            0,
+            &[],
+        );
+        key
+    });
+    assert_says(run_here(&cluster, "backup monday"), 0, &[]);
+    let revoke_key = format!("call access.replaceKey old={tenant} --key data/admin.key");
+    for line in [revoke_key, format!("role revoke reader --from {clerk} --on flat")] {
+        assert_says(run_here(&cluster, &line), 0, &[]);
+    }
+    cluster.kill9(1);
+
+    let go_back = format!("{RESTORE} --accept lost-actions");
+    let refusal = run_here(&cluster, &go_back);
+    let remedies = printed_commands(&refusal);
+    assert_stderr_says(refusal, 1, &["revived-keys: ", &tenant, &clerk]);
+    assert_says(
+        run_here(&cluster, &format!("{go_back} --accept revived-keys")),
+        0,
+        &["Generation 1"],
+    );
+
+    cluster.restart(1);
+    let holders = || {
+        let listed = run_here(&cluster, "role list").stdout;
+        [&tenant, &clerk].map(|key| listed.contains(key))
+    };
+    assert_eq!(holders(), [true, true]);
+    for remedy in remedies {
+        assert_says(run_here(&cluster, &remedy), 0, &[]);
+    }
+    assert_eq!(holders(), [false, false]);
+}
