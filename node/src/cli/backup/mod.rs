@@ -158,21 +158,18 @@ impl Backup {
             let note = if path.exists() { "" } else { " (not found here)" };
             outln!("  {}{note}", path.display());
         }
-        for path in &host_files.run_records {
-            outln!(
-                "  {} (a directory; it stops a new host from founding an empty cluster)",
-                path.display()
-            );
-        }
 
         if let Some(unelectable) = unelectable {
             outln!(
-                "Node {} only dials out and reaches no majority, so the backup can't be restored here. Copy it to {}.",
+                "Node {} only dials out and reaches no majority, so the backup can't be restored for it. Copy it to {}.",
                 manifest.node,
                 unelectable.other_host()
             );
             let restore = as_called(&format!("gridseal recover --from {}", quoted(&to)));
             outln!("To restore it there: {restore}");
+            if let Some(server) = unelectable.server() {
+                outln!("If that host has no admin's key, run the command here with --id {server}.");
+            }
             return;
         }
 
