@@ -58,7 +58,9 @@ fn read_virtual(sentence: &str, nodes: &Nodes, end_ms: u64) -> Result<Expect, St
     if expect.begins_ms() >= end_ms {
         return Err(format!("`{expect}` is after the end, {end}"));
     }
-    if let Expect::WritesResume(limit_ms) | Expect::CertificatesWithin(limit_ms) = expect
+    if let Expect::WritesResume(limit_ms)
+    | Expect::CertificatesWithin(limit_ms)
+    | Expect::FinalSealsWithin(limit_ms) = expect
         && limit_ms >= end_ms
     {
         return Err(format!(

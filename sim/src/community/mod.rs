@@ -7,7 +7,8 @@
 //!   follows changes of its nodes. `market` is the auction that the cluster clears, and `sites` lets the
 //!   agents that bid in it read their meters and operate their batteries.
 //! - The result: `run` has `costs` bill and check the seals, and `compression` finds the runs that compressed
-//!   time distorts. `command` presents the costs as `sentences`, `tables` and a `page`.
+//!   time distorts. `final_seals` tells when each quarter-hour was right. `command` presents the costs as
+//!   `sentences`, `tables` and a `page`.
 
 mod clients;
 mod cluster;
@@ -17,6 +18,7 @@ pub(crate) mod costs;
 mod expect;
 mod fault_free_cache;
 pub(crate) mod figure;
+mod final_seals;
 pub(crate) mod market;
 mod page;
 mod programs;

@@ -8,7 +8,7 @@ use checkers::{Checker, Violation};
 
 use super::Scenario;
 use super::clients::Shared;
-use super::costs::{Costs, SealedEpoch};
+use super::costs::{Costs, FINAL_SEAL_WAIT, SealedEpoch};
 use super::fault_free_cache::FaultFreeCache;
 use super::market::comparison::Both;
 use super::simulation::simulate;
@@ -60,6 +60,12 @@ pub(super) fn run(
         with_faults: &epochs,
     };
     let costs = check_books(scenario, &shared, both, &mut run);
+    if let Some(wait) = run.final_seal_wait(None) {
+        let seconds = scenario
+            .clock
+            .seconds_between(wait.from_ms, wait.from_ms + wait.ms);
+        run.count(FINAL_SEAL_WAIT, seconds);
+    }
     add_events(scenario, &epochs, costs.as_ref(), &mut run);
     Ok((run, costs))
 }

@@ -17,6 +17,7 @@ use study::{Replay, SealFigures};
 use super::Scenario;
 use super::clients::{self, REQUEST_MS, Shared};
 use super::costs::SealedEpoch;
+use super::final_seals::awaited_seals;
 use super::market::clearings::{Clearing, asset_id, block_time_ms};
 use super::sites::RunningSites;
 use crate::clients::program::{self, Programs, SiteApi};
@@ -29,6 +30,7 @@ use crate::harness::cluster::{self, ClusterSetup};
 use crate::harness::observer::Observer;
 use crate::harness::run::OutputArgs;
 use crate::outcome::Report;
+use crate::outcome::awaited_seal::AwaitedSeal;
 use crate::outcome::trade::NEVER_BILLED;
 use crate::support::trace::{self, Origin};
 
@@ -302,6 +304,9 @@ impl<'a> Simulation<'a> {
         let scenario = self.scenario;
         let cluster = &self.shared.cluster;
         let mut report = self.wind_down(ending)?;
+        if ending.is_certified() || ending.lacks_signers {
+            report.awaited_seals = self.awaited_seals();
+        }
         let at_ms = self.world.now_ms();
         let history = cluster.history.lock();
 
@@ -342,6 +347,17 @@ impl<'a> Simulation<'a> {
             report.count(what, *n);
         }
         Ok(report)
+    }
+
+    fn awaited_seals(&self) -> Vec<AwaitedSeal> {
+        let view = self.view.lock();
+        let healthy = self.shared.cluster.healthy();
+        let Some(gateway) = healthy.iter().find_map(|node| view.gateway(*node)) else {
+            return Vec::new();
+        };
+
+        let assets = self.shared.replay.borrow().sealed_assets();
+        awaited_seals(self.scenario, &gateway.ledger().read(), &assets)
     }
 
     /// Takes the last steps, and returns a report that has no verdicts yet.

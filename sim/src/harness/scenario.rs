@@ -92,6 +92,9 @@ pub fn run(case: &RunSpec, expected_checkers: &[Checker]) -> io::Result<Report> 
     if let Some(own) = &run.trade {
         report.trade = TradeResult::measure(case, &own.bills.lock(), &run.history.lock(), &mut report);
     }
+    if let Some(trade) = &case.trade {
+        report.awaited_seals = trade.awaited_seals(&run.history.lock());
+    }
     if let (Some(follower), Some(trade)) = (&run.follower, &case.trade) {
         report.followed_seal = follower.finish(trade, &run.history.lock());
     }

@@ -4,6 +4,7 @@
 //! A [`Report`] has the violations, the counters, the timeline, the PPAs' `deliveries`, the bills of a
 //! `trade`, and a `followed_seal`.
 
+pub(crate) mod awaited_seal;
 pub(crate) mod deliveries;
 pub(crate) mod followed_seal;
 pub(crate) mod only_simulated;
@@ -22,6 +23,7 @@ use crate::action_logs::Recording;
 use crate::env::world::{AMID_BATCH, AMID_CHANGE, World};
 use crate::faults::timeline::program_report::ProgramReport;
 use crate::faults::timeline::{Event, EventKind, Timeline};
+use crate::outcome::awaited_seal::AwaitedSeal;
 use crate::outcome::deliveries::Deliveries;
 use crate::outcome::followed_seal::FollowedSeal;
 use crate::outcome::trade::TradeResult;
@@ -104,6 +106,9 @@ pub struct Report {
     pub(crate) followed_seal: Option<FollowedSeal>,
     #[serde(skip)]
     pub(crate) deliveries: Deliveries,
+    /// In the order of their epochs. Empty without a trade or a community, and if the run ended early.
+    #[serde(skip)]
+    pub(crate) awaited_seals: Vec<AwaitedSeal>,
     #[serde(skip)]
     pub(crate) warnings: Warnings,
     #[serde(skip)]
@@ -176,6 +181,7 @@ impl Report {
             programs: Vec::new(),
             followed_seal: None,
             deliveries: Deliveries::default(),
+            awaited_seals: Vec::new(),
             warnings: Warnings::new(),
             trade: None,
             drawn_settings: Vec::new(),

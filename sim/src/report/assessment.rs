@@ -162,7 +162,10 @@ impl<'a> Assessment<'a> {
             lacks_bills: case.lacks_bills(report),
             drawn_settings: &report.drawn_settings,
             availability: report.availability(case.trade.as_ref()),
-            latency: case.trade.is_some().then(|| report.latency(case.duration_ms)),
+            latency: case
+                .trade
+                .as_ref()
+                .map(|trade| report.latency(trade, case.duration_ms)),
             agreement: Agreement::of(&report.timeline, &guarantees.evidence, &report.deliveries),
             ok,
             only_simulated,

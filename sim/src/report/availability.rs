@@ -12,6 +12,7 @@ use crate::support::warnings::without_advice;
 const OUTAGE: &str = "longest wait for the cluster to confirm any write";
 const OWN_CLIENTS: &str = "longest wait of the run's own clients for the cluster to confirm any write";
 const CERTIFICATE: &str = "longest wait for a certificate";
+const FINAL_SEAL: &str = "longest wait for a final seal";
 
 /// Replaces the wait of a trade's own clients, which is mostly the pause between their writes.
 const NOT_MEASURED: &str = "the outage was not measured; `test_writes = true` does that";
@@ -88,6 +89,10 @@ pub(crate) struct Availability {
     pub(crate) longest_cut_off_wait: Option<WaitAtNode>,
     /// `None` if nothing was sealed, or if this kind of run doesn't record blocks.
     pub(crate) longest_certificate_wait: Option<Wait>,
+    /// `None` without a trade or a community, and if the run ended before it was known.
+    pub(crate) longest_final_seal_wait: Option<Wait>,
+    /// `None` if no leader was lost.
+    pub(crate) longest_new_leader_wait: Option<Wait>,
     pub(crate) elections: u64,
     pub(crate) commonest_warning: Option<Warning>,
     /// Whether the nodes were real processes. Their warnings aren't collected, and polls measure the wait for
@@ -117,15 +122,20 @@ impl Availability {
                 wait.describe(moments)
             ));
         }
-        match self.longest_certificate_wait {
-            Some(wait) if self.is_real && !wait.ongoing => lines.push(format!(
-                "{CERTIFICATE}: up to {} ms{}, {}",
-                wait.ms,
-                moments.on_day_clock(wait.ms),
-                wait.period(moments)
-            )),
-            Some(wait) => lines.push(format!("{CERTIFICATE}: {}", wait.describe(moments))),
-            None => {}
+        for (name, wait) in [
+            (CERTIFICATE, self.longest_certificate_wait),
+            (FINAL_SEAL, self.longest_final_seal_wait),
+        ] {
+            match wait {
+                Some(wait) if self.is_real && !wait.ongoing => lines.push(format!(
+                    "{name}: up to {} ms{}, {}",
+                    wait.ms,
+                    moments.on_day_clock(wait.ms),
+                    wait.period(moments)
+                )),
+                Some(wait) => lines.push(format!("{name}: {}", wait.describe(moments))),
+                None => {}
+            }
         }
 
         lines.push(counted(self.elections, "election(s)"));
@@ -155,6 +165,7 @@ pub(crate) struct Worst {
     #[serde(skip)]
     is_of_trade: bool,
     longest_certificate_wait: Option<WaitOfRun>,
+    longest_final_seal_wait: Option<WaitOfRun>,
 }
 
 impl Worst {
@@ -168,6 +179,10 @@ impl Worst {
             (
                 &mut self.longest_certificate_wait,
                 availability.longest_certificate_wait,
+            ),
+            (
+                &mut self.longest_final_seal_wait,
+                availability.longest_final_seal_wait,
             ),
         ] {
             let new = wait.map(|wait| WaitOfRun {
@@ -192,8 +207,13 @@ impl Worst {
             ));
         }
 
-        if let Some(WaitOfRun { run, wait }) = &self.longest_certificate_wait {
-            lines.push(format!("{CERTIFICATE}: {}, in {run}", wait.describe(moments)));
+        for (name, worst) in [
+            (CERTIFICATE, &self.longest_certificate_wait),
+            (FINAL_SEAL, &self.longest_final_seal_wait),
+        ] {
+            if let Some(WaitOfRun { run, wait }) = worst {
+                lines.push(format!("{name}: {}, in {run}", wait.describe(moments)));
+            }
         }
         lines
     }

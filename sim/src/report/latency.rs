@@ -7,6 +7,9 @@ use crate::faults::moments::Moments;
 /// The interval at which real processes are asked for their blocks and certificates.
 pub(crate) const POLL_INTERVAL_MS: u64 = 100;
 
+/// What a report gives for a percentile whose wait never ended.
+pub(crate) const NEVER: &str = "never";
+
 /// The longest that a wait can have lasted whose start and end were seen by polls this far apart, in whole
 /// intervals.
 pub(crate) fn polled_bound_ms(seen_ms: u64) -> u64 {
@@ -15,11 +18,14 @@ pub(crate) fn polled_bound_ms(seen_ms: u64) -> u64 {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Distribution {
+    /// The number of waits, including the `unended` ones.
     pub(crate) count: usize,
-    /// The percentiles are `None` without samples.
+    /// The waits that never ended, which count as longer than all others.
+    pub(crate) unended: usize,
+    /// A percentile is `None` without any wait, and if it is one that never ended.
     pub(crate) median_ms: Option<u64>,
     pub(crate) p95_ms: Option<u64>,
-    /// In ascending order. The percentiles of several runs can only be computed from these.
+    /// The waits that ended, in ascending order. The percentiles of several runs can only be computed from these.
     samples_ms: Vec<u64>,
     /// If polls measured the samples: their interval. Each sample is then an upper bound; see
     /// [`polled_bound_ms`].
@@ -27,46 +33,67 @@ pub(crate) struct Distribution {
     resolution_ms: Option<u64>,
 }
 
-impl FromIterator<u64> for Distribution {
-    fn from_iter<I: IntoIterator<Item = u64>>(samples_ms: I) -> Self {
+impl Distribution {
+    pub(crate) fn new(samples_ms: impl IntoIterator<Item = u64>, unended: usize) -> Self {
         let mut samples_ms = Vec::from_iter(samples_ms);
         samples_ms.sort_unstable();
 
-        let count = samples_ms.len();
+        let count = samples_ms.len() + unended;
         let percentile = |percent: usize| {
             let rank = (percent * count).div_ceil(100);
-            Some(samples_ms[rank.checked_sub(1)?])
+            samples_ms.get(rank.checked_sub(1)?).copied()
         };
         Distribution {
             count,
+            unended,
             median_ms: percentile(50),
             p95_ms: percentile(95),
             samples_ms,
             resolution_ms: None,
         }
     }
-}
 
-impl Distribution {
+    fn pooled<'a>(parts: impl Iterator<Item = &'a Distribution> + Clone) -> Self {
+        let unended = parts.clone().map(|part| part.unended).sum();
+        Distribution::new(parts.flat_map(|part| &part.samples_ms).copied(), unended)
+    }
+
     /// The same waits, given no finer than polls can measure them.
     pub(crate) fn polled(self) -> Self {
         Distribution {
             resolution_ms: Some(POLL_INTERVAL_MS),
-            ..self.samples_ms.into_iter().map(polled_bound_ms).collect()
+            ..Distribution::new(self.samples_ms.into_iter().map(polled_bound_ms), self.unended)
         }
     }
 
     fn line(&self, what: &str, moments: &Moments) -> Option<String> {
-        let length = |ms: u64| format!("{ms} ms{}", moments.on_day_clock(ms));
-        let median = length(self.median_ms?);
-        let p95 = length(self.p95_ms?);
-        let count = self.count;
-        Some(match self.resolution_ms {
-            None => format!("{what}: median {median}, 95th percentile {p95}, of {count}"),
-            Some(ms) => format!(
-                "{what}: median up to {median}, 95th percentile up to {p95}, of {count}; the nodes were polled every {ms} ms"
-            ),
-        })
+        if self.count == 0 {
+            return None;
+        }
+
+        let bound = if self.resolution_ms.is_some() {
+            "up to "
+        } else {
+            ""
+        };
+        let length = |percentile: Option<u64>| match percentile {
+            Some(ms) => format!("{bound}{ms} ms{}", moments.on_day_clock(ms)),
+            None => NEVER.to_owned(),
+        };
+        let median = length(self.median_ms);
+        let p95 = length(self.p95_ms);
+
+        let mut line = format!(
+            "{what}: median {median}, 95th percentile {p95}, of {}",
+            self.count
+        );
+        if self.unended > 0 {
+            line += &format!(", of which {} never ended", self.unended);
+        }
+        if let Some(ms) = self.resolution_ms {
+            line += &format!("; the nodes were polled every {ms} ms");
+        }
+        Some(line)
     }
 }
 
@@ -81,16 +108,8 @@ pub(crate) struct Latency {
 impl Latency {
     pub(crate) fn pooled(runs: &[&Latency]) -> Self {
         Latency {
-            write: runs
-                .iter()
-                .flat_map(|run| &run.write.samples_ms)
-                .copied()
-                .collect(),
-            certificate: runs
-                .iter()
-                .flat_map(|run| &run.certificate.samples_ms)
-                .copied()
-                .collect(),
+            write: Distribution::pooled(runs.iter().map(|run| &run.write)),
+            certificate: Distribution::pooled(runs.iter().map(|run| &run.certificate)),
         }
     }
 
@@ -110,7 +129,7 @@ mod tests {
 
     #[test]
     fn polled_waits_are_given_as_bounds_in_whole_intervals() {
-        let polled = Distribution::from_iter([0, 0, 103]).polled();
+        let polled = Distribution::new([0, 0, 103], 0).polled();
         assert_eq!(polled.samples_ms, [100, 100, 200]);
         assert_eq!(
             polled
@@ -121,10 +140,25 @@ mod tests {
     }
 
     #[test]
+    fn a_wait_that_never_ended_is_longer_than_all_others() {
+        let stalled = Distribution::new([8], 6);
+        assert_eq!(
+            stalled.line("certificates", &Moments::default()).unwrap(),
+            "certificates: median never, 95th percentile never, of 7, of which 6 never ended"
+        );
+
+        let pooled = Distribution::pooled([stalled, Distribution::new(1..=7, 0)].iter());
+        assert_eq!(
+            (pooled.count, pooled.median_ms, pooled.p95_ms),
+            (14, Some(7), None)
+        );
+    }
+
+    #[test]
     fn a_percentile_is_the_sample_whose_rank_is_rounded_up() {
-        assert_eq!(Distribution::from_iter([]), Distribution::default());
+        assert_eq!(Distribution::new([], 0), Distribution::default());
         for (count, median, p95) in [(1, 1, 1), (2, 1, 2), (19, 10, 19), (20, 10, 19), (21, 11, 20)] {
-            let found = Distribution::from_iter((1..=count).rev());
+            let found = Distribution::new((1..=count).rev(), 0);
             assert_eq!((found.median_ms, found.p95_ms), (Some(median), Some(p95)));
         }
     }

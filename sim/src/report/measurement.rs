@@ -43,9 +43,16 @@ impl Report {
             is_real: self.is_real(),
             outage_nodes,
             longest_certificate_wait: certificates.map(|longest| longest.wait.figure()),
+            longest_final_seal_wait: self.final_seal_wait(trade),
+            longest_new_leader_wait: waits::longest_without_leader(events, end_ms),
             elections: elections(events, end_ms),
             commonest_warning: self.commonest_warning(end_ms),
         }
+    }
+
+    pub(crate) fn final_seal_wait(&self, trade: Option<&Trade>) -> Option<Wait> {
+        let longest = waits::final_seals(&self.timeline.events, &self.awaited_seals, trade).ok()?;
+        Some(longest.polled_if(self.is_real()).wait.figure())
     }
 
     fn commonest_warning(&self, end_ms: u64) -> Option<Warning> {
@@ -59,13 +66,12 @@ impl Report {
 
     /// The latencies of a trade's meter values and blocks that began before `until_ms`, however late they
     /// ended.
-    pub(crate) fn latency(&self, until_ms: u64) -> Latency {
+    pub(crate) fn latency(&self, trade: &Trade, until_ms: u64) -> Latency {
         let events = &self.timeline.events;
-        let distribution = |waits: Vec<Wait>| {
-            let counted = waits
-                .into_iter()
-                .filter(|wait| wait.from_ms < until_ms && !wait.ongoing);
-            Distribution::from_iter(counted.map(|wait| wait.ms))
+        let distribution = |mut waits: Vec<Wait>| {
+            waits.retain(|wait| wait.from_ms < until_ms);
+            let unended = waits.extract_if(.., |wait| wait.ongoing).count();
+            Distribution::new(waits.iter().map(|wait| wait.ms), unended)
         };
 
         let mut certificate = distribution(waits::block_waits(events));
@@ -73,7 +79,7 @@ impl Report {
             certificate = certificate.polled();
         }
         Latency {
-            write: distribution(value_waits(events)),
+            write: distribution(waits::value_waits(events, trade)),
             certificate,
         }
     }
@@ -86,25 +92,6 @@ fn elections(events: &[Event], end_ms: u64) -> u64 {
         _ => None,
     });
     BTreeSet::from_iter(terms).len() as u64
-}
-
-/// For each confirmed meter value of a trade: the time from when it was due, which includes its wait behind
-/// earlier requests.
-fn value_waits(events: &[Event]) -> Vec<Wait> {
-    let mut waits = Vec::new();
-    for event in events {
-        // The first epoch's values also wait for the connections from their client to the leader.
-        if let EventKind::ValuesConfirmed {
-            epoch: 2..,
-            due_ms,
-            count,
-        } = event.what
-        {
-            let wait = Wait::between(due_ms, event.at_ms.max(due_ms), false);
-            waits.extend(std::iter::repeat_n(wait, count));
-        }
-    }
-    waits
 }
 
 /// The longest time in which a sidelined node acknowledged none of its own clients' writes.

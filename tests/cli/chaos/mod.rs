@@ -64,7 +64,7 @@ fn gate_the_example_gives_the_simulators_bills_on_real_processes() {
     let example = include_str!("../../../sim/scenarios/ppa-partition.toml");
     let scenario = example.replace(
         "resume within 3s",
-        "resume within 10m\", \"certificates within 10m",
+        "resume within 10m\", \"certificates within 10m\", \"final seals within 10m",
     );
     let folder = folder_with(&scenario);
 
@@ -74,6 +74,10 @@ fn gate_the_example_gives_the_simulators_bills_on_real_processes() {
         json!({"roof": -1_220_000, "laundry": 860_000, "bakery": 360_000})
     );
     assert_eq!(result["nodes_agree"], true);
+
+    // The laundry's value for the seal at 4.5 s can't arrive before its node returns at 9.8 s.
+    let wait = &result["availability"]["longest_final_seal_wait"];
+    assert!(wait["ms"].as_u64() >= Some(5_300), "{wait}");
 
     let guarantees = result["guarantees"].as_array().expect("a list");
     for (name, status) in [

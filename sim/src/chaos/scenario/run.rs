@@ -267,6 +267,9 @@ impl Run<'_> {
             Some(own) => TradeResult::measure(self.case, &own.bills.lock(), &history, &mut report),
             None => None,
         };
+        if let Some(trade) = &self.case.trade {
+            report.awaited_seals = trade.awaited_seals(&history);
+        }
 
         let mut timeline = timeline::end();
         timeline.events.append(&mut report.timeline.events);

@@ -3,8 +3,9 @@
 //!
 //! They create the upstreams, and then the PPAs. A client at each node then reports and seals the epochs in
 //! order, however late it is. It stays at that node until the faults end, unless the node is removed, damaged
-//! or made to compute wrongly. Once everything is confirmed, every epoch is sealed again, and every healthy
-//! node must return the same final bill for each meter.
+//! or made to compute wrongly. The client of a change seals the past epochs again to which it applies. Once
+//! everything is confirmed, every epoch is sealed again, and every healthy node must return the same final
+//! bill for each meter.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -74,8 +75,9 @@ impl OwnTrade {
         let sites = (1..=founder.load.nodes)
             .map(|node| client(&format!("site{node}")).report_and_seal(&self.trade, node));
         let queues = self.trade.change_queues().into_iter().zip(1..);
-        let changes =
-            queues.map(|(queue, number)| client(&format!("{CHANGE_CLIENT}{number}")).send_changes(queue));
+        let changes = queues.map(|(queue, number)| {
+            client(&format!("{CHANGE_CLIENT}{number}")).send_changes(&self.trade, queue)
+        });
         let ticks = async {
             if self.trade.has_test_writes() {
                 test_writes.run().await;
@@ -146,11 +148,19 @@ impl Client {
         Ok(())
     }
 
-    async fn send_changes(mut self, queue: Vec<(&Change, Request)>) -> Result<(), String> {
+    async fn send_changes(mut self, trade: &Trade, queue: Vec<(&Change, Request)>) -> Result<(), String> {
         for (change, request) in queue {
             self.home = Some(change.node);
             self.sleep_until(change.at_ms).await;
             self.confirm(request).await?;
+
+            // Nobody else would correct these epochs before the final checks.
+            let confirmed_ms = self.time.now_ms();
+            for epoch in change.from_epoch..=trade.epochs {
+                if trade.seal_ms(epoch) <= confirmed_ms {
+                    self.confirm(Request::seal(epoch)).await?;
+                }
+            }
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::scenario::trade::Ppa;
@@ -10,7 +10,7 @@ use crate::scenario::trade::amounts::{money, read_signed, rounded};
 use crate::scenario::trade::expect::{Quantity, TradeExpectation};
 
 /// Energy, and what its buyer pays for it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Delivered {
     pub(crate) wh: i64,
     /// In millionths of the currency.

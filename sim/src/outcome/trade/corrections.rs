@@ -59,9 +59,9 @@ impl Correction {
 }
 
 /// A delivery, or with negative energy its reversal.
-struct Posting {
-    block: u64,
-    delivered: Delivered,
+pub(super) struct Posting {
+    pub(super) block: u64,
+    pub(super) delivered: Delivered,
 }
 
 impl Posting {
@@ -123,7 +123,7 @@ impl Trade {
     }
 
     /// Each PPA's postings in an epoch.
-    fn postings(&self, epoch: u64, journals: &Journals) -> Vec<Vec<Posting>> {
+    pub(super) fn postings(&self, epoch: u64, journals: &Journals) -> Vec<Vec<Posting>> {
         let mut postings: Vec<Vec<Posting>> = Vec::new();
         for ppa in &self.ppas {
             // A buyer without values has no journal unless something was delivered to it.

@@ -2,6 +2,7 @@
 
 pub(crate) mod bills;
 pub(crate) mod corrections;
+mod final_seals;
 mod idle;
 pub(crate) mod journal;
 

@@ -26,6 +26,9 @@ impl Expect {
             Expect::Leader(_) => waits::leader(events, case.duration_ms),
             Expect::CatchesUp(node, _) => waits::catch_up(case, &report.timeline, *node)?,
             Expect::CertificatesWithin(_) => waits::certificates(events, case.trade.as_ref(), faults_end_ms)?,
+            Expect::FinalSealsWithin(_) => {
+                waits::final_seals(events, &report.awaited_seals, case.trade.as_ref())?
+            }
             _ => return Err("the expectation has no limit".to_owned()),
         };
         Ok(polled.polled_if(report.is_real()))

@@ -113,6 +113,8 @@ impl Expect {
             | Expect::Answers(..)
             | Expect::WritesResume(_)
             | Expect::CertificatesWithin(_) => verdict.is_violated() || reached(case.duration_ms),
+            // It is met only if the final seals were read.
+            Expect::FinalSealsWithin(_) => true,
             Expect::Leads(_, at_ms) => reached(*at_ms),
             // A later fault would have moved the start of the wait.
             Expect::Leader(_) | Expect::CatchesUp(..) => reached(case.duration_ms),
@@ -139,7 +141,8 @@ impl Expect {
             | Expect::Answers(_, limit_ms)
             | Expect::CatchesUp(_, limit_ms)
             | Expect::WritesResume(limit_ms)
-            | Expect::CertificatesWithin(limit_ms) => {
+            | Expect::CertificatesWithin(limit_ms)
+            | Expect::FinalSealsWithin(limit_ms) => {
                 deadline::judge(self.measure(case, report), *limit_ms, &Moments::of(events))
             }
             Expect::Leads(node, at_ms) => check_leads(events, *node, *at_ms),

@@ -92,7 +92,7 @@ pub(in crate::report) fn block_waits(events: &[Event]) -> Vec<Wait> {
 
 /// For each epoch: the time from when its seal was due until a node had the certificate of the first block
 /// in which a client saw it sealed.
-fn epoch_waits(events: &[Event], trade: &Trade, faults_end_ms: u64) -> Vec<Wait> {
+pub(super) fn epoch_waits(events: &[Event], trade: &Trade, faults_end_ms: u64) -> Vec<Wait> {
     let mut first_blocks = BTreeMap::new();
     for event in events {
         note_first_block(&mut first_blocks, event);

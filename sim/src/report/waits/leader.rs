@@ -1,5 +1,6 @@
-//! The wait for a leader after the last heal.
+//! The waits for a leader: after the last heal, and after the loss of one.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use checkers::wording::counted;
@@ -45,6 +46,36 @@ pub(in crate::report) fn leader(events: &[Event], duration_ms: u64) -> Measureme
         };
         now_ms = next.at_ms;
     }
+}
+
+/// The longest time from when a leader lost its majority, before `faults_end_ms`, until a majority followed
+/// one again. Returns `None` if no leader was lost.
+pub(in crate::report) fn longest_without_leader(events: &[Event], faults_end_ms: u64) -> Option<Wait> {
+    let mut waits = Vec::new();
+    let mut roles = Roles::default();
+    let mut topology = &Topology::default();
+    let mut had_leader = false;
+    let mut lost_ms = None;
+
+    for event in events {
+        if let EventKind::Topology(new) = &event.what {
+            topology = new;
+        } else if !roles.note(event) {
+            continue;
+        }
+
+        let has_leader = roles.leader(topology).is_some();
+        if has_leader && let Some(from_ms) = lost_ms.take() {
+            waits.push(Wait::between(from_ms, event.at_ms, false));
+        }
+        if had_leader && !has_leader && event.at_ms < faults_end_ms {
+            lost_ms = Some(event.at_ms);
+        }
+        had_leader = has_leader;
+    }
+
+    waits.extend(lost_ms.map(|from_ms| Wait::between(from_ms, last_ms(events), true)));
+    waits.into_iter().min_by_key(|wait| Reverse(wait.ms))
 }
 
 /// The automatic heal at the end doesn't count as one of the scenario's heals.

@@ -6,10 +6,12 @@
 
 mod catch_up;
 mod certificates;
+mod final_seals;
 mod leader;
 pub(super) mod outage;
 mod responses;
 pub(super) mod sidelined;
+mod values;
 mod writes;
 
 use std::cmp::Reverse;
@@ -18,9 +20,11 @@ use checkers::wording::list;
 
 pub(super) use self::catch_up::catch_up;
 pub(super) use self::certificates::{block_waits, certificates, certified_index, first_certified_ms};
-pub(super) use self::leader::leader;
+pub(super) use self::final_seals::final_seals;
+pub(super) use self::leader::{leader, longest_without_leader};
 use self::outage::injected_steps;
 pub(super) use self::responses::responses;
+pub(super) use self::values::value_waits;
 pub(super) use self::writes::writes;
 use crate::faults::moments::Moments;
 use crate::faults::timeline::Event;

@@ -5,6 +5,7 @@ use super::*;
 use crate::faults::Fault;
 use crate::faults::timeline::AttemptResult::{Done, NoResponse};
 use crate::faults::timeline::{AttemptResult, EventKind, Role, Timeline};
+use crate::outcome::awaited_seal::AwaitedSeal;
 use crate::report::test_events::{attempt, newest_block, topology};
 use crate::scenario::RunSpec;
 use crate::support::trace::Origin;
@@ -49,6 +50,34 @@ fn run(events: &[Event]) -> Vec<Event> {
 fn bounds(measured: Measured) -> (u64, u64, End) {
     let wait = measured.expect("a wait").wait;
     (wait.from_ms, wait.min_ms, wait.end)
+}
+
+#[test]
+fn a_final_seal_waits_for_the_certificate_of_its_own_block() {
+    let awaited = |epoch: &str, due_ms, index| AwaitedSeal {
+        epoch: epoch.to_owned(),
+        due_ms,
+        index: Some(index),
+    };
+    // The request at index 13 made no block, so the seal is in block 10.
+    let seals = [awaited("epoch 1", 1_500, 20), awaited("epoch 2", 2_500, 13)];
+    let mut events = vec![block(2_505, 1, 10), certified(2_510, 10), block(6_000, 1, 20)];
+    let measure = |events: &[Event]| final_seals(&run(events), &seals, None);
+    assert_eq!(bounds(measure(&events)), (1_500, 18_500, Unseen));
+
+    let too_few = at(7_000, 1, EventKind::SoundVoters { sound: 1, voters: 3 });
+    assert_eq!(
+        bounds(measure(&[&events[..], &[too_few]].concat())),
+        (1_500, 18_500, Never)
+    );
+
+    events.push(certified(6_010, 20));
+    assert_eq!(bounds(measure(&events)), (1_500, 4_510, Within(4_510)));
+    assert_eq!(
+        measure(&events).unwrap().detail,
+        "of 2 epochs, epoch 1 waited longest"
+    );
+    assert!(final_seals(&run(&events), &[], None).is_err());
 }
 
 #[test]

@@ -32,6 +32,7 @@ const SENTENCES: &[&str] = &[
     "node N refuses a forgery of node N",
     "writes resume within TIME",
     "certificates within TIME",
+    "final seals within TIME",
     "bill of MEMBER is AMOUNT",
     "delivery from SELLER to BUYER is ENERGY",
 ];
@@ -91,6 +92,9 @@ pub enum Expect {
     /// No seal that is made before the scenario ends waits longer than this many milliseconds for its
     /// certificate. The first seal of a trade's epoch waits from when it is due.
     CertificatesWithin(u64),
+    /// No epoch of a trade or a community waits longer than this many milliseconds until its certified seals
+    /// have their final energy and money.
+    FinalSealsWithin(u64),
     /// Another wording of [`Expect::Agreement`].
     NodesAgree,
 }
@@ -127,6 +131,7 @@ impl fmt::Display for Expect {
             Expect::AtMost(n, counter) => write!(f, "at most {n} of {counter}"),
             Expect::WritesResume(ms) => write!(f, "writes resume within {}", duration(*ms)),
             Expect::CertificatesWithin(ms) => write!(f, "certificates within {}", duration(*ms)),
+            Expect::FinalSealsWithin(ms) => write!(f, "final seals within {}", duration(*ms)),
             Expect::Community(expectation) => f.write_str(&expectation.sentence),
         }
     }
@@ -198,11 +203,8 @@ impl Expect {
             ["at", "most", n, "of", _, ..] => Expect::AtMost(number(n)?, words[4..].join(" ")),
             ["writes", "resume", "within", within] => Expect::WritesResume(time(within)?),
             ["certificates", "within", within] => Expect::CertificatesWithin(time(within)?),
-            ["bill", "of", ..] | ["delivery", "from", ..] => {
-                return Err(format!(
-                    "`{sentence}` needs a trade; expected a scenario with the lists `meter` and `ppa`, or with a [community]"
-                ));
-            }
+            ["final", "seals", "within", within] => Expect::FinalSealsWithin(time(within)?),
+            ["bill", "of", ..] | ["delivery", "from", ..] => return Err(needs_trade(sentence)),
             _ => {
                 return Err(format!(
                     "unknown expectation `{sentence}`; expected one of: {}",
@@ -229,7 +231,20 @@ impl Expect {
             | Expect::Answers(_, ms)
             | Expect::CatchesUp(_, ms)
             | Expect::WritesResume(ms)
-            | Expect::CertificatesWithin(ms) => Some(*ms),
+            | Expect::CertificatesWithin(ms)
+            | Expect::FinalSealsWithin(ms) => Some(*ms),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn is_deadline(&self) -> bool {
+        self.limit_ms().is_some()
+    }
+
+    /// The node whose wait a deadline limits, unless that is the whole cluster's.
+    pub(crate) fn waiting_node(&self) -> Option<u64> {
+        match self.in_virtual_time() {
+            Expect::Answers(node, _) | Expect::CatchesUp(node, _) => Some(*node),
             _ => None,
         }
     }
@@ -241,6 +256,12 @@ impl Expect {
             _ => None,
         }
     }
+}
+
+pub(super) fn needs_trade(sentence: &str) -> String {
+    format!(
+        "`{sentence}` needs a trade; expected a scenario with the lists `meter` and `ppa`, or with a [community]"
+    )
 }
 
 fn read_checker(sentence: &str, name: &str) -> Result<Checker, String> {
@@ -280,6 +301,7 @@ mod tests {
             "at most 0 of unknown",
             "writes resume within 2s",
             "certificates within 10s",
+            "final seals within 2s",
         ] {
             assert_eq!(
                 Expect::read(sentence, 5, &|node| node <= 5).unwrap().to_string(),
