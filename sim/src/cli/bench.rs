@@ -71,7 +71,7 @@ pub(crate) fn run(args: &BenchArgs, clients: u64) -> io::Result<Speed> {
         nodes: args.nodes,
         clients,
         duration_ms: args.virtual_s * 1_000,
-        drawn: args.faults,
+        drawn: args.faults.into(),
         rough: args.faults,
         settings: NodeSettings::Drawn,
         ..RunSpec::default()

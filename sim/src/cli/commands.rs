@@ -489,7 +489,7 @@ pub(crate) fn shrink(args: &ShrinkArgs) -> io::Result<bool> {
     let run = run_case(&minimized, &[], &OutputArgs::default(), None, ActionLogs::Hidden)?;
     outln!("{}", text::render(&minimized, &run, Detail::Summary));
     outln!(
-        "\nwritten to {}; `{} scenario {}` fails until the bug is mended",
+        "\nwritten to {}; `{} scenario {} --html run.html` repeats the failure and shows it",
         out.display(),
         program::name(),
         formatting::shell_word(&out.display().to_string())

@@ -11,6 +11,7 @@ mod line;
 mod links;
 pub(crate) mod moments;
 pub(crate) mod plan;
+pub(crate) mod schedule;
 pub(crate) mod shortage;
 pub(crate) mod spans;
 pub(crate) mod syntax;

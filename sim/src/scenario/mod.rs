@@ -7,6 +7,7 @@
 //! The reader of [communities](crate::community) shares `mistake`, `nodes` and `parameters`. Nothing here
 //! knows a run's result: [`crate::report`] judges the expectations.
 
+pub(crate) mod drawn;
 pub(crate) mod examples;
 pub(crate) mod expect;
 mod forger;
@@ -31,6 +32,7 @@ use std::path::PathBuf;
 use ledger::state::rules_version::NEWEST;
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
+pub(crate) use self::drawn::Drawn;
 pub(crate) use self::expect::Expect;
 pub(crate) use self::mistake::CaseError;
 pub(crate) use self::mix::Mix;
@@ -62,8 +64,8 @@ pub struct RunSpec {
     pub(crate) duration_ms: u64,
     /// Whether the seed chooses link quality and clock skew. Otherwise links and clocks are perfect.
     pub(crate) rough: bool,
-    /// Whether faults generated from the seed are added to `steps`.
-    pub(crate) drawn: bool,
+    /// Which faults the seed adds to `steps`.
+    pub(crate) drawn: Drawn,
     /// Whether every disk acknowledges syncs without performing them.
     pub lying_disks: bool,
     /// Whether three parties found the cluster jointly. Its clients sign, and of `mix` only the market
@@ -121,7 +123,7 @@ impl Default for RunSpec {
             clients: 4,
             duration_ms: 30_000,
             rough: false,
-            drawn: false,
+            drawn: Drawn::Nothing,
             lying_disks: false,
             parties: false,
             corrupt: BTreeMap::new(),
@@ -254,14 +256,12 @@ impl RunSpec {
             steps: self.steps.clone(),
             quiet_from_ms: self.duration_ms,
         };
-        if self.drawn {
-            let mut drawn = Plan::draw_with_operations(self.seed, self.nodes, self.duration_ms);
-            // The quorum may not survive a second node that is lost or can't sign.
-            if !self.corrupt.is_empty() || !plan.at_risk().is_empty() {
-                drawn.steps.retain(|(_, fault)| fault.risks().is_none());
-            }
-            plan.steps.extend(drawn.steps);
+        let mut drawn = self.drawn.steps(self.seed, self.nodes, self.duration_ms);
+        // The quorum may not survive a second node that is lost or can't sign.
+        if !self.corrupt.is_empty() || !plan.at_risk().is_empty() {
+            drawn.retain(|(_, fault)| fault.risks().is_none());
         }
+        plan.steps.extend(drawn);
 
         plan.finish(self.nodes);
         plan

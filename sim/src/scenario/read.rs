@@ -9,7 +9,8 @@ use serde::de::IgnoredAny;
 use server::byzantine::Misbehaviour;
 use toml::Spanned;
 
-use super::expect::Claim;
+use super::drawn::{self, Drawn};
+use super::expect::{Claim, needs_trade};
 use super::mistake::{CaseError, Mistake, read_file};
 use super::nodes::{Corrupt, Nodes, read_count, read_founders};
 use super::program_spec::ProgramTable;
@@ -47,8 +48,7 @@ struct Raw {
     probes_from: Option<Spanned<DurationText>>,
     #[serde(default)]
     rough: bool,
-    #[serde(default)]
-    drawn: bool,
+    drawn: Option<Spanned<Drawn>>,
     #[serde(default)]
     lying_disks: bool,
     parties: Option<Spanned<bool>>,
@@ -148,6 +148,7 @@ impl Raw {
         let mute = self.read_mute()?;
         let programs = self.read_programs(file, &nodes, duration_ms)?;
         let faults = self.read_faults(day, &mut nodes, duration_ms)?;
+        let drawn = self.read_drawn(founders, duration_ms)?;
 
         let mut trade = self.read_trade(file, day, founders, duration_ms)?;
         let expect = self.read_expect(trade.as_ref(), day, &nodes, duration_ms)?;
@@ -166,7 +167,7 @@ impl Raw {
             clients,
             duration_ms,
             rough: self.rough,
-            drawn: self.drawn,
+            drawn,
             lying_disks: self.lying_disks,
             corrupt: nodes.corrupt,
             mix,
@@ -187,7 +188,7 @@ impl Raw {
     fn is_empty(&self) -> bool {
         let has_faults = !self.faults.is_empty()
             || !self.corrupt.is_empty()
-            || self.drawn
+            || self.drawn.as_ref().is_some_and(|drawn| drawn.get_ref().is_on())
             || self.rough
             || self.lying_disks;
         let has_clients = self.clients.is_some()
@@ -411,6 +412,18 @@ impl Raw {
         Ok(faults)
     }
 
+    fn read_drawn(&self, founders: u64, duration_ms: u64) -> Result<Drawn, Mistake> {
+        let Some(given) = &self.drawn else {
+            return Ok(Drawn::Nothing);
+        };
+
+        if let Drawn::Kinds(kinds) = given.get_ref() {
+            let faults = drawn::faults_of_kinds(kinds, self.seed, founders, duration_ms);
+            drawn::check_kinds(kinds, &faults).map_err(|what| Mistake::at(given, what))?;
+        }
+        Ok(given.get_ref().clone())
+    }
+
     fn read_trade(
         &self,
         file: &Path,
@@ -516,6 +529,9 @@ fn read_expectation(
 
     let translated = day::to_virtual_limit(day, sentence).map_err(explain)?;
     let expect = nodes.read_expectation(translated.as_deref().unwrap_or(sentence))?;
+    if matches!(expect, Expect::FinalSealsWithin(_)) && trade.is_none() {
+        return Err(needs_trade(sentence));
+    }
 
     // A day's faults are written in hours, so such a limit was meant for its clock too.
     if day.is_some() && expect.limit_ms() >= Some(duration_ms) {
@@ -607,6 +623,14 @@ mod tests {
                 2,
                 "expected one from 1 to 5",
             ),
+            (
+                "title = 'x'\nexpect = ['final seals within 2s']",
+                2,
+                "needs a trade",
+            ),
+            ("title = 'x'\ndrawn = 'kill'", 2, "or a list of faults"),
+            ("title = 'x'\ndrawn = ['kill', 'kil']", 2, "`kil` is not a fault"),
+            ("title = 'x'\ndrawn = ['heal']", 2, "can't draw `heal`"),
             ("title = \"x\nnodes = 3", 1, ""),
         ] {
             let error = RunSpec::parse("my.toml", text).unwrap_err();

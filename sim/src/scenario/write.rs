@@ -5,8 +5,10 @@ use std::path::Path;
 use serde_json::json;
 use server::byzantine::{ByzantineConfig, Misbehaviour};
 
-use super::RunSpec;
+use super::{Drawn, RunSpec};
 use crate::faults::duration::duration;
+use crate::faults::schedule;
+use crate::faults::syntax::{self, TimedFault};
 
 impl RunSpec {
     /// Returns the case as the text of a TOML file that works anywhere on this machine.
@@ -34,10 +36,26 @@ impl RunSpec {
         for program in &self.programs {
             lines.push(format!("\n{}", program.to_toml(folder)));
         }
-        for (at_ms, fault) in &self.steps {
-            lines.push(format!("\n[[fault]]\n{}", fault.to_step(*at_ms).trim_end()));
+        for fault in self.listed_faults() {
+            lines.push(format!("\n[[fault]]\n{}", fault.to_toml().trim_end()));
         }
         lines.join("\n") + "\n"
+    }
+
+    /// Ends each fault with `for`, so that a reader can delete faults one by one. If that gave other steps, the
+    /// run could differ, so the ending steps then stay entries of their own.
+    fn listed_faults(&self) -> Vec<TimedFault> {
+        let paired = schedule::faults(&self.steps);
+        if syntax::steps(&paired) == self.steps {
+            return paired;
+        }
+
+        let single = self.steps.iter().map(|(at_ms, fault)| TimedFault {
+            at_ms: *at_ms,
+            fault: fault.clone(),
+            until_ms: None,
+        });
+        single.collect()
     }
 
     fn single_values(&self) -> Vec<String> {
@@ -64,7 +82,7 @@ impl RunSpec {
 
         for (name, is_set) in [
             ("rough", self.rough),
-            ("drawn", self.drawn),
+            ("drawn", self.drawn == Drawn::Anything),
             ("lying_disks", self.lying_disks),
             ("parties", self.parties),
             ("generated_logs", self.mix.generated_logs),
@@ -80,6 +98,10 @@ impl RunSpec {
 
     fn lists(&self) -> Vec<String> {
         let mut lines = Vec::new();
+
+        if let Drawn::Kinds(kinds) = &self.drawn {
+            lines.push(format!("drawn = {}", json!(kinds)));
+        }
 
         // The fault `wrong` implies its node's entry.
         let corrupt = Vec::from_iter(self.corrupt_from_start().into_iter().map(corrupt_entry));

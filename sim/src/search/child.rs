@@ -15,6 +15,7 @@ use serde::Deserialize;
 
 use crate::faults::timeline::program_report::OutputLine;
 use crate::outcome::followed_seal::FollowedSeal;
+use crate::outcome::trade::bills::Delivered;
 use crate::report::agreement::LastingDeliveries;
 use crate::report::availability::Availability;
 use crate::report::latency::Latency;
@@ -96,6 +97,34 @@ pub(crate) struct CaseOutcome {
     pub(crate) nodes_agree: Option<bool>,
     pub(crate) agreement: Option<Compared>,
     pub(crate) followed_seal: Option<FollowedSeal>,
+    /// `None` unless a trade got its bills.
+    pub(crate) trade: Option<TradeOutcome>,
+}
+
+/// See [`crate::outcome::trade::TradeResult`].
+#[derive(Deserialize)]
+pub(crate) struct TradeOutcome {
+    corrections: Option<Vec<CorrectedEpoch>>,
+}
+
+#[derive(Deserialize)]
+struct CorrectedEpoch {
+    first: Vec<Delivered>,
+    corrected: Vec<Delivered>,
+}
+
+impl TradeOutcome {
+    /// The differences between the first and the final delivery of each PPA and epoch, added up without their
+    /// signs.
+    pub(crate) fn corrected(&self) -> Option<Delivered> {
+        let epochs = self.corrections.as_ref()?.iter();
+        let deliveries = epochs.flat_map(|epoch| epoch.first.iter().zip(&epoch.corrected));
+        let differences = deliveries.map(|(first, last)| Delivered {
+            wh: (last.wh - first.wh).abs(),
+            amount: (last.amount - first.amount).abs(),
+        });
+        Some(differences.sum())
+    }
 }
 
 /// What a run compared.
@@ -107,11 +136,17 @@ pub(crate) struct Compared {
 }
 
 impl CaseOutcome {
-    /// The first violation, or else the first unmet expectation.
-    pub(crate) fn failure(&self) -> Option<String> {
+    /// The first violation, or else the first unmet expectation that isn't excused. `is_excused` has an entry
+    /// for each of the file's expectations.
+    pub(crate) fn failure(&self, is_excused: &[bool]) -> Option<String> {
         let violation = self.outcome.violations.first();
         let violation = violation.map(|found| format!("{}: {}", found.checker, found.what));
-        violation.or_else(|| self.unmet.first().cloned())
+
+        // The list of reasons has one for each unmet expectation, and may end with one for missing bills.
+        let judged = self.judgements().zip(is_excused);
+        let unmet = judged.filter(|(judgement, _)| !judgement.met);
+        let excused = unmet.take_while(|(_, is_excused)| **is_excused).count();
+        violation.or_else(|| self.unmet.get(excused).cloned())
     }
 
     /// The verdicts on the file's expectations, in their order.
@@ -126,6 +161,12 @@ pub(crate) struct Judgement {
     pub(crate) met: bool,
     /// The code for the way in which it is violated. `None` if it is met or was not checked.
     cause: Option<String>,
+}
+
+impl Judgement {
+    pub(crate) fn is_violated(&self) -> bool {
+        self.cause.is_some()
+    }
 }
 
 /// How a program ended; see [`crate::faults::timeline::program_report::ProgramReport`].

@@ -210,13 +210,21 @@ pub(crate) fn run(file: &Path, args: &ExploreArgs) -> io::Result<bool> {
     }
     let verdict = match summary.failed.first() {
         None => format!("all {total} seeds passed"),
-        Some(first) => format!(
-            "{} of {total} seeds FAILED: `{} replay {} {}` shows the first",
-            summary.failed.len(),
-            program::name(),
-            formatting::shell_word(&file.display().to_string()),
-            formatting::shell_words(&options(first.seed))
-        ),
+        Some(first) => {
+            let file = formatting::shell_word(&file.display().to_string());
+            let options = formatting::shell_words(&options(first.seed));
+            let command = |name: &str| format!("`{} {name} {file} {options}`", program::name());
+
+            let failed = summary.failed.len();
+            let mut verdict = format!(
+                "{failed} of {total} seeds FAILED: {} shows the first",
+                command("replay")
+            );
+            if !community::is_scenario(&source.file) {
+                verdict += &format!(", and {} finds the faults that it needs", command("shrink"));
+            }
+            verdict
+        }
     };
     let mut note = String::new();
     if !community::is_scenario(&source.file) {

@@ -16,8 +16,7 @@ use super::fault_class::FaultClass;
 use super::options::{Options, invalid};
 use super::scenario::{self, Outcome};
 use super::testbed::Testbed;
-use crate::faults::duration::duration;
-use crate::faults::syntax::{self, TimedFault};
+use crate::faults::syntax;
 use crate::report::assessment::Assessment;
 use crate::report::overwrite;
 use crate::report::text::findings::Detail;
@@ -51,7 +50,7 @@ pub(super) async fn main(options: &Options) -> io::Result<bool> {
     if let Some(kept) = &outcome.kept {
         let save = |file: PathBuf| {
             let command = replay_command(&file, options, &testbed);
-            output::replace(&file, &scenario_text(&case, &faults, &command))?;
+            output::replace(&file, &scenario_text(&case, &command))?;
             errln!("the scenario is saved; to inject its faults again, run\n  {command}");
             if let Err(error) = RunSpec::load(&file, None, &[]) {
                 errln!("warning: this run exceeds a limit of scenarios, so edit the file first: {error}");
@@ -117,28 +116,12 @@ fn replay_command(file: &Path, options: &Options, testbed: &Testbed) -> String {
     format!("{} {}", program::name(), formatting::shell_words(&words))
 }
 
-/// Unlike [`RunSpec::to_toml`], this ends each fault with `for`, so that a reader can delete faults one by
-/// one.
-fn scenario_text(case: &RunSpec, faults: &[TimedFault], command: &str) -> String {
-    let calm = RunSpec {
-        steps: Vec::new(),
-        ..case.clone()
-    };
-    let mut text = format!(
+fn scenario_text(case: &RunSpec, command: &str) -> String {
+    format!(
         "# This command injects the same faults again, but the operating system's scheduling will differ:\n#   {}\n{}",
         command.replace(char::is_control, "?"),
-        calm.to_toml()
-    );
-
-    for timed in faults {
-        text += &format!("\n[[fault]]\n{}", timed.fault.to_step(timed.at_ms));
-        if let Some(until_ms) = timed.until_ms
-            && timed.fault.undone_by().is_some()
-        {
-            text += &format!("for = \"{}\"\n", duration(until_ms - timed.at_ms));
-        }
-    }
-    text
+        case.to_toml()
+    )
 }
 
 fn class_names(testbed: &Testbed) -> Vec<String> {
@@ -204,9 +187,13 @@ mod tests {
                 ..RunSpec::default()
             };
 
-            let text = scenario_text(&case, &faults, "a path\nwith two lines");
+            let text = scenario_text(&case, "a path\nwith two lines");
             assert_eq!(RunSpec::parse("saved.toml", &text).as_ref(), Ok(&case), "{text}");
             assert_eq!(scenario::supported::check(&case), Ok(()), "{text}");
+            assert!(
+                !text.contains("do = \"start\""),
+                "each fault has its `for`: {text}"
+            );
         }
     }
 }

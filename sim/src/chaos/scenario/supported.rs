@@ -88,7 +88,7 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for (key, is_set) in [
         ("rough", case.rough),
-        ("drawn", case.drawn),
+        ("drawn", case.drawn.is_on()),
         ("corrupt", case.corrupt.len() > case.wrong_from_ms().len()),
         ("generated_logs", case.mix.generated_logs),
         ("lying_disks", case.lying_disks),

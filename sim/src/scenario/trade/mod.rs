@@ -175,14 +175,14 @@ impl Trade {
         changes_ms.fold(self.report_ms(self.epochs), u64::max)
     }
 
-    /// The highest node that a meter or a change names.
-    pub(crate) fn highest_node(&self) -> u64 {
+    /// The nodes that the meters and the changes name.
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = u64> {
         let of_meters = self
             .meters
             .iter()
             .filter_map(|meter| Some(meter.values.as_ref()?.node));
         let of_changes = self.changes.iter().map(|change| change.node);
-        of_meters.chain(of_changes).max().unwrap_or(0)
+        of_meters.chain(of_changes)
     }
 
     /// Moves the epochs and the changes together.
@@ -199,7 +199,11 @@ impl Trade {
     pub(crate) fn final_work_ms(&self, nodes: u64) -> u64 {
         let values_and_seals = 3 * self.epochs;
         let bills = nodes * self.meters.len() as u64;
-        1_000 * (values_and_seals + self.changes.len() as u64 + bills)
+        let changes_and_seals = self
+            .changes
+            .iter()
+            .map(|change| 1 + (change.from_epoch..=self.epochs).count() as u64);
+        1_000 * (values_and_seals + changes_and_seals.sum::<u64>() + bills)
     }
 
     fn find_meter(&self, name: &str) -> Result<usize, String> {

@@ -4,6 +4,7 @@
 //! Each run is an ordinary scenario with the ordinary checkers, so a failure can be replayed and shrunk like
 //! any other.
 
+mod deadlines;
 mod page;
 mod scenario;
 mod single_cell;
@@ -94,29 +95,45 @@ pub(crate) struct Arguments {
 
 impl Arguments {
     pub(crate) fn validate(&self) -> io::Result<()> {
-        if let Some(voters) = self.nodes.filter(|_| !self.only.is_empty()) {
-            self.topologies(voters)?;
+        if let Some(voters) = self.nodes {
+            self.chosen_topologies(voters)?;
         }
         crate::search::mutants::check_names(self.plant.as_slice())
     }
 
-    fn topologies(&self, voters: u64) -> io::Result<Vec<Topology>> {
-        let extras = Extras {
-            node_faults: self.node_faults || !self.only.is_empty(),
-            refusals: self.refusals || !self.only.is_empty(),
-        };
-        let mut topologies = Topology::all(voters, extras);
-
-        let is_known = |name: &String| topologies.iter().any(|topology| topology.name() == *name);
-        if let Some(name) = self.only.iter().find(|name| !is_known(name)) {
-            let what = format!(
-                "--only: `{name}` is not a topology of {voters} voters; expected a name from the report, such as `intact` or `cut12`. \
-                 Of the topologies that differ only in the followers' numbers, just one has a name"
-            );
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
+    fn topologies(&self, template: &Template) -> io::Result<Vec<Topology>> {
+        let voters = template.case().nodes;
+        if !self.only.is_empty() {
+            return self.chosen_topologies(voters);
         }
-        topologies.retain(|topology| self.only.is_empty() || self.only.contains(&topology.name()));
-        Ok(topologies)
+
+        let extras = Extras {
+            node_faults: self.node_faults,
+            refusals: self.refusals,
+        };
+        let distinct = template.distinct_nodes();
+        let all = Topology::all(voters, extras);
+        Ok(all
+            .iter()
+            .flat_map(|topology| topology.numberings(&distinct))
+            .collect())
+    }
+
+    /// Those of `--only`.
+    fn chosen_topologies(&self, voters: u64) -> io::Result<Vec<Topology>> {
+        let mut chosen = Vec::new();
+        for name in &self.only {
+            let Some(topology) = Topology::named(voters, name) else {
+                let what = format!(
+                    "--only: `{name}` is not a topology of {voters} voters; expected a name from the report, such as `intact` or `cut12`"
+                );
+                return Err(io::Error::new(io::ErrorKind::InvalidInput, what));
+            };
+            if !chosen.contains(&topology) {
+                chosen.push(topology);
+            }
+        }
+        Ok(chosen)
     }
 
     fn out(&self) -> &Path {
@@ -200,7 +217,7 @@ impl Arguments {
         let mut case = template.scenario(&topology);
         let outcome = self.replay(&case, &drafts.join(&name), &[])?;
 
-        let run = Run::new(template, topology, outcome, self.out().join(name));
+        let run = Run::new(template, &case, topology, outcome, self.out().join(name));
         if let Some((_, file)) = &run.failure {
             case.expect.extend(run.lacks.clone());
             self.save(&case, file)?;
@@ -215,15 +232,10 @@ fn file_name(topology: &Topology) -> String {
 }
 
 fn write_topology(args: &Arguments, template: &Template, name: &str) -> io::Result<bool> {
-    let extras = Extras {
-        node_faults: true,
-        refusals: true,
-    };
-    let topologies = Topology::all(template.case().nodes, extras);
-    let Some(topology) = topologies.iter().find(|topology| topology.name() == name) else {
+    let Some(topology) = Topology::named(template.case().nodes, name) else {
         return Err(single_cell::unknown(name, "cut12"));
     };
-    single_cell::write(args, &template.scenario(topology), &file_name(topology))
+    single_cell::write(args, &template.scenario(&topology), &file_name(&topology))
 }
 
 /// Runs all topologies, prints the summary, and returns whether all passed. Progress goes to standard error.
@@ -240,7 +252,7 @@ pub(crate) fn run(args: &Arguments) -> io::Result<bool> {
         return write_topology(args, &template, name);
     }
 
-    let topologies = args.topologies(template.case().nodes)?;
+    let topologies = args.topologies(&template)?;
     args.check_outputs(template.case(), topologies.iter().map(file_name))?;
 
     // The child processes' own announcements are not shown.

@@ -4,9 +4,10 @@ use std::f64::consts::TAU;
 
 use checkers::wording::counted;
 
+use super::deadlines::{Standing, Tally};
 use super::single_cell::WriteCommand;
 use super::summary::{Course, Run, Summary};
-use super::topology::{LEADER, Topology};
+use super::topology::Topology;
 use crate::report::html::escaped;
 
 const STYLE: &str = include_str!("page.css");
@@ -69,7 +70,11 @@ pub(super) fn render(summary: &Summary<'_>, command: &WriteCommand) -> String {
             String::from_iter(rows)
         ),
         format!(
-            "<div class=\"results\">{}{}</div>",
+            "<div class=\"results\">{}{}{}</div>",
+            section(
+                "Deadlines",
+                &Vec::from_iter(summary.deadlines().iter().map(Tally::line))
+            ),
             section("Agreement", &summary.agreement()),
             section(heading, &worst.lines(&summary.template.moments()))
         ),
@@ -128,6 +133,9 @@ fn card(run: &Run, command: &WriteCommand) -> String {
             " class=\"failed\"",
             format!("<div class=\"bad\" title=\"{}\">✗ failed</div>", escaped(why)),
         ),
+        None if run.deadlines.contains(&Standing::MissedWithoutPromise) => {
+            ("", "<div class=\"open\">– missed a deadline</div>".to_owned())
+        }
         None => ("", String::new()),
     };
     format!(
@@ -141,7 +149,7 @@ fn card(run: &Run, command: &WriteCommand) -> String {
 /// Draws the nodes on a circle, with the first leader at the top.
 fn graph(topology: &Topology, leader: Option<u64>) -> String {
     let place = |node: u64| {
-        let angle = TAU * (node - LEADER) as f64 / topology.voters as f64;
+        let angle = TAU * (node as f64 - topology.leader as f64) / topology.voters as f64;
         (SIZE / 2.0 + RING * angle.sin(), SIZE / 2.0 - RING * angle.cos())
     };
     let line = |from: u64, to: u64, attributes: &str| {

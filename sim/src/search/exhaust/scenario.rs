@@ -1,11 +1,12 @@
 //! Turns a topology into an ordinary scenario.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
 use checkers::consensus::situation::{MAX_SYNC_MS, certificates_ms};
 
-use super::topology::{LEADER, NodeFault, Topology};
+use super::topology::{NodeFault, Topology};
 use crate::community;
 use crate::faults::moments::Moments;
 use crate::faults::{Fault, LineProperty};
@@ -19,7 +20,7 @@ use crate::scenario::{Expect, RunSpec, settings};
 /// checks are short.
 const PROBES_ONLY: &str = "title = 'Probes'\nseed = 1\nclients = 0\nsettings = 'drawn'\nprobes_from = '0s'\nworkload = { settle = 1 }";
 
-/// When a topology begins. By then the clients have created their assets, and [`LEADER`] has taken over.
+/// When a topology begins. By then the clients have created their assets, and its leader has taken over.
 const START_MS: u64 = 3_000;
 /// The same if the clients create the hundreds of assets of the operation `week`.
 const START_WITH_WEEK_MS: u64 = 12_000;
@@ -37,7 +38,7 @@ const MTU_BYTES: u64 = 400;
 
 /// What all runs share.
 pub(super) struct Template {
-    /// A case without faults, which expects only its trade's deliveries and bills.
+    /// A case without faults, which expects only its deadlines, and its trade's deliveries and bills.
     case: RunSpec,
     /// Whether it comes from a user's file.
     pub(super) is_users: bool,
@@ -113,18 +114,19 @@ impl Template {
         }
         if let Some(node) = given
             .trade
-            .as_ref()
-            .map(Trade::highest_node)
-            .filter(|node| *node > nodes)
+            .iter()
+            .flat_map(Trade::nodes)
+            .find(|node| *node > nodes)
         {
             return Err(invalid(format!(
                 "a meter or a change has the `node` {node}; expected a node from 1 to {nodes}"
             )));
         }
-        let of_trade = given
-            .expect
-            .iter()
-            .filter(|expect| matches!(expect.in_virtual_time(), Expect::Community(_)));
+        // The other expectations are about the faults that a search replaces, or about a node that it lacks.
+        let kept = given.expect.iter().filter(|expect| {
+            let is_of_trade = matches!(expect.in_virtual_time(), Expect::Community(_));
+            is_of_trade || (expect.is_deadline() && expect.waiting_node() <= Some(nodes))
+        });
         let case = RunSpec {
             title: given.title.clone(),
             seed: seed.unwrap_or(given.seed),
@@ -139,13 +141,13 @@ impl Template {
             programs: given.programs.clone(),
             settings: given.settings,
             trade: given.trade.clone(),
-            expect: of_trade.cloned().collect(),
+            expect: kept.cloned().collect(),
             ..RunSpec::default()
         };
 
         let has_faults = !given.steps.is_empty()
             || !given.corrupt.is_empty()
-            || given.drawn
+            || given.drawn.is_on()
             || given.rough
             || given.lying_disks;
         Ok(Template {
@@ -159,6 +161,20 @@ impl Template {
 
     pub(super) fn case(&self) -> &RunSpec {
         &self.case
+    }
+
+    /// The nodes whose place in a topology can decide a deadline. Without a deadline there are none, because the
+    /// final bills don't depend on where the meters are.
+    pub(super) fn distinct_nodes(&self) -> BTreeSet<u64> {
+        let case = &self.case;
+        if !case.expect.iter().any(Expect::is_deadline) {
+            return BTreeSet::new();
+        }
+
+        let mut nodes = BTreeSet::from_iter(case.expect.iter().filter_map(Expect::waiting_node));
+        nodes.extend(case.trade.iter().flat_map(Trade::nodes));
+        nodes.extend(case.programs.iter().filter_map(|program| program.site()));
+        nodes
     }
 
     /// When each topology begins and ends.
@@ -211,7 +227,7 @@ impl Template {
             NodeFault::Slow => Fault::LateDisk(node, MAX_SYNC_MS),
             NodeFault::Mtu => Fault::Line(node, LineProperty::Mtu, MTU_BYTES),
         }));
-        case.steps = vec![(start_ms / 2, Fault::Transfer(LEADER))];
+        case.steps = vec![(start_ms / 2, Fault::Transfer(topology.leader))];
         case.steps
             .extend(faults.iter().map(|fault| (start_ms, fault.clone())));
         case.duration_ms = end_ms;
@@ -233,7 +249,8 @@ impl Template {
             trade.start_at(start_ms);
             trade.test_writes.get_or_insert(true);
         }
-        case.expect.insert(0, Expect::Leads(LEADER, start_ms - 1));
+        case.expect
+            .insert(0, Expect::Leads(topology.leader, start_ms - 1));
         case.title = format!("{} in the topology {}", self.case.title, topology.name());
         case
     }

@@ -7,13 +7,14 @@ use checkers::consensus::lasting::{Period, Progress};
 use checkers::wording::counted;
 use serde_json::{Value, json};
 
+use super::deadlines::{self, Judged, Promises, Standing, Tally};
 use super::scenario::Template;
-use super::topology::Topology;
+use super::topology::{LEADER, Topology};
 use crate::faults::duration::duration;
 use crate::outcome::{COMPARED, DELIVERED, LASTED, PROMISE_COUNTERS, WRITE_COUNTERS};
 use crate::report::availability::{Availability, Worst};
 use crate::report::text::findings::DELIVERIES_COMPARED;
-use crate::scenario::Expect;
+use crate::scenario::{Expect, RunSpec};
 use crate::search::child::CaseOutcome;
 use crate::support::program;
 
@@ -66,6 +67,8 @@ pub(super) struct Run {
     /// What the PPAs delivered while the topology was held.
     pub(super) delivered_wh: i64,
     availability: Availability,
+    /// For each of the scenario's deadlines.
+    pub(super) deadlines: Vec<Standing>,
     /// Why the run failed, and the file that repeats it.
     pub(super) failure: Option<(String, PathBuf)>,
     /// If it failed only for lack of evidence: the expectation without which that file would pass.
@@ -74,11 +77,24 @@ pub(super) struct Run {
 
 impl Run {
     /// Judges a child's report. `file` is where the scenario is to be written if it failed.
-    pub(super) fn new(template: &Template, topology: Topology, outcome: CaseOutcome, file: PathBuf) -> Run {
+    pub(super) fn new(
+        template: &Template,
+        case: &RunSpec,
+        topology: Topology,
+        outcome: CaseOutcome,
+        file: PathBuf,
+    ) -> Run {
         let (start_ms, end_ms) = template.held_ms();
-        let failure = outcome.failure();
-        let mut periods = outcome.lasting.into_iter();
+        let mut periods = outcome.lasting.iter().cloned();
         let period = periods.find(|period| period.from_ms < end_ms && period.until_ms > start_ms);
+
+        // A miss is excused only if the checkers have seen that nothing was promised.
+        let promises = period.as_ref().map_or(Promises::all_if(true), |period| Promises {
+            writes: period.writes.promised,
+            certificates: period.certificates.promised,
+        });
+        let Judged { standings, failure } = deadlines::judge(case, &outcome, promises);
+
         let compared = outcome.agreement.unwrap_or_default();
         let from_ms = period.as_ref().map(|period| period.from_ms);
         let held = compared.lasting.iter().find(|held| Some(held.from_ms) == from_ms);
@@ -103,6 +119,7 @@ impl Run {
             deliveries_compared: compared.deliveries_compared,
             delivered_wh,
             availability: outcome.availability,
+            deadlines: standings,
             failure: failure.map(|why| (why, file)),
             lacks,
         }
@@ -119,6 +136,7 @@ impl Run {
         let period = self.period.as_ref();
         json!({
             "name": topology.name(),
+            "first_leader": topology.leader,
             "blocked": topology.blocked,
             "refused": topology.refused,
             "fault": topology.fault.map(|(fault, node)| json!({"node": node, "is": fault})),
@@ -133,6 +151,7 @@ impl Run {
             "deliveries_compared": self.deliveries_compared,
             "delivered_wh": self.delivered_wh,
             "availability": self.availability,
+            "deadlines": self.deadlines,
         })
     }
 }
@@ -219,8 +238,12 @@ impl Summary<'_> {
         let faulty = count(|topology| topology.fault.is_some());
         let one_way = count(|topology| topology.fault.is_none() && topology.one_way().count() > 0);
         let refusing = count(|topology| topology.fault.is_none() && !topology.refused.is_empty());
+        let first_leader = match count(|topology| topology.leader != LEADER) {
+            0 => "node 1 as the leader",
+            _ => "the leader that its name gives, or else node 1",
+        };
         let mut notes = vec![format!(
-            "Each began with node 1 as the leader, lasted {}, and was then healed. The seed was {}.",
+            "Each began with {first_leader}, lasted {}, and was then healed. The seed was {}.",
             duration(end_ms - start_ms),
             case.seed
         )];
@@ -248,7 +271,13 @@ impl Summary<'_> {
         notes.extend(self.template.cluster_note.clone());
         notes.extend(case.timing_notes());
         notes.extend(self.template.settings_note.clone());
-        if case.trade.is_some() {
+        let distinct = self.template.distinct_nodes();
+        if !distinct.is_empty() {
+            notes.push(format!(
+                "The deadlines depend on the place of {}, so topologies that differ only in the nodes' numbers count separately.",
+                checkers::wording::nodes(&distinct)
+            ));
+        } else if case.trade.is_some() {
             notes.push("The meters stayed at their nodes. Topologies that differ only in the followers' numbers ran once.".to_owned());
         }
         if case.has_programs() {
@@ -323,6 +352,10 @@ impl Summary<'_> {
         lines
     }
 
+    pub(super) fn deadlines(&self) -> Vec<Tally> {
+        Tally::all(self.template.case(), self.runs.iter().map(|run| &run.deadlines))
+    }
+
     /// A heading, and the longest waits. Where nothing is promised, a wait may last as long as the topology,
     /// so those topologies count only if there are no others.
     pub(super) fn worst(&self) -> (&'static str, Worst) {
@@ -339,6 +372,7 @@ impl Summary<'_> {
             let mut waits = run.availability.clone();
             waits.longest_outage.take_if(|_| !writes);
             waits.longest_certificate_wait.take_if(|_| !certificates);
+            waits.longest_final_seal_wait.take_if(|_| !certificates);
             worst.add(&run.topology.name(), &waits);
         }
         if has_promises {
@@ -373,6 +407,7 @@ impl Summary<'_> {
             "nodes_agree": self.nodes_agree(),
             "seals_compared": seals,
             "deliveries_compared": deliveries,
+            "deadlines": self.deadlines(),
             "worst": self.worst().1,
             "verdict": self.verdict(),
             "nodes": self.template.case().nodes,
@@ -395,6 +430,10 @@ impl fmt::Display for Summary<'_> {
             writeln!(f, "  {label:26}{writes:>8}{certificates:>14}")?;
         }
         writeln!(f, "\nAgreement\n  {}\n", self.agreement().join("\n  "))?;
+        let deadlines = Vec::from_iter(self.deadlines().iter().map(Tally::line));
+        if !deadlines.is_empty() {
+            writeln!(f, "Deadlines\n  {}\n", deadlines.join("\n  "))?;
+        }
         let (heading, worst) = self.worst();
         if worst != Worst::default() {
             writeln!(

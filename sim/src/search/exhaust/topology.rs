@@ -1,10 +1,10 @@
-//! Lists every small topology once, up to a renaming of the followers.
+//! Lists every small topology once, up to a renaming of the nodes, and the numberings of each.
 
 use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-/// The node that leads when a topology begins.
+/// The node that leads when a topology begins, unless it is numbered otherwise.
 pub(super) const LEADER: u64 = 1;
 /// The largest number of voters for which links that work in one direction only are listed too.
 const MAX_ONE_WAY_VOTERS: u64 = 3;
@@ -62,7 +62,6 @@ pub(super) struct Extras {
     pub(super) refusals: bool,
 }
 
-#[cfg(test)]
 impl Extras {
     pub(super) const ALL: Extras = Extras {
         node_faults: true,
@@ -77,6 +76,8 @@ type Directions = BTreeSet<(u64, u64)>;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Topology {
     pub(super) voters: u64,
+    /// The node that leads when it begins.
+    pub(super) leader: u64,
     pub(super) fault: Option<(NodeFault, u64)>,
     /// The directions in which nothing passes.
     pub(super) blocked: Directions,
@@ -94,7 +95,7 @@ impl Topology {
             faults.extend(NodeFault::ALL.into_iter().flat_map(on_either_role));
         }
 
-        let namings = namings(voters);
+        let namings = namings(voters, &[LEADER].into());
         let mut all = Vec::new();
         let mut seen = BTreeSet::new();
         for fault in faults {
@@ -117,6 +118,34 @@ impl Topology {
         all
     }
 
+    /// Finds a topology in any numbering.
+    pub(super) fn named(voters: u64, name: &str) -> Option<Topology> {
+        let without_numbers = |name: &str| name.replace(|c: char| c.is_ascii_digit(), "");
+        let shape = without_numbers(name);
+        let mut alike = Topology::all(voters, Extras::ALL);
+        alike.retain(|topology| shape.starts_with(&without_numbers(&topology.name())));
+
+        let all_nodes = BTreeSet::from_iter(1..=voters);
+        let mut numberings = alike.iter().flat_map(|topology| topology.numberings(&all_nodes));
+        numberings.find(|topology| topology.name() == name)
+    }
+
+    /// This topology, and then each other way to give the `distinct` nodes their places in it, including the
+    /// leader's. The remaining nodes are interchangeable.
+    pub(super) fn numberings(&self, distinct: &BTreeSet<u64>) -> Vec<Topology> {
+        let equivalent = namings(self.voters, distinct);
+        let mut numberings = Vec::new();
+        let mut seen = BTreeSet::new();
+        for naming in namings(self.voters, &BTreeSet::new()) {
+            let topology = self.renamed(&naming);
+            if !seen.contains(&topology) {
+                seen.extend(equivalent.iter().map(|naming| topology.renamed(naming)));
+                numberings.push(topology);
+            }
+        }
+        numberings
+    }
+
     /// The topologies with one fault, under every numbering of the nodes.
     fn with_fault(voters: u64, fault: Option<(NodeFault, u64)>, extras: Extras) -> Vec<Topology> {
         let silent = fault.filter(|(fault, _)| fault.is_silent()).map(|(_, node)| node);
@@ -126,6 +155,7 @@ impl Topology {
         };
         let intact = Topology {
             voters,
+            leader: LEADER,
             fault,
             blocked: Directions::new(),
             refused: Directions::new(),
@@ -149,6 +179,7 @@ impl Topology {
         let rename = |directions: &Directions| directions.iter().map(|&(a, b)| (name(a), name(b))).collect();
         Topology {
             voters: self.voters,
+            leader: name(self.leader),
             fault: self.fault.map(|(fault, node)| (fault, name(node))),
             blocked: rename(&self.blocked),
             refused: rename(&self.refused),
@@ -167,17 +198,19 @@ impl Topology {
         blocked.filter(|&(from, to)| !self.blocked.contains(&(to, from)))
     }
 
-    /// A name such as `cut13-oneway21-hung2`, which is also part of a file name.
+    /// A name such as `cut13-oneway21-hung2` or `cut12-leader3`, which is also part of a file name.
     pub(super) fn name(&self) -> String {
         let mut parts = Vec::from_iter(self.cuts().map(|(a, b)| format!("cut{a}{b}")));
         parts.extend(self.one_way().map(|(from, to)| format!("oneway{from}{to}")));
         parts.extend(self.refused.iter().map(|(from, to)| format!("refuse{from}{to}")));
         parts.extend(self.fault.map(|(fault, node)| format!("{}{node}", fault.name())));
         if parts.is_empty() {
-            "intact".to_owned()
-        } else {
-            parts.join("-")
+            parts.push("intact".to_owned());
         }
+        if self.leader != LEADER {
+            parts.push(format!("leader{}", self.leader));
+        }
+        parts.join("-")
     }
 }
 
@@ -220,14 +253,19 @@ fn unions(groups: &[Directions]) -> impl Iterator<Item = Directions> {
     })
 }
 
-/// Every renaming that leaves the leader its name, as the list of the new names of nodes 1, 2 and so on.
-fn namings(voters: u64) -> Vec<Vec<u64>> {
-    (LEADER + 1..=voters).fold(vec![vec![LEADER]], |shorter, name| {
+/// Every renaming that leaves the `fixed` nodes their names, as the list of the new names of nodes 1, 2 and so
+/// on. The first changes nothing.
+fn namings(voters: u64, fixed: &BTreeSet<u64>) -> Vec<Vec<u64>> {
+    let mut namings = (1..=voters).fold(vec![Vec::new()], |shorter: Vec<Vec<u64>>, name| {
         let insertions = shorter.iter().flat_map(|naming| {
-            (1..=naming.len()).map(move |at| [&naming[..at], &[name], &naming[at..]].concat())
+            (0..=naming.len()).map(move |at| [&naming[..at], &[name], &naming[at..]].concat())
         });
         insertions.collect()
-    })
+    });
+
+    namings.retain(|naming| fixed.iter().all(|node| naming[*node as usize - 1] == *node));
+    namings.sort_unstable();
+    namings
 }
 
 #[cfg(test)]
@@ -272,9 +310,28 @@ mod tests {
 
         let mut patterns = BTreeSet::new();
         for topology in refusals(3) {
-            patterns.extend(namings(3).iter().map(|naming| topology.renamed(naming).refused));
+            let numberings = topology.numberings(&[1, 2, 3].into()).into_iter();
+            patterns.extend(numberings.map(|topology| topology.refused));
         }
         assert_eq!(patterns.len(), 63);
+    }
+
+    #[test]
+    fn distinct_nodes_get_every_place_in_every_topology() {
+        let count = |voters, distinct: &[u64]| {
+            let distinct = BTreeSet::from_iter(distinct.iter().copied());
+            let all = Topology::all(voters, Extras::default());
+            let numberings = all.iter().flat_map(|topology| topology.numberings(&distinct));
+            BTreeSet::from_iter(numberings.map(|topology| topology.name())).len()
+        };
+
+        // Three nodes have 64 patterns of links, and four too. Any node may lead.
+        assert_eq!([count(3, &[1, 2]), count(4, &[1, 2, 4])], [3 * 64, 4 * 64]);
+        assert_eq!([count(3, &[]), count(3, &[2])], [36, 36 + 64]);
+
+        let found = Topology::named(3, "cut23-dead1-leader3").unwrap();
+        assert_eq!((found.leader, found.fault), (3, Some((NodeFault::Dead, 1))));
+        assert_eq!(Topology::named(3, "cut23-leader4"), None);
     }
 
     #[test]

@@ -83,7 +83,12 @@ impl Goal {
     /// Gives the shrunk case expectations with which it fails now, and passes once the bug is mended. They
     /// never include the violation that was preserved. Other violations that the `original` expected stay
     /// expected, if they still occur in its `run`.
-    pub(super) fn regression_test(&self, shrunk: &RunSpec, original: &[Expect], run: &CaseOutcome) -> RunSpec {
+    pub(super) fn regression_test(
+        &self,
+        shrunk: &RunSpec,
+        original: &[Expect],
+        run: &CaseOutcome,
+    ) -> RunSpec {
         let own = self.expectation();
         let occurs = |checker: Checker| {
             run.outcome
@@ -121,28 +126,51 @@ impl Goal {
             }
             Goal::Unmet(expect, judgement) => {
                 let mut judged = case.expect.iter().zip(run.judgements());
-                let is_same = judged.any(|(other, found)| other == expect && found == *judgement);
+                // A wait that never ends misses a deadline just as a long one does.
+                let is_miss = expect.is_deadline() && judgement.is_violated();
+                let is_same = judged.any(|(other, found)| {
+                    other == expect && (found == *judgement || (is_miss && found.is_violated()))
+                });
                 (violations.is_empty() && is_same).then_some(case.duration_ms)
             }
         }
     }
 
-    /// Whether the program or the expectation succeeds without the case's faults. If that is true of the
-    /// original, it must be true of each candidate. Otherwise one could fail for a trivial reason, such as a
-    /// write that is missing because no client writes.
-    pub(super) fn needs_faults(&self, case: &RunSpec, draft: &Path, limit: Duration) -> io::Result<bool> {
-        if matches!(self, Goal::Violation(_)) {
-            return Ok(false);
+    /// Whether a smaller case could fail for a trivial reason, such as a write that is missing because no client
+    /// writes. A trade's clients stay as they are, so a deadline that they miss is really missed.
+    pub(super) fn can_fail_trivially(&self, case: &RunSpec) -> bool {
+        match self {
+            Goal::Violation(_) => false,
+            Goal::Program(..) => true,
+            Goal::Unmet(expect, _) => !(expect.is_deadline() && case.trade.is_some()),
         }
+    }
+}
+
+/// Tells whether the program or the expectation succeeds without a case's faults. If that is true of the
+/// original, it must be true of each candidate.
+#[derive(Default)]
+pub(super) struct FaultFreeRuns {
+    /// Most candidates differ only in their faults, and so share this run.
+    results: Vec<(RunSpec, bool)>,
+}
+
+impl FaultFreeRuns {
+    pub(super) fn passes(&mut self, case: &RunSpec, draft: &Path, limit: Duration) -> io::Result<bool> {
         let mut fault_free = RunSpec {
-            drawn: false,
             rough: false,
             ..case.clone()
         };
         fault_free.steps.retain(|(_, fault)| fault.is_order());
         fault_free.expect.retain(|expect| expect.broken().is_none());
+        if let Some((_, has_passed)) = self.results.iter().find(|(known, _)| *known == fault_free) {
+            return Ok(*has_passed);
+        }
+
         let run = run_candidate(&fault_free, draft, limit)?;
-        Ok(run.unmet.is_empty() && run.outcome.violations.is_empty())
+        let has_passed = run.unmet.is_empty() && run.outcome.violations.is_empty();
+        self.results.push((fault_free, has_passed));
+        Ok(has_passed)
     }
 }
 

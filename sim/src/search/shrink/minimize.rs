@@ -2,40 +2,48 @@
 
 use std::collections::BTreeSet;
 
-use crate::faults::Fault;
+use ledger::state::rules_version::NEWEST;
+
+use crate::faults::syntax::{self, TimedFault};
+use crate::faults::{Fault, schedule};
 use crate::scenario::RunSpec;
 use crate::scenario::mix::{Kind, Operation};
+use crate::scenario::trade::EPOCH_INTERVAL_MS;
+
+/// Faults are shortened to whole multiples of this time.
+const GRID_MS: u64 = 100;
 
 /// Minimizes a case that fails at `at_ms` and performs `operations` client operations. `fails` runs a
 /// candidate and returns the time at which it shows the same failure, if it does. To stop the search, `fails`
 /// can return `None` from then on: no further candidate is accepted, so the search ends quickly.
 pub(super) fn minimize_case(
-    mut case: RunSpec,
+    case: RunSpec,
     at_ms: u64,
     operations: u64,
     fails: &mut dyn FnMut(&RunSpec) -> Option<u64>,
 ) -> RunSpec {
-    // Try dropping the steps at the very end. Most of them heal faults and are added to every plan anyway,
-    // but some may be real faults.
-    let mut trimmed = case.clone();
-    trimmed.steps.retain(|(at, _)| *at < case.duration_ms);
-    let at_ms = match fails(&trimmed) {
-        Some(at_ms) => {
-            case = trimmed;
-            at_ms
-        }
-        None => at_ms,
+    let mut shrinker = Shrinker {
+        case,
+        at_ms,
+        fails,
+        rejected: Vec::new(),
+        shortest: Vec::new(),
     };
-    let mut shrinker = Shrinker { case, at_ms, fails };
-    shrinker.shorten();
+    shrinker.remove_idle_endings();
+    shrinker.shorten_run();
+
+    // Each change can make another fault needless, so only a round without any change is the last.
     loop {
         let before = shrinker.case.clone();
-        shrinker.remove_steps();
+        shrinker.remove_faults();
         shrinker.simplify_environment();
         shrinker.remove_nodes();
         shrinker.remove_clients();
-        shrinker.shorten();
-        shrinker.simplify_times();
+        shrinker.shorten_run();
+        if shrinker.case == before {
+            shrinker.simplify_crashes();
+            shrinker.shorten_faults();
+        }
         if shrinker.case == before {
             break;
         }
@@ -49,22 +57,27 @@ struct Shrinker<'a> {
     /// The time at which the current `case` fails.
     at_ms: u64,
     fails: &'a mut dyn FnMut(&RunSpec) -> Option<u64>,
+    /// The candidates that didn't fail. Each round proposes many of them again.
+    rejected: Vec<RunSpec>,
+    /// The faults that could not be shortened any further.
+    shortest: Vec<TimedFault>,
 }
 
 impl Shrinker<'_> {
     /// Adopts the candidate if it still fails, and returns whether it did.
     fn try_candidate(&mut self, what: &str, candidate: RunSpec) -> bool {
-        if candidate == self.case {
+        if candidate == self.case || self.rejected.contains(&candidate) {
             return false;
         }
         let Some(at_ms) = (self.fails)(&candidate) else {
+            self.rejected.push(candidate);
             return false;
         };
         self.at_ms = at_ms;
         self.case = candidate;
         eprintln!(
-            "  {what}: {} steps, {} nodes, {} clients, {} ms",
-            self.case.steps.len(),
+            "  {what}: {} faults, {} nodes, {} clients, {} ms",
+            self.faults().len(),
             self.case.nodes,
             self.case.clients,
             self.case.duration_ms
@@ -78,8 +91,32 @@ impl Shrinker<'_> {
         self.try_candidate(what, candidate)
     }
 
+    fn faults(&self) -> Vec<TimedFault> {
+        schedule::faults(&self.case.steps)
+    }
+
+    fn try_faults(&mut self, what: &str, faults: &[TimedFault]) -> bool {
+        self.try_edit(what, |case| set_faults(case, faults))
+    }
+
+    /// Tries to replace one of the `faults`, and updates them if that succeeds.
+    fn try_replacing(
+        &mut self,
+        what: &str,
+        faults: &mut [TimedFault],
+        position: usize,
+        new: TimedFault,
+    ) -> bool {
+        let old = std::mem::replace(&mut faults[position], new);
+        let still_fails = self.try_faults(what, faults);
+        if !still_fails {
+            faults[position] = old;
+        }
+        still_fails
+    }
+
     /// Tries to end the run just after the failure, or else at a fraction of its duration.
-    fn shorten(&mut self) {
+    fn shorten_run(&mut self) {
         // Once it is mended, a program needs its whole time.
         if self.case.has_programs() {
             return;
@@ -93,34 +130,39 @@ impl Shrinker<'_> {
             .case
             .trade
             .as_ref()
-            .map_or(1_000, |trade| trade.last_ms() + 1);
+            .map_or(1_000, |trade| trade.last_ms() + EPOCH_INTERVAL_MS);
         for end in ends {
             let end = end.max(min_ms);
-            if end < self.case.duration_ms
-                && self.try_edit("shorter", |case| {
-                    case.duration_ms = end;
-                    case.steps.retain(|(at, _)| *at < end);
-                })
-            {
+            if end < self.case.duration_ms && self.try_edit("shorter", |case| end_at(case, end)) {
                 return;
             }
         }
     }
 
-    fn remove_steps(&mut self) {
-        let steps = self.case.steps.clone();
-        minimize(steps, |remaining| {
-            self.try_edit("fewer steps", |case| case.steps = remaining.to_vec())
+    /// A generated plan has dozens of steps that end nothing.
+    fn remove_idle_endings(&mut self) {
+        let mut faults = self.faults();
+        faults.retain(|timed| !timed.fault.is_ending() || timed.fault == Fault::Smooth);
+        self.try_faults("fewer steps", &faults);
+    }
+
+    /// A fault goes together with its end, since removing only that would make the fault last longer.
+    fn remove_faults(&mut self) {
+        let (kept, removable): (Vec<_>, Vec<_>) = self
+            .faults()
+            .into_iter()
+            .partition(|timed| timed.fault == Fault::Smooth && self.case.rough);
+        minimize(removable, |remaining| {
+            self.try_faults("fewer faults", &[remaining, &kept].concat())
         });
     }
 
-    /// Tries to remove bad links and clock skew, generated faults, Byzantine nodes, and each kind of
-    /// operation in turn.
+    /// Tries to remove bad links and clock skew, Byzantine nodes, older rules, and each kind of operation in
+    /// turn.
     fn simplify_environment(&mut self) {
         self.try_edit("no generated logs", |case| case.mix.generated_logs = false);
         self.try_edit("no faults in the final checks", |case| case.mix.thorough = false);
         self.try_edit("perfect links", |case| case.rough = false);
-        self.try_edit("no generated faults", |case| case.drawn = false);
         self.try_edit("no Byzantine node", |case| {
             case.corrupt.clear();
             case.steps.retain(|(_, fault)| !matches!(fault, Fault::Wrong(_)));
@@ -129,6 +171,8 @@ impl Shrinker<'_> {
             case.mix.adopts_newest = false;
             case.mix.disable_unusable_market(case.rules);
         });
+        // Real processes have only the newest rules.
+        self.try_edit("the newest rules", |case| case.rules = NEWEST);
         for kind in Kind::all().filter(|kind| *kind != Operation::Settle.into()) {
             self.try_edit(&format!("no {}", kind.name()), |case| {
                 case.mix.disable(kind, case.rules)
@@ -173,23 +217,61 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Tries to round the times of steps down to seconds or tenths of a second, and to halve pauses.
-    fn simplify_times(&mut self) {
-        for i in 0..self.case.steps.len() {
-            for unit in [1_000, 100] {
-                let round = |case: &mut RunSpec| {
-                    case.steps[i].0 = case.steps[i].0 / unit * unit;
-                    case.steps.sort_by_key(|(at, _)| *at);
+    /// Tries a `kill` for each crash that also loses writes. It is milder, and real processes have it.
+    fn simplify_crashes(&mut self) {
+        let mut faults = self.faults();
+        for position in 0..faults.len() {
+            if let Fault::Crash {
+                node, loss: Some(_), ..
+            } = faults[position].fault
+            {
+                let kill = TimedFault {
+                    fault: Fault::crash(node, None),
+                    ..faults[position].clone()
                 };
-                if self.try_edit("rounder times", round) {
-                    break;
-                }
+                self.try_replacing("a milder fault", &mut faults, position, kill);
             }
-            self.try_edit("shorter pause", |case| {
-                if let Fault::Pause(_, ms) = &mut case.steps[i].1 {
-                    *ms = (*ms / 2).max(100);
+        }
+    }
+
+    /// Lets each fault end as early as it can, and then begin as late. It stays within its own time.
+    fn shorten_faults(&mut self) {
+        let end_ms = self.case.duration_ms;
+        let mut faults = self.faults();
+        for position in 0..faults.len() {
+            let original = faults[position].clone();
+            let Some(length_ms) = original.length_ms(end_ms) else {
+                continue;
+            };
+            if self.shortest.contains(&original) {
+                continue;
+            }
+            let from_ms = original.at_ms;
+            let between = |at_ms: u64, until_ms: u64| {
+                TimedFault {
+                    at_ms,
+                    ..original.clone()
                 }
+                .lasting(until_ms - at_ms)
+            };
+
+            let mut until_ms = end_ms.min(from_ms + length_ms);
+            let earlier_ends = Vec::from_iter(grid(from_ms, until_ms).rev());
+            let earliest_end = furthest(&earlier_ends, |until_ms| {
+                self.try_replacing(
+                    "a shorter fault",
+                    &mut faults,
+                    position,
+                    between(from_ms, until_ms),
+                )
             });
+            until_ms = earliest_end.unwrap_or(until_ms);
+
+            let later_starts = Vec::from_iter(grid(from_ms, until_ms));
+            furthest(&later_starts, |at_ms| {
+                self.try_replacing("a later fault", &mut faults, position, between(at_ms, until_ms))
+            });
+            self.shortest.push(faults[position].clone());
         }
     }
 
@@ -213,6 +295,52 @@ impl Shrinker<'_> {
             })
         });
     }
+}
+
+fn set_faults(case: &mut RunSpec, faults: &[TimedFault]) {
+    let honest_at_first = case.wrong_from_ms();
+    case.steps = syntax::steps(faults);
+
+    // Without its fault `wrong`, a node in `corrupt` would be dishonest from the start.
+    let remaining = case.wrong_from_ms();
+    case.corrupt
+        .retain(|node, _| remaining.contains_key(node) || !honest_at_first.contains_key(node));
+}
+
+/// Ends the run earlier, and with it the faults that are then in force.
+fn end_at(case: &mut RunSpec, end_ms: u64) {
+    let mut faults = schedule::faults(&case.steps);
+    faults.retain(|timed| timed.at_ms < end_ms);
+    for timed in &mut faults {
+        let left_ms = end_ms - timed.at_ms;
+        if timed.length_ms(end_ms) > Some(left_ms) {
+            *timed = timed.lasting(left_ms);
+        }
+    }
+
+    case.duration_ms = end_ms;
+    set_faults(case, &faults);
+}
+
+/// The round times between two others, without those.
+fn grid(after_ms: u64, before_ms: u64) -> impl DoubleEndedIterator<Item = u64> {
+    (after_ms / GRID_MS + 1..before_ms.div_ceil(GRID_MS)).map(|step| step * GRID_MS)
+}
+
+/// Finds the last of the times that `still_fails` accepts, by bisection. Each accepted one is further along than
+/// the one before.
+fn furthest(mut times_ms: &[u64], mut still_fails: impl FnMut(u64) -> bool) -> Option<u64> {
+    let mut furthest_ms = None;
+    while !times_ms.is_empty() {
+        let middle = times_ms.len() / 2;
+        if still_fails(times_ms[middle]) {
+            furthest_ms = Some(times_ms[middle]);
+            times_ms = &times_ms[middle + 1..];
+        } else {
+            times_ms = &times_ms[..middle];
+        }
+    }
+    furthest_ms
 }
 
 /// Whether a fault still applies to a cluster of `nodes` founders and these `joiners`. Removes nodes that no
@@ -293,9 +421,14 @@ mod tests {
             40,
             &mut fails,
         );
-        let kinds: Vec<&Fault> = minimized.steps.iter().map(|(_, fault)| fault).collect();
-        assert_eq!(kinds, [&crash]);
-        assert_eq!(minimized.steps[0].0 % 1_000, 0, "the crash time is rounded");
+        let [timed] = &schedule::faults(&minimized.steps)[..] else {
+            panic!("{:?}", minimized.steps);
+        };
+        assert_eq!(timed.fault, crash);
+        assert!(
+            timed.length_ms(minimized.duration_ms) <= Some(GRID_MS),
+            "{timed:?}"
+        );
         assert_eq!(
             (minimized.nodes, minimized.clients, minimized.rough),
             (3, 2, false)
@@ -314,6 +447,51 @@ mod tests {
             "all operations but one are muted"
         );
         assert!(runs < 400, "{runs} runs");
+    }
+
+    #[test]
+    fn faults_shrink_to_the_time_that_the_failure_needs_and_never_grow() {
+        let text = "nodes = 3\nduration = '8s'\nmeter = [{ name = 'pv', node = 1, wh = -5 }]\nfault = [
+            { at = '1230ms', do = 'power-cut', node = 1, for = '5s' },
+            { at = '1500ms', do = 'wrong', node = 3 },
+            { at = '2s', do = 'partition', node = 3 },
+            { at = '2570ms', do = 'pause', node = 2, for = '4s' }]";
+        let case = RunSpec::parse("s.toml", text).unwrap();
+        let time_of = |case: &RunSpec, node: u64| {
+            let mut faults = schedule::faults(&case.steps).into_iter();
+            let timed = faults.find(|timed| timed.fault.nodes() == [node])?;
+            Some(timed.at_ms..timed.at_ms + timed.length_ms(case.duration_ms)?)
+        };
+
+        // The failure needs nodes 1 and 2 to be out from 3.45 s to 4.55 s.
+        let mut fails = |candidate: &RunSpec| {
+            assert!(candidate.corrupt_from_start().is_empty());
+            for node in [1, 2] {
+                let original = time_of(&case, node).unwrap();
+                let time = time_of(candidate, node)?;
+                assert!(
+                    original.start <= time.start && time.end <= original.end,
+                    "{time:?}"
+                );
+                if time.start > 3_450 || time.end < 4_550 {
+                    return None;
+                }
+            }
+            Some(8_000)
+        };
+
+        let minimized = minimize_case(case.clone(), 8_000, 0, &mut fails);
+        let expected = [
+            (3_400, Fault::crash(1, None)),
+            (3_400, Fault::Pause(2, 1_200)),
+            (4_600, Fault::Start(1)),
+        ];
+        assert_eq!(minimized.steps, expected);
+        assert!(
+            minimized
+                .to_toml()
+                .contains("do = \"kill\"\nnode = 1\nfor = \"1200ms\"")
+        );
     }
 
     #[test]

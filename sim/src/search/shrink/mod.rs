@@ -1,9 +1,8 @@
-//! `sim shrink`: minimizes a failing case by removing every step, node, client and operation that the failure
-//! doesn't need.
+//! `sim shrink`: minimizes a failing case. It removes every fault, node, client and operation that the failure
+//! doesn't need, and shortens the faults that are left.
 //!
-//! It uses delta debugging: chunks are removed, largest first, as long as the same checker still reports a
-//! violation, or the same expectation or program still fails in the same way. Each candidate runs in a child
-//! process, exactly as a replay would. The search has a time budget.
+//! `minimize` proposes smaller cases, and each is kept if it has the failure of the `goal`. Each candidate runs
+//! in a child process, exactly as a replay would. The search has a time budget.
 
 mod goal;
 mod minimize;
@@ -14,10 +13,11 @@ use std::time::Duration;
 
 use clap::Args;
 
-use self::goal::{Goal, run_candidate};
+use self::goal::{FaultFreeRuns, Goal, run_candidate};
 use self::minimize::minimize_case;
 use crate::report::overwrite;
-use crate::scenario::RunSpec;
+use crate::scenario::parameters::read_parameter;
+use crate::scenario::{Drawn, RunSpec};
 use crate::support::output;
 
 /// Minimizes a failing seed or case.
@@ -26,19 +26,22 @@ pub(crate) struct ShrinkArgs {
     /// A failing case file, or the name of a built-in example.
     #[arg(required_unless_present = "seed")]
     pub file: Option<PathBuf>,
-    /// A failing seed.
-    #[arg(long, conflicts_with = "file")]
+    /// A failing seed. With a file, it replaces the file's.
+    #[arg(long)]
     pub seed: Option<u64>,
-    /// With --seed: the number of nodes; by default chosen by the seed.
+    /// The number of nodes; by default the file's, or else chosen by the seed.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9))]
     pub nodes: Option<u64>,
-    /// With --seed: virtual seconds until the last fault ends.
+    /// Replaces a value in the scenario's table `parameters`. May be repeated.
+    #[arg(long = "parameter", value_name = "NAME=VALUE", value_parser = read_parameter, requires = "file")]
+    pub parameters: Vec<(String, String)>,
+    /// Without a file: virtual seconds until the last fault ends.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub virtual_s: u64,
-    /// With --seed: makes every disk acknowledge syncs without performing them, to demonstrate shrinking.
+    /// Without a file: makes every disk acknowledge syncs without performing them, to demonstrate shrinking.
     #[arg(long)]
     pub lying_disks: bool,
-    /// With --seed: a jointly founded cluster, as in `gridseal-sim run --parties`.
+    /// Without a file: a jointly founded cluster, as in `gridseal-sim run --parties`.
     #[arg(long, conflicts_with = "file")]
     pub parties: bool,
     /// Output file; by default `failed-<seed>.toml`, or `failed-<seed>-shrunk.toml` if that is the input.
@@ -57,7 +60,17 @@ impl ShrinkArgs {
     /// Returns the case to shrink, loaded from the file or generated from the seed.
     fn case(&self) -> io::Result<RunSpec> {
         match (&self.file, self.seed) {
-            (Some(file), _) => RunSpec::load(file, None, &[]).map_err(io::Error::other),
+            (Some(file), seed) => {
+                let mut case = RunSpec::load(file, self.nodes, &self.parameters).map_err(io::Error::other)?;
+                case.seed = seed.unwrap_or(case.seed);
+
+                // This changes nothing in the run, but only listed faults can be removed one by one.
+                if case.drawn.is_on() {
+                    case.steps = case.plan().steps;
+                    case.drawn = Drawn::Nothing;
+                }
+                Ok(case)
+            }
             (None, seed) => {
                 let seed = seed.unwrap_or(0);
                 let nodes = self.nodes.unwrap_or_else(|| RunSpec::founders(seed));
@@ -126,7 +139,8 @@ impl ShrinkArgs {
         server::errln!("shrinking to what is needed to {goal}");
         let at_ms = goal.failed_at(&case, &first).unwrap_or(case.duration_ms);
         let original = std::mem::replace(&mut case.expect, vec![goal.expectation()]);
-        let needs_faults = goal.needs_faults(&case, &draft, budget)?;
+        let mut fault_free = FaultFreeRuns::default();
+        let needs_faults = goal.can_fail_trivially(&case) && fault_free.passes(&case, &draft, budget)?;
         // A candidate that takes much longer than the original has hung, which is a different failure.
         let limit = Duration::from_secs_f64(first.outcome.wall_s * 3.0 + 20.0);
 
@@ -140,7 +154,7 @@ impl ShrinkArgs {
         let mut try_candidate = |candidate: &RunSpec| -> io::Result<Option<u64>> {
             let run = run_candidate(candidate, &draft, limit)?;
             let at_ms = goal.failed_at(candidate, &run);
-            if at_ms.is_none() || (needs_faults && !goal.needs_faults(candidate, &draft, limit)?) {
+            if at_ms.is_none() || (needs_faults && !fault_free.passes(candidate, &draft, limit)?) {
                 return Ok(None);
             }
 

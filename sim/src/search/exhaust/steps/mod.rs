@@ -17,6 +17,7 @@ use server::outln;
 use self::step_fault::{StepFault, fault_ms};
 use self::table::{Cell, Failure, Row, Seal, Table};
 use super::Arguments;
+use super::deadlines::{self, Promises};
 use super::scenario::Template;
 use super::single_cell::{self, WriteCommand};
 use crate::outcome::followed_seal::FollowedSeal;
@@ -48,7 +49,8 @@ pub(super) fn run(
         return runner.write_cell(&followed, name);
     }
 
-    let calm_failure = runner.keep_failure(&runner.calm, outcome.failure(), &runner.calm_file_name())?;
+    let calm = deadlines::judge(&runner.calm, &outcome, Promises::all_if(true));
+    let calm_failure = runner.keep_failure(&runner.calm, calm.failure, &runner.calm_file_name())?;
     let mut seal = None;
     // A guarantee that is violated without any fault would only fail every cell.
     if outcome.outcome.violations.is_empty() {
@@ -196,9 +198,11 @@ impl Runner<'_> {
         let case = fault.scenario(&self.calm, at_ms);
         let outcome = self.replay(&case, &name, SealChoice::Epoch(calm_seal.epoch))?;
 
-        let mut cell = Cell::new(fault, calm_seal, &outcome);
-        let why = outcome
-            .failure()
+        // Three or more voters go on without any one of them.
+        let judged = deadlines::judge(&case, &outcome, Promises::all_if(fault != StepFault::Blackout));
+        let mut cell = Cell::new(fault, calm_seal, &outcome, judged.standings);
+        let why = judged
+            .failure
             .or_else(|| cell.lack_of_evidence().map(str::to_owned));
         cell.failure = self.keep_failure(&case, why, &name)?;
         Ok(cell)

@@ -10,6 +10,7 @@ use super::step_fault::{StepFault, fault_ms};
 use crate::faults::duration::duration;
 use crate::outcome::followed_seal::{FollowedSeal, Stage};
 use crate::search::child::CaseOutcome;
+use crate::search::exhaust::deadlines::{Standing, Tally};
 use crate::search::exhaust::scenario::Template;
 
 /// The words for what a node has done, with their meanings. A node may pass several stages in one step, so
@@ -73,11 +74,18 @@ pub(super) struct Cell {
     /// For each node that lost power: whether its disk had the seal's entry when it started again.
     entry_at_restart: BTreeMap<u64, bool>,
     trace: String,
+    /// For each of the scenario's deadlines.
+    deadlines: Vec<Standing>,
     pub(super) failure: Option<Failure>,
 }
 
 impl Cell {
-    pub(super) fn new(fault: StepFault, calm_seal: &FollowedSeal, outcome: &CaseOutcome) -> Self {
+    pub(super) fn new(
+        fault: StepFault,
+        calm_seal: &FollowedSeal,
+        outcome: &CaseOutcome,
+        deadlines: Vec<Standing>,
+    ) -> Self {
         let seal = outcome.followed_seal.as_ref();
         let certified_ms = seal.and_then(|seal| seal.certified_ms().min());
 
@@ -93,6 +101,7 @@ impl Cell {
                 .map(|(node, last)| (*node, *last >= calm_seal.block))
                 .collect(),
             trace: outcome.outcome.trace.clone(),
+            deadlines,
             failure: None,
         }
     }
@@ -111,6 +120,7 @@ impl Cell {
         match (&self.failure, self.nodes_agree, self.certificate_ms) {
             (None, _, Some(ms)) => format!("✓ {ms} ms"),
             (_, Some(false), _) => "✗ disagree".to_owned(),
+            _ if self.deadlines.contains(&Standing::Missed) => "✗ late".to_owned(),
             _ => "✗ failed".to_owned(),
         }
     }
@@ -126,6 +136,7 @@ impl Cell {
             "certificate_ms": self.certificate_ms,
             "entry_at_restart": self.entry_at_restart,
             "trace": self.trace,
+            "deadlines": self.deadlines,
         })
     }
 }
@@ -269,8 +280,17 @@ impl Table<'_> {
                 seal.calm_ms(),
                 duration(fault_ms(case))
             ));
+            notes.extend(
+                self.deadlines()
+                    .iter()
+                    .map(|tally| format!("Deadline {}.", tally.line())),
+            );
         }
         notes
+    }
+
+    fn deadlines(&self) -> Vec<Tally> {
+        Tally::all(self.template.case(), self.cells().map(|cell| &cell.deadlines))
     }
 
     pub(super) fn verdict(&self) -> String {
@@ -322,6 +342,7 @@ impl Table<'_> {
                 "file": calm_failure.map(|failure| failure.file.display().to_string()),
                 "certificate_ms": self.seal.as_ref().map(Seal::calm_ms),
             },
+            "deadlines": self.deadlines(),
             "steps": steps,
         })
     }
