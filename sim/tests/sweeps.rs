@@ -108,6 +108,14 @@ fn a_point_with_one_seed_equals_its_scenario_and_unmet_expectations_are_counted(
         ("write_median_ms", &single["latency"]["write"]["median_ms"]),
         ("write_p95_ms", &single["latency"]["write"]["p95_ms"]),
         ("outage_mean_ms", &single["availability"]["longest_outage"]["ms"]),
+        (
+            "final_seal_max_ms",
+            &single["availability"]["longest_final_seal_wait"]["ms"],
+        ),
+        (
+            "new_leader_max_ms",
+            &single["availability"]["longest_new_leader_wait"]["ms"],
+        ),
         ("elections_mean", &single["availability"]["elections"]),
         // The clients' traffic doesn't count.
         ("peer_bytes_mean", &Value::from(0)),
@@ -117,6 +125,24 @@ fn a_point_with_one_seed_equals_its_scenario_and_unmet_expectations_are_counted(
 
     // The values that are due at 2 s wait until the node is back.
     assert!(number(&single["latency"]["write"]["p95_ms"]) >= 250);
+}
+
+#[test]
+fn a_sweep_has_what_the_corrections_changed() {
+    let trade = SMALL_TRADE.replace("node = 1, wh = 500", "node = 2, wh = 500");
+    let keys = "duration = '3s'
+        fault = [{ at = '700ms', do = 'transfer', node = 1 }, { at = '950ms', do = 'pause', node = 2, for = '1s' }]";
+    let folder = Folder::with(&[("s.toml", &format!("{trade}{keys}"))]);
+    assert_contains(&folder.run("sweep s.toml", 0), &["final seal, ms", "corrected"]);
+
+    // The first seal lacks the buyer's 500 Wh, which cost 10 ct.
+    let run = &table(&folder, "s-sweep/sweep.csv")[0];
+    assert_eq!(
+        [run["corrected_wh"].parse(), run["corrected"].parse()],
+        [Ok(500.0), Ok(0.1)]
+    );
+    let wait_ms: u64 = run["final_seal_ms"].parse().expect("a number");
+    assert!((450..1_000).contains(&wait_ms), "{run:?}");
 }
 
 #[test]

@@ -66,6 +66,18 @@ fn the_second_seller_steps_in_whatever_the_compression() {
 }
 
 #[test]
+fn the_final_seal_waits_for_the_values_of_the_member_that_is_cut_off() {
+    let on_clock = |limit| format!("final seals within {limit} on the community's clock");
+    let keys = format!("nodes = 3\nexpect = {:?}", [on_clock("2m"), on_clock("15m")]);
+    let folder = hollow(&SCENARIO.replace("nodes = 3", &keys));
+
+    let output = folder.sim("scenario noon.toml", 1);
+    assert!(output.contains(&format!("✗ {}", on_clock("2m"))), "{output}");
+    assert!(output.contains(&format!("✓ {}", on_clock("15m"))), "{output}");
+    assert!(output.contains("the one from 12:00 waited longest"), "{output}");
+}
+
+#[test]
 fn firm_ppas_and_a_lost_majority_are_announced() {
     // The majority is back before any seal is due.
     let folder = hollow(
@@ -112,6 +124,12 @@ fn a_sweep_pairs_cutting_off_the_seller_with_cutting_off_the_buyer() {
         [2_900.0, 2_800.0, 2_000.0, 2_000.0]
     );
     assert_eq!(numbers(&runs, &[], "final_traded_wh"), [3_000.0; 4]);
+    assert_eq!(
+        numbers(&runs, &[], "corrected_wh"),
+        [100.0, 200.0, 1_000.0, 1_000.0]
+    );
+    let waits_s = numbers(&runs, &[], "final_seal_s");
+    assert!(waits_s.iter().all(|s| (180.0..900.0).contains(s)), "{waits_s:?}");
     // Without the weir, 800 Wh less are fed in at 8 ct, and 100 Wh are bought at 30 ct; a day later, 700 and
     // 200 Wh. Without the mill, 1,000 Wh more are fed in.
     assert_eq!(

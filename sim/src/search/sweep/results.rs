@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 use super::grid::{Axis, Coordinate, Point, Repetition};
 use super::statistics::Estimate;
-use crate::community::costs::{FIGURES, MemberCosts, QuarterCosts};
+use crate::community::costs::{FIGURES, FINAL_SEAL_WAIT, MemberCosts, QuarterCosts};
 use crate::community::market::comparison::Totals;
 use crate::community::tables::{self, Cell, Column, Row, cell, cells, exact, or_empty};
 
@@ -33,6 +33,8 @@ pub(super) struct Run {
     pub(super) repetition: Repetition,
     pub(super) counts: BTreeMap<String, u64>,
     pub(super) costs: Costs,
+    /// In virtual time. `None` if no leader was lost.
+    pub(super) new_leader_ms: Option<u64>,
 }
 
 impl Run {
@@ -72,6 +74,15 @@ pub(super) fn setting(coordinate: &Coordinate) -> Cell {
         Ok(_) => cell(&coordinate.column, &coordinate.value),
         Err(_) => cell(&coordinate.column, study::spreadsheet_text(&coordinate.value)),
     }
+}
+
+/// The differences between each quarter-hour's traded energy at its first seal and in the end, added up
+/// without their signs.
+fn corrected_wh(quarters: &[QuarterCosts]) -> u64 {
+    let traded = quarters.iter().map(|quarter| quarter.traded_wh);
+    traded
+        .map(|[_, first_wh, final_wh]| final_wh.abs_diff(first_wh))
+        .sum()
 }
 
 /// Returns the numbers in a column, and `None` for each empty cell.
@@ -146,6 +157,9 @@ impl Sample<'_> {
                 "depends_on_quarter_hour",
                 u8::from(run.costs.depends_on_quarter_hour),
             ),
+            cell("final_seal_s", or_empty(run.counts.get(FINAL_SEAL_WAIT))),
+            cell("corrected_wh", corrected_wh(&run.costs.quarters)),
+            cell("new_leader_ms", or_empty(run.new_leader_ms)),
         ]);
         row
     }

@@ -7,10 +7,11 @@ use super::grid::{Point, quantities};
 use super::results::{fixed, setting, setting_columns};
 use super::statistics::Estimate;
 use crate::community::figure::{self, Spread};
-use crate::community::tables::{Column, Row, cell, or_empty};
+use crate::community::tables::{Column, Row, cell, exact, or_empty};
 use crate::outcome::PEER_BYTES;
+use crate::outcome::trade::bills::Delivered;
 use crate::report::availability::Wait;
-use crate::report::latency::Latency;
+use crate::report::latency::{Distribution, Latency, NEVER};
 use crate::search::child::CaseOutcome;
 
 const CHARTS_PER_ROW: usize = 4;
@@ -21,6 +22,11 @@ pub(super) struct Run {
     latency: Latency,
     /// `None` without test writes.
     outage: Option<Wait>,
+    final_seal: Option<Wait>,
+    /// `None` if no leader was lost.
+    new_leader: Option<Wait>,
+    /// `None` without bills.
+    corrected: Option<Delivered>,
     elections: u64,
     peer_bytes: u64,
     missed_faults: usize,
@@ -56,6 +62,9 @@ impl Run {
             seed,
             latency,
             outage,
+            final_seal: case.availability.longest_final_seal_wait,
+            new_leader: case.availability.longest_new_leader_wait,
+            corrected: case.trade.and_then(|trade| trade.corrected()),
             elections: case.availability.elections,
             peer_bytes,
             missed_faults: case.never_struck.len(),
@@ -122,13 +131,52 @@ fn latency_cells(latency: &Latency) -> Row {
     row
 }
 
+fn unended_cells(latency: &Latency) -> Row {
+    vec![
+        cell("writes_unended", latency.write.unended),
+        cell("certificates_unended", latency.certificate.unended),
+    ]
+}
+
 /// Reads a figure of which a run has at most one value.
 type Figure = fn(&Run) -> Option<f64>;
 
 const OUTAGE_MS: Figure = |run| Some(run.outage?.ms as f64);
+const CORRECTED_WH: Figure = |run| Some(run.corrected?.wh as f64);
+const CORRECTED_MONEY: Figure = |run| Some(run.corrected?.amount as f64 / 1e6);
 const ELECTIONS: Figure = |run| Some(run.elections as f64);
 const BYTES: Figure = |run| Some(run.peer_bytes as f64);
 const KILOBYTES: Figure = |run| Some(run.peer_bytes as f64 / 1e3);
+
+/// A run's longest wait of one kind.
+#[derive(Clone, Copy)]
+struct Longest {
+    /// How the names of its columns begin.
+    column: &'static str,
+    title: &'static str,
+    of: fn(&Run) -> Option<Wait>,
+}
+
+const LONGEST_WAITS: [Longest; 2] = [
+    Longest {
+        column: "final_seal",
+        title: "Final seal",
+        of: |run| run.final_seal,
+    },
+    Longest {
+        column: "new_leader",
+        title: "New leader",
+        of: |run| run.new_leader,
+    },
+];
+
+fn spread_of(values: &[f64]) -> Option<Spread> {
+    Some(Spread {
+        low: values.iter().copied().reduce(f64::min)?,
+        mean: Estimate::of(values.iter().copied())?.mean,
+        high: values.iter().copied().reduce(f64::max)?,
+    })
+}
 
 impl Sample<'_> {
     /// The rows of sweep.csv.
@@ -150,6 +198,19 @@ impl Sample<'_> {
                 cell("elections", run.elections),
                 cell("peer_bytes", run.peer_bytes),
             ]);
+
+            // Columns keep their positions between releases, so the newer ones come last.
+            row.extend(unended_cells(&run.latency));
+            for Longest { column, of, .. } in LONGEST_WAITS {
+                let ms = of(run).map(|wait| wait.ms);
+                let ongoing = of(run).map(|wait| u8::from(wait.ongoing));
+                row.push(cell(&format!("{column}_ms"), or_empty(ms)));
+                row.push(cell(&format!("{column}_ongoing"), or_empty(ongoing)));
+            }
+            row.extend([
+                cell("corrected_wh", or_empty(run.corrected.map(|sum| sum.wh))),
+                cell("corrected", or_empty(run.corrected.map(|sum| exact(sum.amount)))),
+            ]);
             row
         };
         self.runs.iter().map(row).collect()
@@ -167,7 +228,41 @@ impl Sample<'_> {
             cell("elections_mean", self.mean_cell(ELECTIONS, 2)),
             cell("peer_bytes_mean", self.mean_cell(BYTES, 0)),
         ]);
+
+        row.extend(unended_cells(&self.latency));
+        for longest in LONGEST_WAITS {
+            let column = longest.column;
+            let spread = self.wait_spread(longest);
+            let part = |part: fn(Spread) -> f64| or_empty(spread.map(|ms| fixed(part(ms), 1)));
+            row.extend([
+                cell(&format!("{column}_min_ms"), part(|ms| ms.low)),
+                cell(&format!("{column}_mean_ms"), part(|ms| ms.mean)),
+                cell(&format!("{column}_max_ms"), part(|ms| ms.high)),
+                cell(&format!("{column}_unended"), self.unended(longest)),
+            ]);
+        }
+        row.extend([
+            cell("corrected_wh_mean", self.mean_cell(CORRECTED_WH, 1)),
+            cell("corrected_mean", self.mean_cell(CORRECTED_MONEY, 6)),
+        ]);
         row
+    }
+
+    fn waits(&self, longest: Longest) -> impl Iterator<Item = Wait> {
+        self.runs.iter().filter_map(longest.of)
+    }
+
+    /// The number of runs in which a wait never ended.
+    fn unended(&self, longest: Longest) -> usize {
+        self.waits(longest).filter(|wait| wait.ongoing).count()
+    }
+
+    /// Returns `None` if a wait never ended, because the others alone would look too good.
+    fn wait_spread(&self, longest: Longest) -> Option<Spread> {
+        if self.unended(longest) > 0 {
+            return None;
+        }
+        spread_of(&Vec::from_iter(self.waits(longest).map(|wait| wait.ms as f64)))
     }
 
     fn passed(&self) -> usize {
@@ -176,12 +271,7 @@ impl Sample<'_> {
 
     /// A figure's minimum, mean and maximum over the seeds.
     fn spread(&self, figure: Figure) -> Option<Spread> {
-        let values = || self.runs.iter().filter_map(figure);
-        Some(Spread {
-            low: values().reduce(f64::min)?,
-            mean: Estimate::of(values())?.mean,
-            high: values().reduce(f64::max)?,
-        })
+        spread_of(&Vec::from_iter(self.runs.iter().filter_map(figure)))
     }
 
     /// Formats a part of a figure's spread.
@@ -198,6 +288,32 @@ fn has_outage(samples: &[Sample]) -> bool {
     samples.iter().any(|sample| sample.spread(OUTAGE_MS).is_some())
 }
 
+fn has_corrections(samples: &[Sample]) -> bool {
+    let mut sums = samples
+        .iter()
+        .flat_map(|sample| sample.runs)
+        .filter_map(|run| run.corrected);
+    sums.any(|sum| sum != Delivered::default())
+}
+
+/// The kinds of wait that some run had.
+fn measured_waits(samples: &[Sample]) -> Vec<Longest> {
+    let mut kinds = LONGEST_WAITS.to_vec();
+    kinds.retain(|longest| {
+        samples
+            .iter()
+            .any(|sample| sample.waits(*longest).next().is_some())
+    });
+    kinds
+}
+
+fn percentile_text(distribution: &Distribution, percentile_ms: Option<u64>) -> String {
+    if percentile_ms.is_none() && distribution.unended > 0 {
+        return NEVER.to_owned();
+    }
+    or_empty(percentile_ms)
+}
+
 /// The terminal's table, with a row for each point.
 pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
     let mut columns = setting_columns(samples.iter().map(|sample| sample.point));
@@ -209,16 +325,16 @@ pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
         format!("{} of {}", sample.passed(), sample.runs.len())
     });
     add("write, ms", "median", &|sample| {
-        or_empty(sample.latency.write.median_ms)
+        percentile_text(&sample.latency.write, sample.latency.write.median_ms)
     });
     add("write, ms", "95 %", &|sample| {
-        or_empty(sample.latency.write.p95_ms)
+        percentile_text(&sample.latency.write, sample.latency.write.p95_ms)
     });
     add("certificate, ms", "median", &|sample| {
-        or_empty(sample.latency.certificate.median_ms)
+        percentile_text(&sample.latency.certificate, sample.latency.certificate.median_ms)
     });
     add("certificate, ms", "95 %", &|sample| {
-        or_empty(sample.latency.certificate.p95_ms)
+        percentile_text(&sample.latency.certificate, sample.latency.certificate.p95_ms)
     });
     if has_outage(samples) {
         add("outage, ms", "min", &|sample| {
@@ -227,6 +343,19 @@ pub(super) fn columns(samples: &[Sample]) -> Vec<Column> {
         add("outage, ms", "mean", &|sample| sample.mean_cell(OUTAGE_MS, 0));
         add("outage, ms", "max", &|sample| {
             sample.spread_cell(OUTAGE_MS, |ms| ms.high, 0)
+        });
+    }
+    for longest in measured_waits(samples) {
+        let heading = format!("{}, ms", longest.title.to_lowercase());
+        add(&heading, "max", &|sample| match sample.unended(longest) {
+            0 => or_empty(sample.wait_spread(longest).map(|ms| fixed(ms.high, 0))),
+            _ => NEVER.to_owned(),
+        });
+    }
+    if has_corrections(samples) {
+        add("corrected", "Wh", &|sample| sample.mean_cell(CORRECTED_WH, 0));
+        add("corrected", "money", &|sample| {
+            sample.mean_cell(CORRECTED_MONEY, 2)
         });
     }
     add("mean", "elections", &|sample| sample.mean_cell(ELECTIONS, 1));
@@ -257,6 +386,14 @@ pub(super) fn draw(samples: &[Sample]) -> String {
     ];
     if has_outage(samples) {
         charts.push(spread("Outage, ms", OUTAGE_MS));
+    }
+    for longest in measured_waits(samples) {
+        let values = Vec::from_iter(samples.iter().map(|sample| sample.wait_spread(longest)));
+        charts.push(layout.chart(format!("{}, ms (mean and range)", longest.title), &values));
+    }
+    if has_corrections(samples) {
+        charts.push(spread("Corrected energy, Wh", CORRECTED_WH));
+        charts.push(spread("Corrected money", CORRECTED_MONEY));
     }
     charts.push(spread("Elections", ELECTIONS));
     charts.push(spread("Traffic between nodes, kB", KILOBYTES));
