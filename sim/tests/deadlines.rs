@@ -53,3 +53,75 @@ fn without_a_heal_the_wait_for_a_leader_counts_from_the_last_restart() {
         &["leader within TIME of heal", "writes resume within TIME"],
     );
 }
+
+/// Runs the trade with these further keys, and returns the result and the verdict on the first expectation.
+fn first_verdict(keys: &str, code: i32) -> (Value, Value) {
+    let result = Folder::with(&[("s.toml", &format!("{TRADE}{keys}"))]).json("scenario s.toml", code);
+    let verdict = result["expectations"][1].clone();
+    (result, verdict)
+}
+
+#[test]
+fn certificates_of_0_wh_are_no_final_seals() {
+    let keys = "expect = ['final seals within 2s', 'certificates within 1s']
+        fault = [{ at = '700ms', do = 'transfer', node = 2 }, { at = '1800ms', do = 'partition', node = 1, for = '4s' }]";
+    let (result, verdict) = first_verdict(keys, 1);
+    assert_eq!(result["expectations"][2]["status"], "met");
+    assert_eq!(verdict["status"], "violated");
+
+    // Epoch 2 is the first without the seller's value, which can't arrive before 5.8 s.
+    assert_eq!(verdict["wait"]["from_ms"], 2_500);
+    assert!(verdict["wait"]["ms"].as_u64() > Some(3_300), "{verdict}");
+}
+
+#[test]
+fn the_wait_for_a_later_change_begins_with_that_change() {
+    let change = "expect = ['final seals within 200ms']
+        change = [{ at = '4200ms', node = 2, from_epoch = 1, ppa = 'kiln', price = '13ct' }]";
+    let (result, _) = first_verdict(change, 0);
+    assert_eq!(result["trade"]["corrections"].as_array().map(Vec::len), Some(3));
+
+    let fault = "fault = [{ at = '700ms', do = 'transfer', node = 1 }, { at = '4s', do = 'pause', node = 2, for = '1s' }]";
+    let (_, verdict) = first_verdict(&format!("{change}\n{fault}"), 1);
+    assert_eq!(verdict["wait"]["from_ms"], 4_200);
+    assert!(verdict["wait"]["ms"].as_u64() > Some(800), "{verdict}");
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_a_wait_that_never_ends_misses_every_limit_and_counts_in_the_percentiles() {
+    let keys =
+        "expect = ['final seals within 1h']\nfault = [{ at = '2200ms', do = 'wrong', nodes = [2, 3] }]";
+    let (result, verdict) = first_verdict(keys, 1);
+    assert_eq!([&verdict["status"], &verdict["cause"]], ["violated", "missing"]);
+
+    let latency = &result["latency"]["certificate"];
+    assert!(latency["unended"].as_u64() >= Some(5), "{latency}");
+    assert!(
+        latency["median_ms"].is_null() && latency["p95_ms"].is_null(),
+        "{latency}"
+    );
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_exhaust_fails_on_a_miss_only_where_progress_is_promised() {
+    let folder = Folder::with(&[("s.toml", &format!("{TRADE}expect = ['final seals within 2s']"))]);
+
+    // Node 2 has no meter, and node 3 has the buyer's.
+    let only = "cut12-cut23,cut13-cut23-leader2,cut12-cut13-cut23";
+    let result = folder.json(&format!("exhaust s.toml --only {only}"), 1);
+    let runs = result["topologies"].as_array().expect("a list");
+    assert_eq!(
+        Vec::from_iter(runs.iter().map(|run| &run["deadlines"][0])),
+        ["met", "missed", "missed_without_promise"]
+    );
+    assert_eq!(
+        Vec::from_iter(runs.iter().map(|run| &run["ok"])),
+        [true, false, true]
+    );
+
+    let saved = folder.json("scenario failed-topologies/3-voters-cut13-cut23-leader2.toml", 1);
+    assert_eq!(saved["expectations"][1]["status"], "met", "node 2 led at first");
+    assert_eq!(saved["expectations"][2]["status"], "violated");
+}

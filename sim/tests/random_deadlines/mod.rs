@@ -3,11 +3,12 @@
 
 mod records;
 mod scenario;
+mod shrinking;
 mod waits;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::process::Command;
+use std::process::{Command, Output};
 
 use serde_json::Value;
 
@@ -19,17 +20,22 @@ use crate::folder::Folder;
 /// No limit changes a run, so the first one can have any.
 const ANY_LIMIT_MS: u64 = 60_000;
 
+fn simulator(folder: &Folder, args: &str) -> Output {
+    let binary = std::env::var_os("GRIDSEAL_SIM_BINARY").unwrap_or(env!("CARGO_BIN_EXE_sim").into());
+    let mut command = Command::new(binary);
+    let output = command
+        .args(args.split(' '))
+        .current_dir(folder.path(""))
+        .output();
+    output.expect("the simulator runs")
+}
+
 /// Runs a scenario with these limits, and returns its result, and the verdicts on them.
 fn run(folder: &Folder, scenario: &Scenario, limits: &[(Deadline, u64)]) -> (Value, Vec<Value>) {
     let text = scenario.to_toml(limits);
     folder.write("s.toml", &text);
 
-    let binary = std::env::var_os("GRIDSEAL_SIM_BINARY").unwrap_or(env!("CARGO_BIN_EXE_sim").into());
-    let output = Command::new(binary)
-        .args("scenario s.toml --json --log log --history history".split(' '))
-        .current_dir(folder.path(""))
-        .output()
-        .expect("the simulator runs");
+    let output = simulator(folder, "scenario s.toml --json --log log --history history");
     let errors = String::from_utf8_lossy(&output.stderr);
     let result: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{errors}\n{text}"));
 
@@ -93,6 +99,7 @@ fn check(scenario: &Scenario) -> Vec<Deadline> {
         match deadline {
             Deadline::Writes => assert_eq!(&result["availability"]["longest_outage"], wait),
             Deadline::Certificates => assert_eq!(&result["availability"]["longest_certificate_wait"], wait),
+            Deadline::FinalSeals => assert_eq!(&result["availability"]["longest_final_seal_wait"], wait),
             _ => {}
         }
     }
@@ -129,7 +136,7 @@ fn check_all(load: Load, seeds: Range<u64>, min_count: u64) {
     }
 
     counts.retain(|_, count| *count >= min_count);
-    assert_eq!(counts.len(), Deadline::KINDS, "{counts:?}");
+    assert_eq!(counts.len(), Deadline::kinds(load), "{counts:?}");
 }
 
 #[test]
@@ -147,7 +154,8 @@ fn gate_the_waits_of_built_in_clients_are_right() {
 #[test]
 #[ignore = "long: run by `.ci/run`"]
 fn gate_the_waits_of_a_day_are_right() {
-    assert!(check(&Scenario::draw(0, Load::Day)).contains(&Deadline::Certificates));
+    let measured = check(&Scenario::draw(0, Load::Day));
+    assert!(measured.contains(&Deadline::Certificates) && measured.contains(&Deadline::FinalSeals));
 }
 
 #[test]

@@ -36,8 +36,12 @@ pub(super) struct Records {
     /// When processes had finished starting.
     pub(super) starts: Vec<Line>,
     pub(super) writes: Vec<Write>,
-    /// By epoch: the first block that a response to its seal names.
-    pub(super) first_blocks: BTreeMap<u64, u64>,
+    /// By epoch: the blocks that the responses to its seals name.
+    pub(super) blocks_of_epochs: BTreeMap<u64, BTreeSet<u64>>,
+    /// By epoch: the log index of its last meter value.
+    pub(super) last_values: BTreeMap<u64, u64>,
+    /// The log index of the change of the price.
+    pub(super) change: Option<u64>,
 }
 
 impl Records {
@@ -65,6 +69,7 @@ impl Records {
         for text in history.lines() {
             let request: Value = serde_json::from_str(text).expect(text);
             records.add_seal(&request);
+            records.add_input(&request);
 
             // The history also has reads, and the copies that a client sends to a second node.
             let number = |field: &str| request[field].as_u64().expect(text);
@@ -107,9 +112,32 @@ impl Records {
             && let Some(epoch) = request["request"]["epoch"].as_u64()
             && let Some(block) = request["response"]["block"].as_u64()
         {
-            let first = self.first_blocks.entry(epoch).or_insert(block);
-            *first = block.min(*first);
+            self.blocks_of_epochs.entry(epoch).or_default().insert(block);
         }
+    }
+
+    fn add_input(&mut self, request: &Value) {
+        let Some(index) = request["response"]["index"].as_u64() else {
+            return;
+        };
+
+        if request["action"] == "contract.replace" {
+            self.change = Some(index);
+        }
+        if request["action"] == "balancing.addSettlements"
+            && let Some(epoch) = request["request"][0]["epoch"].as_u64()
+        {
+            let last = self.last_values.entry(epoch).or_default();
+            *last = index.max(*last);
+        }
+    }
+
+    /// The epoch's first block after a log index.
+    pub(super) fn block_after(&self, epoch: u64, index: u64) -> u64 {
+        *self.blocks_of_epochs[&epoch]
+            .range(index..)
+            .next()
+            .expect("a seal")
     }
 }
 

@@ -40,19 +40,24 @@ impl Fault {
 pub(super) enum Deadline {
     Writes,
     Certificates,
+    FinalSeals,
     Leader,
     Answers(u64),
     CatchesUp(u64),
 }
 
 impl Deadline {
-    pub(super) const KINDS: usize = 5;
+    /// Only a trade has final seals.
+    pub(super) fn kinds(load: Load) -> usize {
+        if load == Load::Clients { 5 } else { 6 }
+    }
 
     /// Its sentence, with placeholders.
     pub(super) fn kind(self) -> &'static str {
         match self {
             Deadline::Writes => "writes resume within TIME",
             Deadline::Certificates => "certificates within TIME",
+            Deadline::FinalSeals => "final seals within TIME",
             Deadline::Leader => "leader within TIME of heal",
             Deadline::Answers(_) => "node N answers within TIME",
             Deadline::CatchesUp(_) => "node N catches up within TIME",
@@ -72,6 +77,12 @@ impl Deadline {
 /// milliseconds.
 const THREE_MINUTES_MS: u64 = 200;
 
+#[derive(Clone, Copy)]
+pub(super) struct Change {
+    pub(super) at_ms: u64,
+    node: u64,
+}
+
 pub(super) struct Scenario {
     seed: u64,
     pub(super) load: Load,
@@ -82,6 +93,8 @@ pub(super) struct Scenario {
     pub(super) fault: Fault,
     pub(super) victims: Vec<u64>,
     pub(super) lasts_ms: Range<u64>,
+    /// A new price for all epochs, including those that are sealed already.
+    pub(super) change: Option<Change>,
 }
 
 impl Scenario {
@@ -112,15 +125,23 @@ impl Scenario {
             (5_000, from_ms..(from_ms + rng.within(500..=3_500)).min(5_000))
         };
 
+        let meter_nodes = [rng.within(1..=nodes), rng.within(1..=nodes)];
+        let change = Change {
+            at_ms: rng.within(1_000..=4_900),
+            node: rng.within(1..=nodes),
+        };
+        let has_change = load != Load::Clients && rng.below(2) == 0;
+
         Scenario {
             seed,
             load,
             nodes,
             duration_ms,
-            meter_nodes: [rng.within(1..=nodes), rng.within(1..=nodes)],
+            meter_nodes,
             fault,
             victims,
             lasts_ms,
+            change: has_change.then_some(change),
         }
     }
 
@@ -132,15 +153,25 @@ impl Scenario {
         let answers = (1..=self.nodes).map(Deadline::Answers);
         let catch_ups = self.victims.iter().copied().map(Deadline::CatchesUp);
         let of_cluster = [Deadline::Writes, Deadline::Certificates, Deadline::Leader];
-        of_cluster.into_iter().chain(answers).chain(catch_ups)
+        let of_trade = (self.load != Load::Clients).then_some(Deadline::FinalSeals);
+        of_cluster
+            .into_iter()
+            .chain(of_trade)
+            .chain(answers)
+            .chain(catch_ups)
     }
 
     pub(super) fn to_toml(&self, limits: &[(Deadline, u64)]) -> String {
         let [seller_node, buyer_node] = self.meter_nodes;
-        let trade = format!(
+        let mut trade = format!(
             "meter = [{{ name = 'pv', node = {seller_node}, wh = -900 }}, {{ name = 'ann', node = {buyer_node}, wh = 500 }}]\n\
              ppa = [{{ seller = 'pv', buyer = 'ann', energy = '1kWh', price = '20ct' }}]"
         );
+        if let Some(Change { at_ms, node }) = self.change {
+            trade += &format!(
+                "\nchange = [{{ at = '{at_ms}ms', node = {node}, from_epoch = 1, ppa = 'ppa-1', price = '25ct' }}]"
+            );
+        }
         let load = match self.load {
             Load::Trade => trade,
             Load::Day => format!("day = 2025-05-06\ntime_zone = 'UTC'\n{trade}"),

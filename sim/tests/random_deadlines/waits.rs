@@ -30,6 +30,7 @@ pub(super) fn expected(deadline: Deadline, scenario: &Scenario, records: &Record
         Deadline::Writes if scenario.load == Load::Clients => own_writes(scenario, records),
         Deadline::Writes => test_writes(scenario, records),
         Deadline::Certificates => certificates(scenario, records),
+        Deadline::FinalSeals => final_seals(scenario, records),
         Deadline::Leader => leader(scenario, records),
         Deadline::Answers(node) => answers(node, scenario, records),
         Deadline::CatchesUp(node) => catch_up(node, scenario, records),
@@ -88,7 +89,7 @@ fn certificates(scenario: &Scenario, records: &Records) -> Expected {
     let mut seals = Vec::from_iter(first_times(&records.sealing_blocks));
     if scenario.load != Load::Clients {
         let epochs = 1..=(scenario.duration_ms - 1) / 1_000;
-        seals.extend(epochs.map(|epoch| (records.first_blocks[&epoch], 1_000 * epoch + 500)));
+        seals.extend(epochs.map(|epoch| (records.block_after(epoch, 0), 1_000 * epoch + 500)));
     }
     seals.retain(|(_, from_ms)| *from_ms < scenario.duration_ms);
 
@@ -106,6 +107,26 @@ fn certificates(scenario: &Scenario, records: &Records) -> Expected {
         Some(at_ms) if at_ms < scenario.lasts_ms.start => Expected::BeforeFault(longest_ms),
         Some(_) => Expected::Finished(longest_ms..=longest_ms),
     }
+}
+
+/// Both meter values and the price change every epoch's figures, so each waits for the next seal's
+/// certificate.
+fn final_seals(scenario: &Scenario, records: &Records) -> Expected {
+    let mut longest_ms = 0;
+    for epoch in 1..=(scenario.duration_ms - 1) / 1_000 {
+        let due_ms = 1_000 * epoch + 500;
+        let mut inputs = vec![(records.last_values[&epoch], due_ms)];
+        if let Some(change) = scenario.change {
+            inputs.push((records.change.expect("a change"), due_ms.max(change.at_ms)));
+        }
+
+        for (index, from_ms) in inputs {
+            let block = records.block_after(epoch, index);
+            let certified = records.certified.iter().find(|line| line.number >= block);
+            longest_ms = longest_ms.max(certified.expect("a certificate").at_ms - from_ms);
+        }
+    }
+    Expected::Finished(longest_ms..=longest_ms)
 }
 
 /// A node logs a leader only once in a term, even if it loses and finds it again. So the wait ends between
