@@ -84,8 +84,9 @@ fn lines(reports: &[Report]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use ::causes::{Command, Remedy};
+    use ::causes::{Cause as _, Command, Remedy};
     use clap::CommandFactory as _;
+    use server::base::config::Exposure;
 
     use super::*;
     use crate::cli::Cli;
@@ -106,6 +107,7 @@ mod tests {
     fn the_reference_lists_each_cause_with_a_remedy_and_no_other() {
         let mut names = BTreeSet::new();
         accepted_names(&Cli::command(), &mut names);
+        names.extend(Exposure::NAMES.iter().map(|&name| name.to_owned()));
 
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/causes.md");
         let page = std::fs::read_to_string(path).expect("the reference");

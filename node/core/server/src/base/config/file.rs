@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use causes::{Accepted, Cause};
 use ledger::PublicKey;
 use ledger::crypto::jws::base64url_decode;
 use serde::Deserialize;
@@ -10,7 +11,7 @@ use toml::Spanned;
 
 use super::timing::{Network, TimingTable};
 use super::tls::{HttpsFiles, PeerTlsMode, Tls, split_scheme};
-use super::{Actors, Archiving, Cluster, ConfigError, Limits, Log, Member, Sealing, Timing};
+use super::{Actors, Archiving, Cluster, ConfigError, Exposure, Limits, Log, Member, Sealing, Timing};
 
 /// The allowed epoch lengths in milliseconds: one second to one day.
 const EPOCH_MS: std::ops::RangeInclusive<u64> = 1_000..=86_400_000;
@@ -33,6 +34,9 @@ impl Cluster {
                 format!("expected 1000 (a second) to 86400000 (a day) milliseconds, found {epoch_ms}");
             return Err(at.field(&file.epoch_ms, "epoch_ms", message));
         }
+        if let Err(unknown) = file.accept.get_ref().check(&[Exposure::NAMES]) {
+            return Err(at.field(&file.accept, "accept", unknown.to_string()));
+        }
         at.tls(&file)?;
         let nodes = at.nodes(file.node)?;
         let timing = at.complete_timing(&file.timing, file.network)?;
@@ -44,6 +48,7 @@ impl Cluster {
             source: source.to_owned(),
             epoch_ms,
             development: file.development,
+            accept: file.accept.into_inner(),
             nodes,
             timing,
             log: file.log.into_inner(),
@@ -74,6 +79,8 @@ struct File {
     epoch_ms: Spanned<u64>,
     #[serde(default)]
     development: bool,
+    #[serde(default = "unplaced")]
+    accept: Spanned<Accepted>,
     #[serde(default)]
     node: Vec<Spanned<Node>>,
     #[serde(default = "unplaced")]
@@ -402,6 +409,10 @@ mod tests {
             (
                 "\nepoch_ms = \"x\"",
                 "c.toml:2: epoch_ms: invalid type: string \"x\", expected u64",
+            ),
+            (
+                "\naccept = [\"all\"]",
+                "c.toml:2: accept: there is no cause \"all\"; expected one of public-reads, plain-text,",
             ),
             (
                 "[[node]]\nid = 0\napi = \"a:1\"\npeer = \"b:2\"",

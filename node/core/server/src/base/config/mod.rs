@@ -8,16 +8,19 @@
 //! Keys have their own files ([`crate::keys::identity`]). No option affects what the ledger computes, except
 //! `epoch_ms` and `development`, which the genesis fixes.
 
+mod exposure;
 mod file;
 mod timing;
 mod tls;
 
+pub use self::exposure::Exposure;
 pub use self::file::check_address;
 pub use self::tls::{HttpsFiles, PeerTlsMode, Tls, api_url, split_scheme};
 
 use std::fmt;
 use std::path::Path;
 
+use causes::Accepted;
 use ledger::state::archive::{ArchivePolicy, EvictionPolicy, MemoryUsage};
 use serde::Deserialize;
 
@@ -36,6 +39,8 @@ pub struct Cluster {
     pub epoch_ms: u64,
     /// Whether the gateways share one key with every role; fixed by the genesis.
     pub development: bool,
+    /// The names of the [`Exposure`]s that the operator has accepted.
+    pub accept: Accepted,
     /// The nodes, by ascending id; ids and addresses are unique, and there is at least one node.
     pub nodes: Vec<Member>,
     /// Timeouts and intervals.
