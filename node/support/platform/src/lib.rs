@@ -1,4 +1,5 @@
-//! Everything that GridSeal uses of Linux alone: `/proc`, a thread's own priority, and two file system calls.
+//! Everything that GridSeal uses of Linux alone: `/proc`, a socket's user, a thread's own priority, and two
+//! file system calls.
 //!
 //! On other Unix systems the functions come from `portable.rs`. There, what a node needs degrades harmlessly,
 //! and measurements and disk faults fail with [`std::io::ErrorKind::Unsupported`].
@@ -16,7 +17,7 @@ use linux as system;
 use portable as system;
 
 pub use system::{
-    allocate, cpu_seconds, describe_machine, is_in_memory, is_port_used_by, is_stopped,
+    allocate, client_user, cpu_seconds, describe_machine, is_in_memory, is_port_used_by, is_stopped,
     lower_thread_priority, memory, peak_rss, reset_peak_rss, rss, shut_down_file_system, thread_cpu_seconds,
 };
 
@@ -55,8 +56,8 @@ mod tests {
             ($($name:ident)+) => { $(let _ = [linux::$name, portable::$name];)+ };
         }
         same_signatures!(
-            allocate cpu_seconds describe_machine is_in_memory is_port_used_by is_stopped lower_thread_priority
-            memory peak_rss reset_peak_rss rss shut_down_file_system thread_cpu_seconds
+            allocate client_user cpu_seconds describe_machine is_in_memory is_port_used_by is_stopped
+            lower_thread_priority memory peak_rss reset_peak_rss rss shut_down_file_system thread_cpu_seconds
         );
         let error = portable::cpu_seconds(std::process::id()).expect_err("no made-up measurement");
         assert_eq!(error.kind(), std::io::ErrorKind::Unsupported);

@@ -7,6 +7,7 @@
 
 use std::fs::File;
 use std::io;
+use std::net::SocketAddr;
 use std::path::Path;
 
 use crate::{Capacity, Machine};
@@ -25,6 +26,11 @@ pub fn lower_thread_priority(_niceness: i32) {}
 #[must_use]
 pub fn is_port_used_by(_port: u16, _programs: &[&str]) -> bool {
     false
+}
+
+/// Always unknown.
+pub fn client_user(_client: SocketAddr, _server: SocketAddr) -> io::Result<Option<u32>> {
+    Ok(None)
 }
 
 /// Always true, so that nobody waits for it.

@@ -4,6 +4,7 @@ mod file_system;
 mod machine;
 mod memory;
 mod process;
+mod socket_user;
 mod sockets;
 
 pub use file_system::{allocate, is_in_memory, shut_down_file_system};
@@ -12,6 +13,7 @@ pub use memory::memory;
 pub use process::{
     cpu_seconds, is_stopped, lower_thread_priority, peak_rss, reset_peak_rss, rss, thread_cpu_seconds,
 };
+pub use socket_user::client_user;
 pub use sockets::is_port_used_by;
 
 /// The first number on the line that begins with `field`.
