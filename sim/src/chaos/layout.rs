@@ -169,8 +169,14 @@ fn cluster_text(settings: &Cluster, addresses: &[NodeAddresses]) -> String {
         ..
     } = settings;
 
+    // Release 0.12.0 refuses the key `accept`, so only nodes in network namespaces get it.
+    let mut text = String::new();
+    if addresses.iter().any(|node| !node.api.starts_with("127.")) {
+        text += "accept = [\"open-development\"]\n";
+    }
+
     // In development mode the gateways sign instead of the clients. Writing to a string can't fail.
-    let mut text = cluster_file(settings.epoch_ms, true, addresses);
+    text += &cluster_file(settings.epoch_ms, true, addresses);
     let _ = writeln!(
         text,
         "\n[timing]\nheartbeat_ms = {}\nelection_min_ms = {}\nelection_max_ms = {}\nrequest_ms = {}",

@@ -358,6 +358,10 @@ fn epoch_ms(case: &RunSpec) -> u64 {
 /// The text of a case's cluster file.
 fn cluster_file(case: &RunSpec, joiners: &BTreeSet<u64>) -> String {
     let mut text = format!("epoch_ms = {}\ndevelopment = {}\n", epoch_ms(case), !case.parties);
+    if !case.parties {
+        // The simulated clients have hosts of their own.
+        text += "accept = [\"open-development\"]\n";
+    }
     if case.is_wide_area() {
         text += "network = \"wan\"\n";
     }

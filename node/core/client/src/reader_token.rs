@@ -1,4 +1,4 @@
-//! Reader tokens: short-lived JWTs with which a key's holder reads a jointly founded cluster.
+//! Reader tokens: short-lived JWTs with which a key's holder reads a cluster whose reads are private.
 //!
 //! The holder signs the token itself. It only identifies the key; the key's grants at the time of each
 //! request decide what it reads.

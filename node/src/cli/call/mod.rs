@@ -132,18 +132,19 @@ impl Call {
             }
             clock = Some(EpochClock::fetch(&Client::new(nodes.clone(), call_timeout)).await?);
         }
-        if local_times::need_zone(&action, &self.parameters) {
-            if self.patience.is_none() {
-                check_listening(&nodes).await?;
-            }
-            let zone = crate::cli::zone::of_cluster(&Client::new(nodes.clone(), call_timeout)).await?;
-            local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::Usage)?;
-        }
         let no_file = self
             .credentials
             .key
             .take_if(|key| self.idempotency_key.is_none() && !is_key_file(key));
         let no_file = no_file.map(|key| key.to_string_lossy().into_owned());
+        if local_times::need_zone(&action, &self.parameters) {
+            if self.patience.is_none() {
+                check_listening(&nodes).await?;
+            }
+            let client = self.credentials.client(nodes.clone(), call_timeout)?;
+            let zone = crate::cli::zone::of_cluster(&client).await?;
+            local_times::localize(&action, &mut self.parameters, &zone).map_err(Failure::Usage)?;
+        }
         let is_repeatable = (self.idempotency_key.is_some() || no_file.is_some()) && !api::reads(&action);
         let mut explicit = Vec::new();
         for parameter in &mut self.parameters {

@@ -78,7 +78,11 @@ struct Init {
     rules: FirstRules,
     #[command(flatten)]
     zone: FoundingZone,
-    /// Keep the whole log on every node, for `gridseal audit`. This can't be changed later.
+    /// Don't keep the signed log. That saves disk space, but `gridseal log` and `gridseal audit` will never
+    /// work.
+    #[arg(long, conflicts_with = "keep_log")]
+    no_log: bool,
+    /// Keep the signed log on every node, which is the default, and fail if an existing cluster doesn't.
     #[arg(long)]
     keep_log: bool,
 }
@@ -178,6 +182,7 @@ impl Keys {
         match self.action {
             Action::Init(init) => {
                 let (cluster, _) = cluster_file::of(&init.place)?;
+                cluster_file::openness::check_development(&cluster, "nothing was written")?;
                 let data = init.place.data;
                 let is_new = !identity::genesis_path(&data).exists();
                 let zone = init.zone.of_new_cluster(&data)?;
@@ -185,7 +190,7 @@ impl Keys {
                     &data,
                     &cluster,
                     init.rules.number(),
-                    init.keep_log,
+                    !init.no_log,
                     zone.as_deref(),
                 )?;
                 if is_new && cluster.is_shipped() {
@@ -196,6 +201,9 @@ impl Keys {
                         "--keep-log: {} exists, and its cluster was founded without keeping the log; create a new cluster with --data DIR",
                         identity::genesis_path(&data).display()
                     )));
+                }
+                if init.no_log && genesis.keeps_log() {
+                    errln!("--no-log is for a new cluster; this one keeps its log.");
                 }
                 init.rules.check(&data, genesis.rules().unwrap_or(1))?;
                 init.zone.apply(&data)?;

@@ -9,6 +9,7 @@ mod join;
 mod listen;
 pub(super) mod log_filter;
 pub(super) mod log_queue;
+mod owners;
 mod resources;
 
 use std::path::{Path, PathBuf};
@@ -27,7 +28,9 @@ use self::file_monitor::{MemberMonitor, Watched};
 use self::host_monitor::HostMonitor;
 use self::join::Join;
 use self::log_queue::LogQueue;
+use self::owners::Owners;
 use super::printed_commands::quoted;
+use super::support::cluster_file::openness;
 use super::support::{cards, cluster_file, ownership};
 use super::{ClusterPaths, Failure};
 use server::base::config::{Cluster, HttpsFiles, Member};
@@ -188,6 +191,8 @@ impl Node {
         let member = self.find_member(&cluster)?.clone();
 
         let identity = Identity::load(data, self.id, &cluster)?;
+        openness::check_development(&cluster, "the node was not started")?;
+        openness::check_reads(&cluster, &identity.genesis)?;
         super::recover::check_finished(&self.place, &identity.genesis)?;
         warn_of_unspecified_addresses(&cluster);
 
@@ -218,7 +223,11 @@ impl Node {
                 peers_secret: identity.peers_secret,
                 falsify,
             },
-            options: NodeOptions { home, encryption },
+            options: NodeOptions {
+                home,
+                encryption,
+                local_users: Some(Arc::new(Owners::of(data))),
+            },
             member,
             cluster_file,
             https_files,

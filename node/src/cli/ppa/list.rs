@@ -12,6 +12,7 @@ use super::calendar::Calendar;
 use super::generated::{Origin, UNLIMITED};
 use super::order::{later_orders, ranked};
 use super::pool::{self, Sharing};
+use super::rights;
 use super::session::TIMEOUT;
 use super::waiting::{self, Kind, Waiting};
 use super::wording::{cents, kwh, names, say};
@@ -86,8 +87,7 @@ impl List {
             ppas.retain(|ppa| Origin::of(ppa).is_none());
         }
 
-        // Only a jointly founded cluster has private reads.
-        let is_private = client.fetch(0, &access::List::new().limit(1)).await?.joint;
+        let is_private = rights::is_filtered(&client.fetch(0, &access::List::new().limit(1)).await?);
         if all.is_empty() && is_private {
             say(
                 "Your key may read no PPA here. That takes the role operator, reader or auditor on its seller or buyer.",

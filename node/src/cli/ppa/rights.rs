@@ -3,7 +3,7 @@
 use ledger::{AssetId, Role, Scope};
 use protocol::input::{Json, parse};
 use protocol::request::access;
-use protocol::response::node::access::ListedGrant;
+use protocol::response::node::access::{ListedGrant, Rights};
 
 use crate::cli::Failure;
 use server::client::Client;
@@ -13,7 +13,7 @@ use server::keys::identity::key_x;
 pub(in crate::cli) struct KeyRights {
     /// What the key operates; `None` if writes need no role and nobody's consent.
     operated: Option<Vec<Scope>>,
-    /// The assets whose contracts it may read; `None` if reads aren't private.
+    /// The assets whose contracts it may read; `None` if it reads all.
     readable: Option<Vec<Scope>>,
     /// Whether the key is known to be in a cluster that seals by its own policy.
     pub(super) seals_itself: bool,
@@ -38,7 +38,7 @@ impl KeyRights {
 
             let operated = scopes(&rights.grants, &[Role::Operator]);
             found.operated.get_or_insert_default().extend(operated);
-            if rights.joint {
+            if is_filtered(&rights) {
                 let readable = scopes(&rights.grants, &[Role::Operator, Role::Reader, Role::Auditor]);
                 found.readable.get_or_insert_default().extend(readable);
             }
@@ -63,6 +63,11 @@ impl KeyRights {
     pub(in crate::cli) fn reads(&self, asset: &str) -> bool {
         covers(self.readable.as_deref(), asset)
     }
+}
+
+/// Whether the client reads only what its roles allow. Nodes of release 0.12.0 report only `joint`.
+pub(super) fn is_filtered(rights: &Rights) -> bool {
+    rights.filtered || rights.joint
 }
 
 fn scopes(grants: &[ListedGrant], roles: &[Role]) -> Vec<Scope> {

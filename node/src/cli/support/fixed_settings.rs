@@ -77,7 +77,7 @@ pub(in crate::cli) fn found(
 /// What can't be changed about a cluster that was just founded.
 pub(in crate::cli) fn notice(genesis: &Genesis) -> String {
     let kind = if genesis.development {
-        "development cluster, which accepts unsigned calls from anybody who can reach it"
+        "development cluster, which accepts unsigned calls"
     } else {
         "production cluster, which accepts only signed calls"
     };

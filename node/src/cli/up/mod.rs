@@ -27,6 +27,7 @@ use super::fault_controller::FaultController;
 use super::founding_zone::FoundingZone;
 use super::node::log_filter;
 use super::printed_commands::{self, as_called, quoted};
+use super::support::cluster_file::openness;
 use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
 use super::support::{cluster_file, local_nodes};
@@ -89,7 +90,7 @@ pub(super) struct Up {
     rules: rules::FirstRules,
     #[command(flatten)]
     zone: FoundingZone,
-    /// Found a development cluster that doesn't keep its whole action log. That saves disk space, but the log
+    /// Found a cluster that doesn't keep its whole action log. That saves disk space, but the log
     /// can't be read or audited.
     #[arg(long)]
     no_log: bool,
@@ -126,6 +127,7 @@ impl Up {
             let message = "the demonstration makes unsigned calls, which only a development cluster accepts: use --no-demo";
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
         }
+        openness::check_development(&cluster, "nothing was started")?;
         let data = &self.place.data;
         let _lock = lock(data)?;
         let (cluster, file) = match self.nodes {
@@ -142,8 +144,7 @@ impl Up {
         };
         outln!("Cluster file: {}. Data: {}.", cluster.source, data.display());
         let zone = self.zone.of_new_cluster(data)?;
-        let keeps_log = cluster.development && !self.no_log;
-        let genesis = self.rules.init(data, &cluster, keeps_log, zone.as_deref())?;
+        let genesis = self.rules.init(data, &cluster, !self.no_log, zone.as_deref())?;
         self.zone.apply(data)?;
         if self.no_log && genesis.keeps_log() {
             errln!(

@@ -13,7 +13,12 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
     (
         401,
         "token_missing",
-        "reads of a jointly founded cluster need a reader token",
+        "reads need a reader token, except in a development cluster",
+    ),
+    (
+        401,
+        "not_owner",
+        "a development cluster serves others than its owner only with a reader token",
     ),
     (
         401,
@@ -28,11 +33,7 @@ pub(crate) const ERROR_CODES: &[(u16, &str, &str)] = &[
         "missing_role",
         "the key lacks a role; the message says which, and who can grant it",
     ),
-    (
-        403,
-        "route_closed",
-        "a jointly founded cluster doesn't serve this path",
-    ),
+    (403, "route_closed", "only a development cluster serves this path"),
     (
         403,
         "unsigned_refused",

@@ -1,13 +1,13 @@
 //! Enforces private reads: identifies the reader by its token, checks the route's [`ReadScope`], and cuts the
 //! outcome of a write down to what its signer may read.
 //!
-//! These checks apply only where [`Backend::is_private`]. Other clusters ignore the `Authorization` header.
+//! These checks apply only where [`Backend::is_private`]. A development cluster has [`require_owner`] instead.
 
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
+use axum::http::{Extensions, HeaderMap};
 use axum::response::Response;
 use http_body_util::BodyExt as _;
 use ledger::base::canonical::Canonical as _;
@@ -18,7 +18,7 @@ use ledger::{
 use crate::api::http::error::Denial;
 use crate::api::http::params::Params;
 use crate::api::http::spec::{Access, ReadScope};
-use crate::api::http::{ApiError, ApiRequest, Route, parse};
+use crate::api::http::{ApiError, ApiRequest, AppState, Route, owner, parse};
 use crate::api::reader::{self, Part, Reader};
 use crate::backend::{Backend, Receipt, RequestError};
 use crate::keys::reader_token::{self, TokenError};
@@ -53,6 +53,33 @@ pub(crate) fn token(
         ReadScope::Closed => Err(Denial::Closed.into()),
         _ => Ok(Some(bearer(headers)?)),
     }
+}
+
+/// Refuses a stranger's request to a development cluster, unless it has the token of a key that the cluster
+/// knows.
+pub(crate) async fn require_owner(
+    state: &AppState,
+    headers: &HeaderMap,
+    extensions: &Extensions,
+) -> Result<(), ApiError> {
+    let own_names = state.cluster_nodes.development_hosts.as_deref();
+    let Some(cause) = owner::stranger(headers, extensions, own_names.unwrap_or_default()) else {
+        return Ok(());
+    };
+    let Ok(token) = bearer(headers) else {
+        return Err(Denial::NotOwner(Box::new(cause)).into());
+    };
+
+    let backend = &*state.backend;
+    let session = token.verify(backend)?;
+    if session.reader(&backend.query()).is_ok() {
+        return Ok(());
+    }
+
+    // This node may not have applied the key's grant yet.
+    backend.barrier().await?;
+    session.reader(&backend.query())?;
+    Ok(())
 }
 
 /// The token with which this node reads from the others, if it needs one. A node's key is known, but reads no
@@ -100,7 +127,7 @@ impl Session {
         } else if !reader::is_known(ledger, &self.key) {
             Err(Denial::Unknown)
         } else {
-            Ok(Reader::Key(self.key))
+            Ok(Reader::of(ledger, self.key))
         }
     }
 }
@@ -225,10 +252,14 @@ pub(crate) fn restrict(backend: &dyn Backend, envelope: &[u8], mut receipt: Rece
         return receipt;
     }
     let envelope = Envelope::from_bytes(envelope).ok();
+    let ledger = backend.query();
     let reader = envelope
         .as_ref()
-        .map_or(Reader::Anonymous, |envelope| Reader::Key(envelope.signer));
-    let ledger = backend.query();
+        .map_or(Reader::Anonymous, |envelope| Reader::of(&ledger, envelope.signer));
+    if reader == Reader::Unrestricted {
+        return receipt;
+    }
+
     let reads = |asset: &AssetId| reader.reads(&ledger, Part::Whole, asset);
     let is_shown = match &mut receipt.outcome {
         Outcome::EpochSealed { seals, held, .. } => {

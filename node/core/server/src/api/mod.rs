@@ -7,8 +7,8 @@
 //!
 //! `routes` has the handlers, `wire` the response bodies that they share, and `http` the plumbing. `openapi`
 //! serves the document that a test generates from the route table. Where reads are private, `guard` checks
-//! each route's scope and `reader` says what a key may see. The API reaches the node only through
-//! [`backend`].
+//! each route's scope and `reader` says what a key may see. In a development cluster, `guard` admits only the
+//! owner. The API reaches the node only through [`backend`].
 //!
 //! Invariants: every response carries the ledger's time (`GridSeal-Now`, and `now` in errors); a write
 //! returns after it was applied on this node, or with an error that says whether it may still take effect; a
@@ -42,6 +42,7 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use bytes::Bytes;
 use ledger::Action;
+use protocol::Call as _;
 use tokio::time::Instant;
 
 use crate::backend::Backend;
@@ -136,8 +137,8 @@ pub fn router<B: Backend>(backend: Arc<B>, cluster: &Cluster) -> Router {
 /// How many characters of a path an error repeats.
 const MAX_QUOTED_PATH: usize = 120;
 
-/// Wraps the paths outside the route table. Where reads are private, it closes every one that isn't listed
-/// here.
+/// Wraps the paths outside the route table. Every one that isn't listed here is closed where reads are
+/// private, and to the strangers of a development cluster.
 async fn serve_path(State(state): State<AppState>, request: Request, next: Next) -> Response {
     const PUBLIC: [&str; 6] = [
         "/",
@@ -159,12 +160,20 @@ async fn serve_path(State(state): State<AppState>, request: Request, next: Next)
     let listed = PUBLIC.into_iter().chain(GUARDED).find(|listed| *listed == path);
     let name = listed.or(CLOSED.into_iter().find(|closed| *closed == path));
     let id = state.request_ids.of(request.headers());
+
+    // Fault injection requires the owner after its own checks, which no token lifts.
+    let is_for_owner =
+        !PUBLIC.contains(&path) && ![fault_injection::PATH, fault_injection::LIVE_PATH].contains(&path);
     let handler = async {
-        if listed.is_some() || !state.backend.is_private() {
-            next.run(request).await
-        } else {
-            state.error_response(&Denial::Closed.into())
+        if listed.is_none() && state.backend.is_private() {
+            return state.error_response(&Denial::Closed.into());
         }
+        if is_for_owner
+            && let Err(error) = guard::require_owner(&state, request.headers(), request.extensions()).await
+        {
+            return state.error_response(&error);
+        }
+        next.run(request).await
     };
     request_log::run(id, name.unwrap_or(UNKNOWN), pin!(handler)).await
 }
@@ -250,6 +259,10 @@ async fn respond(state: &AppState, route: &'static Route, request: Request) -> R
         if let Some(hosts) = &state.cluster_nodes.development_hosts {
             csrf::may_write_unsigned(request.method(), request.headers(), hosts)?;
         }
+    }
+    // A client needs the cluster's id to make its token.
+    if route.name != protocol::request::cluster::Genesis::NAME {
+        guard::require_owner(state, request.headers(), request.extensions()).await?;
     }
     let token = guard::token(&*state.backend, route, request.headers())?;
     let (mut request, consistency) = ApiRequest::read(request, route.params, route.body, state).await?;

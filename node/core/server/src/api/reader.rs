@@ -1,6 +1,7 @@
 //! Who is reading, and which assets and contracts its grants let it see.
 //!
-//! A [`Reader`] is only a key. Every question takes the ledger, so that the grants of that moment decide.
+//! A [`Reader`] with roles is only a key. Every question takes the ledger, so that the grants of that moment
+//! decide.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,8 @@ use ledger::{AssetId, Epoch, Ledger, PublicKey, ROOT, Role, Scope, Statement};
 /// On whose behalf a response is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reader {
-    /// Any client of a cluster whose reads are not private.
+    /// Any client of a cluster whose reads are not private, and the admin and the gateways of a cluster that
+    /// one operator founded.
     Unrestricted,
     /// A client of a private cluster that has not been identified. It sees no asset.
     Anonymous,
@@ -38,7 +40,15 @@ impl Part {
 }
 
 impl Reader {
-    /// The key, if reads are private and the client is identified.
+    /// The holder of a key, where reads are private.
+    pub(crate) fn of(ledger: &Ledger, key: PublicKey) -> Reader {
+        if ledger.access().is_unrestricted(&key) && !is_revoked(ledger, &key) {
+            return Reader::Unrestricted;
+        }
+        Reader::Key(key)
+    }
+
+    /// The key, if its roles decide what the client reads.
     pub(crate) fn key(self) -> Option<PublicKey> {
         match self {
             Reader::Key(key) => Some(key),
@@ -175,11 +185,12 @@ pub(crate) fn is_revoked(ledger: &Ledger, key: &PublicKey) -> bool {
     ledger.access().revoked().contains(key) || ledger.revoked_keys().contains(key)
 }
 
-/// Whether the key is an admin's or a node's, has a grant, or is in an audit rule.
+/// Whether the key is an admin's, a gateway's or a node's, has a grant, or is in an audit rule.
 pub(crate) fn is_known(ledger: &Ledger, key: &PublicKey) -> bool {
     let access = ledger.access();
     access.has_grants(key)
         || access.admins().contains(key)
+        || access.gateways().contains(key)
         || ledger.is_node(key)
         || audited(ledger, key).next().is_some()
 }

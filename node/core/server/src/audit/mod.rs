@@ -8,4 +8,4 @@ mod runs;
 mod spill;
 
 /// Why a cluster can't be audited.
-pub const NOT_KEPT: &str = "this cluster doesn't keep its log; that is decided when a cluster is founded. A new one keeps it with `gridseal keys genesis`, `gridseal keys init --keep-log` or, for development, `gridseal up --data NEW_DIR`";
+pub const NOT_KEPT: &str = "this cluster doesn't keep its log; that is decided when a cluster is founded. A new one keeps it unless it is founded with --no-log";

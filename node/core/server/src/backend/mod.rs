@@ -95,10 +95,11 @@ pub trait Backend: Send + Sync + 'static {
         LedgerStatus::of(&self.ledger().read())
     }
 
-    /// Whether reads need a token, as in a jointly founded cluster. A node knows this before it has applied
-    /// the genesis.
+    /// Whether reads need a token, as they do by default outside a development cluster. A node knows this
+    /// before it has applied the genesis.
     fn is_private(&self) -> bool {
-        self.ledger().read().access().is_joint()
+        let ledger = self.ledger().read();
+        ledger.genesis().is_some_and(|genesis| !genesis.development)
     }
 
     /// The rules that the configured genesis names. A node knows them before it has applied the genesis.

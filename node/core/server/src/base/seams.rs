@@ -3,6 +3,7 @@
 //! All code above them is identical in production and in simulation. `clippy.toml` forbids other sources of
 //! time and randomness.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use ledger::Timestamp;
@@ -33,6 +34,13 @@ pub trait Entropy: Send + Sync + 'static {
         self.fill(&mut seed);
         u64::from_be_bytes(seed)
     }
+}
+
+/// The users of the node's host.
+pub trait LocalUsers: Send + Sync + 'static {
+    /// Whether the connection from `client` to this node's listener at `server` is that of a user who doesn't
+    /// own the node.
+    fn is_stranger(&self, client: SocketAddr, server: SocketAddr) -> bool;
 }
 
 /// A node's injected dependencies: disk, network, clock and randomness.

@@ -274,12 +274,7 @@ impl Gateway {
     }
 
     fn needs_leader_check(&self, envelope: &Envelope) -> bool {
-        membership_check::is_checked(&envelope.action, self.is_joint())
-    }
-
-    /// Reads are private in exactly the jointly founded clusters.
-    fn is_joint(&self) -> bool {
-        self.inner.is_private
+        membership_check::is_checked(&envelope.action, self.inner.is_joint)
     }
 
     /// Makes one attempt at getting an envelope into the log. `bytes` is its canonical encoding.

@@ -166,6 +166,8 @@ pub(crate) struct Inner {
     pub(crate) sealing: Sealing,
     /// Whether this node signs unsigned client requests.
     pub(crate) signs_for_all: bool,
+    /// Whether several parties founded the cluster.
+    pub(crate) is_joint: bool,
     /// Whether reads need a token.
     pub(crate) is_private: bool,
     /// The rules that the configured genesis names.

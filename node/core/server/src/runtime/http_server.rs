@@ -19,6 +19,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Sleep, sleep};
 
+use super::caller::Owner;
 use super::https;
 use crate::keys::https::HttpsIdentity;
 
@@ -48,8 +49,13 @@ pub(crate) async fn serve(mut listener: HttpListener, app: Router, mut stopping:
         };
         let service = TowerToHyperService::new(app.clone());
         let from = connection.from.clone();
+        let owner = listener.owner.as_ref();
+        let caller = owner.map(|owner| owner.identify(&from.0, &listener.addr()));
         let service = service_fn(move |mut request: Request<Incoming>| {
             request.extensions_mut().insert(from.clone());
+            if let Some(caller) = caller {
+                request.extensions_mut().insert(caller);
+            }
             service
                 .call(request)
                 .map(|Ok(response)| match response.extensions().get() {
@@ -110,6 +116,8 @@ pub(crate) struct HttpListener {
     inner: Box<dyn raft::Listener>,
     places: Arc<Semaphore>,
     https: Option<HttpsIdentity>,
+    /// Present if the node serves only its owner.
+    owner: Option<Owner>,
 }
 
 impl HttpListener {
@@ -117,8 +125,14 @@ impl HttpListener {
         HttpListener {
             inner,
             https,
+            owner: None,
             places: Arc::new(Semaphore::new(CONNECTIONS)),
         }
+    }
+
+    /// Adds its [`Caller`](super::caller::Caller) to each request.
+    pub(crate) fn identify_callers(&mut self, owner: Owner) {
+        self.owner = Some(owner);
     }
 
     /// The bound address, including the assigned port.

@@ -3,6 +3,7 @@
 pub mod admin_command;
 pub(crate) mod alarm;
 pub(crate) mod arbiter;
+pub(crate) mod caller;
 pub(crate) mod checkpoints;
 pub(crate) mod disk_watchdog;
 pub(crate) mod events;

@@ -32,7 +32,7 @@ pub use self::error::StartError;
 use self::setup::Setup;
 use self::state::SharedState;
 use crate::base::config::Cluster;
-use crate::base::seams::Seams;
+use crate::base::seams::{LocalUsers, Seams};
 use crate::fault_injection::byzantine::ByzantineConfig;
 use crate::gateway::Gateway;
 use crate::runtime::supervisor::Supervisor;
@@ -78,6 +78,8 @@ pub struct NodeOptions {
     pub home: Home,
     /// TLS for peers and clients.
     pub encryption: Encryption,
+    /// Without it, a development cluster takes every caller on loopback for its owner.
+    pub local_users: Option<Arc<dyn LocalUsers>>,
 }
 
 /// A running node.
@@ -100,7 +102,11 @@ pub fn start(
     config: NodeConfig,
     seams: Seams,
 ) -> LocalBoxFuture<'static, Result<Node, StartError>> {
-    let NodeOptions { home, encryption } = options;
+    let NodeOptions {
+        home,
+        encryption,
+        local_users,
+    } = options;
 
     Box::pin(async move {
         let setup = Setup::check(home, encryption, config, seams).await?;
@@ -116,7 +122,7 @@ pub fn start(
 
         let serving = async {
             replication::record_disk(&setup, &state, &replica).await;
-            services::start(&setup, &state, running).await
+            services::start(&setup, &state, running, local_users).await
         };
         // On a slow disk, the remaining steps would keep a node alive long after its replica has failed.
         let node = tokio::select! {

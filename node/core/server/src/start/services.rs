@@ -12,6 +12,7 @@ use super::replication::Replication;
 use super::setup::Setup;
 use super::state::SharedState;
 use super::{Node, NodeConfig, StartError};
+use crate::base::seams::LocalUsers;
 use crate::billing::Billing;
 use crate::cluster::{compact_archive, empty_block, endorser, membership, rules_announcer, seal_monitor};
 use crate::gateway::{self, Batcher, Gateway, Inner, Offer, PeerProber};
@@ -19,6 +20,7 @@ use crate::keys::last_signed::{LastSigned, SignedRange};
 use crate::leadership::{Leadership, Sources};
 use crate::limits::refusal_counts::RefusalCounts;
 use crate::runtime::alarm::Alarms;
+use crate::runtime::caller::Owner;
 use crate::runtime::http_server::{self, HttpListener};
 use crate::{actors, api};
 
@@ -27,6 +29,7 @@ pub(super) async fn start(
     setup: &Setup,
     state: &SharedState,
     replication: Replication,
+    local_users: Option<Arc<dyn LocalUsers>>,
 ) -> Result<Node, StartError> {
     let config = &setup.config;
     let supervisor = state.supervisor.clone();
@@ -34,7 +37,10 @@ pub(super) async fn start(
     let record = LastSigned::open(Arc::clone(&setup.seams.disk))
         .await
         .map_err(StartError::Record)?;
-    let listener = listen(setup).await?;
+    let mut listener = listen(setup).await?;
+    if config.cluster.serves_only_owner() {
+        listener.identify_callers(Owner { users: local_users });
+    }
     check_founders(setup, &replication.replica)?;
 
     let (signed_sender, signed) = watch::channel(None);
@@ -166,7 +172,8 @@ fn new_gateway(
         gateway_key: gateway_key(&setup.config),
         sealing: cluster.seal,
         signs_for_all: genesis.development,
-        is_private: genesis.is_joint(),
+        is_joint: genesis.is_joint(),
+        is_private: cluster.has_private_reads(genesis),
         founding_rules: genesis.founding_rules(),
         freshness: gateway::Freshness::default(),
         waiters: Arc::clone(&state.waiters),

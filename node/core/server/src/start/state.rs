@@ -69,7 +69,7 @@ impl SharedState {
         let ledger = Arc::new(RwLock::new(Ledger::new()));
         let view = ReadView::new(Arc::clone(&ledger));
         let status_cell = StatusCell::new();
-        let alarms = Alarms::new(genesis.is_joint());
+        let alarms = Alarms::new(cluster.has_private_reads(genesis));
 
         let waiters = Waiters::new(cluster.limits.pending);
         let rates = Arc::new(RateLimiter::default());

@@ -1,5 +1,6 @@
 //! Finds the cluster file that a command uses.
 
+pub(in crate::cli) mod openness;
 mod own_node;
 
 use std::path::{Path, PathBuf};

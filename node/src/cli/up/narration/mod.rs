@@ -27,6 +27,7 @@ use crate::cli::text;
 use server::base::config::Cluster;
 use server::base::seams::{Clock as _, SystemClock};
 use server::client::Error;
+use server::keys::identity;
 
 const POLL: Duration = Duration::from_millis(500);
 /// How long a node may take to list blocks.
@@ -43,11 +44,28 @@ pub(super) struct Narrator {
     tracker: ChangeTracker,
 }
 
+/// Outside a development cluster, listing blocks takes a known key. A node's own will do, and reads no asset.
+fn client_of(cluster: &Cluster, data: &Path) -> Client {
+    let client = Client::new(cluster.nodes.iter().map(|node| node.api.clone()), TIMEOUT);
+    if cluster.development {
+        return client;
+    }
+
+    let mut paths = cluster
+        .nodes
+        .iter()
+        .map(|node| identity::node_key_path(data, node.id));
+    match paths.find_map(|path| identity::read_key(&path).ok()) {
+        Some(key) => client.with_key(key, None),
+        None => client,
+    }
+}
+
 impl Narrator {
     /// Notes the cluster's present state, so that all later changes are reported.
     pub(super) async fn new(cluster: &Cluster, data: &Path, faults: &FaultController) -> Narrator {
         let mut narrator = Narrator {
-            client: Client::new(cluster.nodes.iter().map(|node| node.api.clone()), TIMEOUT),
+            client: client_of(cluster, data),
             ids: cluster.nodes.iter().map(|node| node.id).collect(),
             faults: faults.clone(),
             imminent: faults.observe(),

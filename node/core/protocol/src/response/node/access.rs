@@ -28,6 +28,10 @@ pub struct Settings {
 pub struct Rights {
     /// Whether several parties founded the cluster.
     pub joint: bool,
+    /// Whether the caller reads only what its key's roles allow. Release 0.12.0 omits it, and filters exactly
+    /// in jointly founded clusters.
+    #[serde(default)]
+    pub filtered: bool,
     /// The admins' keys.
     pub admins: Vec<String>,
     /// The number of admins that must sign an admin action.

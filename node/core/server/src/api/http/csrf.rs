@@ -77,9 +77,12 @@ fn authority_of(url: &str) -> Option<&str> {
 }
 
 /// Whether this host name is safe from DNS rebinding.
-fn is_own_name(name: &str, own_names: &[String]) -> bool {
+pub(super) fn is_own_name(name: &str, own_names: &[String]) -> bool {
     name.parse::<IpAddr>().is_ok()
-        || name.rsplit('.').next() == Some("localhost")
+        || name
+            .rsplit('.')
+            .next()
+            .is_some_and(|domain| domain.eq_ignore_ascii_case("localhost"))
         || own_names.iter().any(|own| own.eq_ignore_ascii_case(name))
 }
 

@@ -117,7 +117,7 @@ pub(crate) enum ApiError {
     Denied(#[from] Denial),
 }
 
-/// Why a private read is refused, other than for a missing role on an asset. No message quotes the token.
+/// Why a caller is refused, other than for a missing role on an asset. No message quotes the token.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Denial {
     #[error(
@@ -144,8 +144,10 @@ pub(crate) enum Denial {
     Moved(u64),
     #[error("until the gate, only a key with the role `operator` on a member may read its orders")]
     OpenBook,
-    #[error("this is not available in a jointly founded cluster")]
+    #[error("only a development cluster serves this path")]
     Closed,
+    #[error("{}", .0.in_one_line())]
+    NotOwner(Box<Report>),
 }
 
 /// Describes a refusal that is reported inside a successful response.
@@ -256,6 +258,7 @@ impl ApiError {
             }
             ApiError::NotFound { field, .. } | ApiError::Conflict { field, .. } => json!({ "field": field }),
             ApiError::Causes(causes) => json!({ "causes": causes }),
+            ApiError::Denied(Denial::NotOwner(cause)) => json!({ "causes": [cause] }),
             ApiError::NotAdopted => {
                 json!({ "needed": 2, "command": ADOPT_RULES_2 })
             }
@@ -342,7 +345,9 @@ impl ApiError {
                 (CONNECTION, HeaderValue::from_static("upgrade")),
                 (UPGRADE, HeaderValue::from_static(PROTOCOL)),
             ],
-            ApiError::Denied(Denial::NoToken) => vec![(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"))],
+            ApiError::Denied(Denial::NoToken | Denial::NotOwner(_)) => {
+                vec![(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"))]
+            }
             ApiError::Denied(Denial::Token(_)) => {
                 let challenge = HeaderValue::from_static(r#"Bearer error="invalid_token""#);
                 vec![(WWW_AUTHENTICATE, challenge)]
@@ -370,6 +375,7 @@ fn causes_message(causes: &[Report]) -> String {
 fn denial_status(denial: &Denial) -> (StatusCode, &'static str) {
     match denial {
         Denial::NoToken => (StatusCode::UNAUTHORIZED, "token_missing"),
+        Denial::NotOwner(_) => (StatusCode::UNAUTHORIZED, "not_owner"),
         Denial::Token(TokenError::Expired) => (StatusCode::UNAUTHORIZED, "token_expired"),
         Denial::Token(_) => (StatusCode::UNAUTHORIZED, "token_invalid"),
         Denial::Unknown => (StatusCode::FORBIDDEN, "reader_unknown"),

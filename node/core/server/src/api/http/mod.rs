@@ -10,6 +10,7 @@ pub(crate) mod error;
 pub(crate) mod ids;
 pub(crate) mod json_writer;
 pub(crate) mod memory_budget;
+pub(crate) mod owner;
 pub(crate) mod paging;
 mod refusal;
 pub(crate) mod request;

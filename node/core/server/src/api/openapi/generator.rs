@@ -159,7 +159,7 @@ pub(crate) fn document() -> Value {
         "components": { "schemas": schemas.take_definitions(true), "responses": errors, "securitySchemes": {
             "readerToken": {
                 "type": "http", "scheme": "bearer", "bearerFormat": "JWT",
-                "description": "Needed in a jointly founded cluster, and ignored elsewhere. `gridseal token` prints one.",
+                "description": "Needed for reads, except by the owner of a development cluster. `gridseal token` prints one.",
             },
         }, "headers": {
             "GridSeal-Now": {
@@ -321,6 +321,7 @@ fn may_return(route: &Route, code: &str) -> bool {
         "token_missing" | "token_invalid" | "token_expired" | "reader_unknown" | "reader_revoked" => {
             needs_token(route)
         }
+        "not_owner" => route.name != "cluster.genesis",
         "missing_role" => !matches!(
             route.scope,
             ReadScope::Closed | ReadScope::Public | ReadScope::KnownKey

@@ -14,6 +14,7 @@ use crate::api::http::parse::{self, list, public_key, whole};
 use crate::api::http::request::require_asset;
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Route};
+use crate::api::reader::Reader;
 use crate::api::wire::outcome;
 use crate::api::wire::sealed::audit_id;
 use crate::audit::kept_log::Part;
@@ -93,7 +94,7 @@ async fn log_chunk(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 
     // Where reads are private, not even an auditor may see the orders of a book that is still open.
     let mut withheld_from = None;
-    if request.backend.is_private() && request.ledger().markets().next().is_some() {
+    if request.reader != Reader::Unrestricted && request.ledger().markets().next().is_some() {
         // Entries that were applied meanwhile may have orders, too.
         let end = log.first_open_order.unwrap_or(log.applied + 1);
         let is_cut = raft::block_in_place(|| truncate(&mut part, end))

@@ -79,7 +79,7 @@ async fn submit(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     // "Private reads").
     let reader = match request.reader {
         Reader::Unrestricted => Reader::Unrestricted,
-        _ => Reader::Key(envelope.signer),
+        _ => Reader::of(&request.ledger(), envelope.signer),
     };
 
     admit(&*request.backend, request.limits, &envelope.action).await?;

@@ -18,6 +18,7 @@ use axum::response::Response;
 use serde::Deserialize;
 use serde_json::json;
 
+use crate::api::guard;
 use crate::api::http::{ApiError, AppState, csrf, response};
 use crate::fault_injection::wire::{FaultReport, Injection};
 use crate::fault_injection::{FaultCommand, LiveCommand, ParentChannel, ParentRequest};
@@ -71,7 +72,7 @@ async fn forward(
     request: &Parts,
     command: Result<ParentRequest, ApiError>,
 ) -> Result<Response, ApiError> {
-    let parent = parent(state, request)?;
+    let parent = parent(state, request).await?;
     let faults = parent.ask(command?).await.map_err(ApiError::Unbreakable)?;
     let report = FaultReport {
         nodes: faults.nodes,
@@ -115,13 +116,13 @@ async fn forward_live(
     request: &Parts,
     command: Result<LiveCommand, ApiError>,
 ) -> Result<Response, ApiError> {
-    let parent = parent(state, request)?;
+    let parent = parent(state, request).await?;
     let status = parent.live(command?).await.map_err(ApiError::Unbreakable)?;
     Ok(response::json(StatusCode::OK, json!(status), state.now()))
 }
 
 /// The channel to `gridseal up`, if there is one and this client may use it.
-fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel, ApiError> {
+async fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel, ApiError> {
     let refused = |why: &str| ApiError::Unbreakable(why.to_owned());
     let headers = &request.headers;
     let from = request.extensions.get::<ClientAddr>().map_or("", |from| &from.0);
@@ -144,6 +145,7 @@ fn parent<'a>(state: &'a AppState, request: &Parts) -> Result<&'a ParentChannel,
         ));
     }
 
+    guard::require_owner(state, headers, &request.extensions).await?;
     state.backend.parent().ok_or_else(|| {
         refused(
             "only a development cluster that `gridseal up` started supports fault injection and live trading",

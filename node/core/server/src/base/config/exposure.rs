@@ -1,7 +1,10 @@
 //! The causes that a cluster file can accept.
 
 use causes::Cause;
+use ledger::Genesis;
 use serde::Serialize;
+
+use super::Cluster;
 
 /// A way in which a cluster would hand its data to strangers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -39,5 +42,20 @@ impl Cause for Exposure {
             Self::PlainText { .. } => Self::PLAIN_TEXT,
             Self::OpenDevelopment { .. } => Self::OPEN_DEVELOPMENT,
         }
+    }
+}
+
+impl Cluster {
+    /// Whether reads need a key. No single party can waive that for a jointly founded cluster.
+    #[must_use]
+    pub fn has_private_reads(&self, genesis: &Genesis) -> bool {
+        let is_public = genesis.development || self.accept.contains(Exposure::PUBLIC_READS);
+        genesis.is_joint() || !is_public
+    }
+
+    /// Whether this is a development cluster that strangers may not call.
+    #[must_use]
+    pub fn serves_only_owner(&self) -> bool {
+        self.development && !self.accept.contains(Exposure::OPEN_DEVELOPMENT)
     }
 }

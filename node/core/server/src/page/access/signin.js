@@ -1,4 +1,4 @@
-// Signing in to a jointly founded cluster.
+// Signing in with a reader token.
 
 import { h, moment, section } from '../base.js'
 import { claims, setToken } from './token.js'

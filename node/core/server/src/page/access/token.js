@@ -1,8 +1,8 @@
-// The reader token of a jointly founded cluster. It stays in this tab, and goes to the node only in the Authorization header.
+// The reader token of a cluster with private reads. It stays in this tab, and goes to the node only in the Authorization header.
 
 const STORED = 'gridseal-token'
 const FRAGMENT = '#token='
-const REFUSALS = ['token_missing', 'token_invalid', 'token_expired', 'reader_unknown', 'reader_revoked']
+const REFUSALS = ['not_owner', 'token_missing', 'token_invalid', 'token_expired', 'reader_unknown', 'reader_revoked']
 
 /** A browser that blocks storage throws; what would be stored then lasts until the page is reloaded. */
 export function withStorage(use) {

@@ -203,13 +203,14 @@ impl EventWriter {
     /// Whether the reader's present grants cover a meter's values.
     fn reads_values(&self, meter: &AssetId) -> bool {
         let Some(session) = self.session else { return true };
-        Reader::Key(session.key).reads(&self.backend.query(), Part::Values, meter)
+        let ledger = self.backend.query();
+        Reader::of(&ledger, session.key).reads(&ledger, Part::Values, meter)
     }
 
     fn reads_journal(&mut self, asset: &AssetId, epoch: Epoch) -> bool {
         let Some(session) = self.session else { return true };
-        let reader = Reader::Key(session.key);
         let ledger = self.backend.query();
+        let reader = Reader::of(&ledger, session.key);
         if !reader.is_customer_of(&ledger, asset) {
             return reader.reads(&ledger, Part::Whole, asset);
         }

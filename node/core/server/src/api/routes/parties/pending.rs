@@ -35,13 +35,13 @@ pub(crate) const ROUTES: &[Route] =
 
 /// Whether the action still needs a signature that this key can give (docs/internals/rules.md, "Pending
 /// actions").
-fn awaits(ledger: &Ledger, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {
+fn awaits(ledger: &Ledger, reader: Reader, key: &PublicKey, pending: &Pending, missing: &Missing) -> bool {
     let access = ledger.access();
     if pending.signers().any(|signer| signer == key) {
         // If a change of roles or contracts has left no signature missing, an earlier signer completes the
         // action by signing again.
         return *missing == Missing::default()
-            && (!access.is_joint()
+            && (reader == Reader::Unrestricted
                 || pending_values::withheld(ledger, Reader::Key(*key), pending.action()).is_none());
     }
 
@@ -58,7 +58,7 @@ pub(crate) fn may_see(ledger: &Ledger, reader: Reader, pending: &Pending, missin
     reader.passes(ledger, |key| {
         access.admins().contains(key)
             || pending.signers().any(|signer| signer == key)
-            || awaits(ledger, key, pending, missing)
+            || awaits(ledger, reader, key, pending, missing)
     })
 }
 
@@ -92,6 +92,7 @@ fn about_contract(ledger: &Ledger, action: &Action) -> Option<String> {
 
 /// The parameters that select what is listed.
 struct Selection {
+    reader: Reader,
     /// List only what waits for this key.
     key: Option<PublicKey>,
     /// List what the key has signed instead.
@@ -105,7 +106,7 @@ impl Selection {
         match (self.digest, self.key) {
             (Some(wanted), _) => *digest == wanted,
             (None, Some(key)) if self.signed => pending.signers().any(|signer| *signer == key),
-            (None, Some(key)) => awaits(ledger, &key, pending, missing),
+            (None, Some(key)) => awaits(ledger, self.reader, &key, pending, missing),
             (None, None) => true,
         }
     }
@@ -166,7 +167,9 @@ fn describe(
 
     // Only those who must decide on a change learn about its contract.
     let about = match about_contract(ledger, action) {
-        Some(about) if reader.passes(ledger, |key| awaits(ledger, key, pending, missing)) => Some(about),
+        Some(about) if reader.passes(ledger, |key| awaits(ledger, reader, key, pending, missing)) => {
+            Some(about)
+        }
         _ if is_leftover(ledger, action) => Some(LEFTOVER.to_owned()),
         _ => None,
     };
@@ -190,6 +193,7 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let params = &request.params;
     let reader = request.reader;
     let selection = Selection {
+        reader,
         key: params.optional("key", parse::public_key)?.or(reader.key()),
         signed: params.optional("signed", parse::flag)?.unwrap_or(false),
         digest: params.optional("digest", parse::digest)?,

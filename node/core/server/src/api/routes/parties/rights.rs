@@ -10,6 +10,7 @@ use protocol::response::node::access::{ListedGrant, Policy, Rights};
 use crate::api::http::parse::public_key;
 use crate::api::http::spec::ReadScope;
 use crate::api::http::{ApiError, ApiRequest, ApiResponse, Page, Route};
+use crate::api::reader::Reader;
 use crate::api::wire::outcome;
 use crate::keys::identity::key_x;
 
@@ -96,6 +97,7 @@ async fn list(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let texts = |keys: &BTreeSet<PublicKey>| keys.iter().map(key_x).collect();
     Ok(ApiResponse::json(Rights {
         joint: access.is_joint(),
+        filtered: request.reader != Reader::Unrestricted,
         admins: texts(access.admins()),
         threshold: access.threshold(),
         gateways: texts(access.gateways()),
