@@ -2,8 +2,11 @@
 
 pub mod browser;
 mod certificates;
+#[cfg(target_os = "linux")]
+mod foundings;
 mod javascript;
 mod limits;
+mod owner;
 mod production;
 mod stream;
 mod vectors;

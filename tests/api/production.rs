@@ -1,9 +1,9 @@
-//! A production cluster accepts only requests that its clients have signed.
+//! A production cluster accepts only requests that its clients have signed, and its reads are private.
 
 use std::path::Path;
 
 use crate::common::http::Request;
-use crate::common::{Cluster, Output, Plan, Response};
+use crate::common::{Cluster, Output, Plan, Response, gridseal, gridseal_in};
 use ed25519_dalek::{Signer as _, SigningKey};
 use ledger::base::canonical::Canonical as _;
 use ledger::log::envelope::signing_bytes;
@@ -84,7 +84,8 @@ fn nothing_is_done_that_nobody_signed_who_may() {
     cluster.certified(&[1, 2, 3], 1);
 
     let place = json!({"assetId": "meter", "epoch": 7});
-    let journal = cluster.ok(1, "balancing.journal", &place);
+    let journal = Request::post(&cluster.api(1), "balancing.journal", &place);
+    let journal = cluster.with_access(journal).outcome().ok();
     let metered = journal["statements"].as_array().expect("statements").iter();
     let energies: Vec<&Value> = metered
         .filter(|statement| statement["kind"] == "metered")
@@ -111,4 +112,88 @@ fn its_admin_changes_the_members() {
     let leader = cluster.leader(&[2, 3, 4]);
     let status = cluster.status(leader).expect("a status");
     assert_eq!(status["voters"], json!([2, 3, 4]), "{status}");
+}
+
+#[test]
+fn the_operators_keys_read_everything_a_reader_its_assets_and_a_stranger_nothing() {
+    let mut cluster = Plan::nodes(1).in_production().start();
+    let key_file = |name: &str| format!("{}/{name}.key", cluster.data());
+    let run = |key: &str, line: &str| {
+        let file = key_file(key);
+        let Output { code, stdout, stderr } =
+            cluster.cli(&Vec::from_iter(line.split(' ').chain(["--key", &file])));
+        assert_eq!(code, 0, "{line}: {stdout}{stderr}");
+        stdout + &stderr
+    };
+    run(
+        "gateway",
+        "ppa add sun --seller roof --buyer flat --energy 5kWh --price 23ct",
+    );
+    run("gateway", "book roof --fed-in 3kWh --at 7");
+    run("gateway", "book shop --drawn 1kWh --at 7");
+    let reader = gridseal(&["keys", "new", &key_file("reader")]).stdout;
+    run(
+        "admin",
+        &format!("role grant reader --to={} --on shop", reader.trim()),
+    );
+
+    let journal = |asset: &str| {
+        Request::post(
+            &cluster.api(1),
+            "balancing.journal",
+            &json!({"assetId": asset, "epoch": 7}),
+        )
+    };
+    for (key, asset, code) in [
+        ("admin", "roof", ""),
+        ("gateway", "roof", ""),
+        ("reader", "shop", ""),
+        ("reader", "roof", "missing_role"),
+        ("unknown", "roof", "reader_unknown"),
+    ] {
+        let response = journal(asset)
+            .header("authorization", cluster.bearer(key))
+            .outcome();
+        assert_eq!(response.code(), code, "{key} reads {asset}");
+    }
+
+    let listed = run("admin", "ppa list");
+    assert!(listed.contains("sun") && !listed.contains("your key"), "{listed}");
+    let listed = run("reader", "ppa list");
+    assert!(listed.contains("Your key may read no PPA"), "{listed}");
+
+    // Revoking the gateway key ends its reading too.
+    let gateway = gridseal(&["keys", "new", &key_file("gateway")]).stdout;
+    run("admin", &format!("call access.replaceKey old={}", gateway.trim()));
+    let revoked = journal("roof").header("authorization", cluster.bearer("gateway"));
+    assert_eq!(revoked.outcome().code(), "reader_revoked");
+
+    let keyless = journal("roof");
+    assert_eq!(keyless.outcome().code(), "token_missing");
+    cluster.restart_accepting(1, "public-reads");
+    assert_eq!(keyless.outcome().ok()["statements"][0]["energy"], 3000);
+}
+
+#[test]
+fn a_jointly_founded_cluster_refuses_public_reads() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let run = |line: &str| gridseal_in(dir.path(), &Vec::from_iter(line.split(' ')));
+    for (name, port) in [("coop", 1), ("factory", 2), ("grid", 3)] {
+        let card = run(&format!(
+            "keys card --name {name} --api localhost:{port} --peer localhost:1{port} --data {name}"
+        ));
+        std::fs::write(dir.path().join(format!("{name}.card")), card.stdout).expect("written");
+    }
+    let Output { code, stderr, .. } = run("keys genesis coop.card factory.card grid.card --data coop");
+    assert_eq!(code, 0, "{stderr}");
+
+    let file = dir.path().join("cluster.toml");
+    let text = std::fs::read_to_string(&file).expect("the cluster file");
+    std::fs::write(&file, format!("accept = ['public-reads']\n{text}")).expect("written");
+
+    let Output { code, stderr, .. } = run("node --data coop");
+    assert!(
+        code == 2 && stderr.contains("can't accept \"public-reads\""),
+        "{stderr}"
+    );
 }

@@ -29,11 +29,12 @@ fn founding_names_what_is_fixed_and_warns_of_each_default() {
             ("development = true\n", "a development cluster"),
         ] {
             let dir = tempfile::tempdir().expect("a directory");
-            let text = format!("{epoch}{development}[[node]]\nid = 1\napi = 'a:1'\npeer = 'a:2'\n");
+            let text =
+                format!("{epoch}{development}[[node]]\nid = 1\napi = 'localhost:1'\npeer = 'localhost:2'\n");
             fs::write(dir.path().join("cluster.toml"), text).expect("written");
             let said = notes(dir.path(), "keys init");
             assert!(
-                [length, kind, "keeps no log"]
+                [length, kind, "keeps its whole log"]
                     .iter()
                     .all(|part| said.contains(part)),
                 "{said}"
@@ -60,6 +61,9 @@ fn founding_tells_of_a_missing_cluster_file_and_of_another_clusters_files() {
         "{said}"
     );
     assert!(!said.contains("had keys"), "{said}");
+
+    assert!(notes(dir.path(), "keys init --no-log").contains("this one keeps its log"));
+    assert!(notes(dir.path(), "keys init --no-log --data small").contains("keeps no log"));
 
     let genesis = dir.path().join("data/genesis.json");
     fs::remove_file(&genesis).expect("the genesis");

@@ -13,19 +13,7 @@ use crate::common::{Cluster, Output, Plan, eventually, program};
 const PERIOD: &str = "--from 2020-01-01 --to 2020-01-01T00:15";
 
 pub(super) fn start_keeping_log(plan: Plan) -> Cluster {
-    let mut cluster = plan.prepare();
-    fs::remove_dir_all(cluster.data()).expect("the genesis without a log");
-    assert_says(
-        cluster.cli(&["keys", "init", "--keep-log", "--data", &cluster.data()]),
-        0,
-        &[],
-    );
-    for node in cluster.ids() {
-        cluster.spawn(node);
-    }
-    for node in cluster.ids() {
-        cluster.wait_ready(node);
-    }
+    let cluster = plan.keeping_log().start();
     cluster.wait_until_rules_are_known();
     cluster
 }
@@ -238,7 +226,7 @@ fn a_cluster_without_a_log_gets_an_explanation() {
     assert_says(
         cluster.cli(&["log", "--data", &cluster.data()]),
         2,
-        &["doesn't keep its log", "--keep-log"],
+        &["doesn't keep its log", "--no-log"],
     );
 }
 

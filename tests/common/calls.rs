@@ -109,7 +109,7 @@ impl Cluster {
                 .map_or(0, |block| block["index"].as_u64().expect("an index") + 1);
             let body = json!({"from": from, "limit": 1_000});
             let request = Request::post(&self.api(id), "cluster.blocks", &body).local();
-            let page = request.send().filter(Response::is_ok)?.body;
+            let page = self.with_access(request).send().filter(Response::is_ok)?.body;
             let page = page.as_array().expect("a list of blocks").clone();
             if page.is_empty() {
                 return Some(chain);

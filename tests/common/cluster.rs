@@ -10,6 +10,8 @@ use std::time::Duration;
 use local_cluster::{NodeAddresses, NodeProcess, NodeSpec, Proxy, cluster_file, free_address, read_log};
 use rustix::process::{Pid, Signal};
 use serde_json::Value;
+use server::base::seams::{Clock as _, SystemClock};
+use server::keys::{identity, reader_token};
 use tokio::runtime::Runtime;
 
 use super::http::{Request, Response};
@@ -35,6 +37,8 @@ pub struct Plan {
     /// The `--rules` of `keys init`. `None` leaves the option out, which gives the newest rules.
     pub rules: Option<u32>,
     pub epoch_ms: u64,
+    /// Whether the nodes keep the signed log. Most tests run without it, as clusters of earlier releases do.
+    pub keeps_log: bool,
 }
 
 impl Plan {
@@ -48,6 +52,14 @@ impl Plan {
             mute: None,
             rules: None,
             epoch_ms: 900_000,
+            keeps_log: false,
+        }
+    }
+
+    pub fn keeping_log(self) -> Self {
+        Self {
+            keeps_log: true,
+            ..self
         }
     }
 
@@ -220,6 +232,9 @@ impl Cluster {
         );
         let mut arguments = vec!["keys", "init", "--data", &data];
         arguments.extend(rules.as_deref());
+        if !self.plan.keeps_log {
+            arguments.push("--no-log");
+        }
         let Output { code, stderr, .. } = self.cli(&arguments);
         assert_eq!(code, 0, "keys init: {stderr}");
     }
@@ -275,6 +290,25 @@ impl Cluster {
         gridseal(&all)
     }
 
+    /// The header `Authorization` for the key `data/NAME.key`, which is created if necessary.
+    pub fn bearer(&self, name: &str) -> String {
+        const HOUR_MS: u64 = 3_600_000;
+
+        let path = self.path(&format!("data/{name}.key"));
+        let key = identity::ensure_key(&path, &mut identity::os_entropy).expect("a key");
+        let genesis = identity::load_genesis(&self.path("data")).expect("the genesis");
+        let token = reader_token::issue(&key, genesis.cluster(), SystemClock.now().plus(HOUR_MS));
+        format!("Bearer {token}")
+    }
+
+    /// Adds the admin's token to a read, if the cluster needs one.
+    pub fn with_access(&self, read: Request) -> Request {
+        if self.plan.development {
+            return read;
+        }
+        read.header("authorization", self.bearer("admin"))
+    }
+
     // Processes.
 
     /// Starts a node's process.
@@ -307,6 +341,15 @@ impl Cluster {
     pub fn restart(&mut self, id: u64) {
         self.spawn(id);
         self.wait_ready(id);
+    }
+
+    /// Restarts a node with a cluster file that accepts this cause.
+    #[track_caller]
+    pub fn restart_accepting(&mut self, id: u64, cause: &str) {
+        let text = std::fs::read_to_string(self.file()).expect("the cluster file");
+        std::fs::write(self.file(), format!("accept = [{cause:?}]\n{text}")).expect("written");
+        self.kill9(id);
+        self.restart(id);
     }
 
     /// kill -9.

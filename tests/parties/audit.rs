@@ -154,14 +154,8 @@ fn mock_node(body: &Value) -> String {
 
 #[test]
 fn a_log_that_one_node_cuts_short_fails_the_audit() {
-    let mut cluster = Plan::nodes(1).prepare();
+    let cluster = Plan::nodes(1).keeping_log().start();
     let data = cluster.data();
-    fs::remove_dir_all(&data).expect("the genesis without a log");
-    assert_eq!(
-        cluster.cli(&["keys", "init", "--keep-log", "--data", &data]).code,
-        0
-    );
-    cluster.restart(1);
     let seal = |epoch: usize| {
         cluster.settle_and_seal(
             &[1],
