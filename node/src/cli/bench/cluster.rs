@@ -21,7 +21,8 @@ use super::super::up::{ready, recipes};
 use crate::cli::support::poll::Poll;
 use server::base::config::Cluster as File;
 use server::base::seams::{Clock as _, SystemClock};
-use server::client::{ApiRequest, Client};
+use server::client::{ApiRequest, Client, trust_ca_file};
+use server::keys::identity::host_certificate::{HostCertificate, https_files};
 use server::keys::identity::{self, os_entropy};
 
 /// Nodes of the cluster.
@@ -48,7 +49,7 @@ pub(super) struct Setup {
     pub(super) program: PathBuf,
     /// The rules of new clusters.
     pub(super) rules: u32,
-    /// Whether their peers require TLS.
+    /// Whether they encrypt as between hosts: with TLS between the nodes, and HTTPS.
     pub(super) tls: bool,
 }
 
@@ -97,6 +98,17 @@ impl Drop for TempDir {
     }
 }
 
+/// A cluster file with TLS and HTTPS. The nodes share one certificate, which is stored in `dir` and named in
+/// the file, because the build of `--program` may not look for a generated one.
+fn encrypted(cluster_file: &str, dir: &Path) -> Result<String, Failure> {
+    let certificate = HostCertificate::generate("https://127.0.0.1:443", SystemClock.now());
+    certificate.map_err(Failure::Broken)?.store(dir)?;
+    trust_ca_file(&https_files(dir).cert).map_err(Failure::Broken)?;
+
+    let https = "\nhttps_cert = \"https.key\"\nhttps_key = \"https.key\"\napi = \"https://";
+    Ok(cluster_file.replace("\napi = \"", https) + "[tls]\npeers = \"required\"\nca = \"https.key\"\n")
+}
+
 impl Cluster {
     /// Starts a cluster and waits until every node is ready.
     pub(super) async fn start(setup: &Setup) -> Result<Self, Failure> {
@@ -129,16 +141,11 @@ impl Cluster {
             .map(NodeAddresses::free)
             .collect::<Result<Vec<_>, _>>();
         let nodes = nodes.map_err(|error| Failure::Broken(error.to_string()))?;
-        let tls = if setup.tls {
-            "[tls]\npeers = \"required\"\n"
-        } else {
-            ""
-        };
-        std::fs::write(
-            &file,
-            cluster_file(epoch_ms, true, &nodes) + tls + &layout.options,
-        )
-        .map_err(broken)?;
+        let mut text = cluster_file(epoch_ms, true, &nodes);
+        if setup.tls {
+            text = encrypted(&text, &temp.0)?;
+        }
+        std::fs::write(&file, text + &layout.options).map_err(broken)?;
         let cluster = File::read(&file)?;
         let data = temp.0.join("data");
         identity::init(

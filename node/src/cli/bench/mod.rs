@@ -65,7 +65,7 @@ pub(super) struct Bench {
     /// The rules that the clusters follow. Older ones than the newest are only of interest to developers.
     #[arg(long, hide = true, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
     rules: u32,
-    /// Require TLS between the nodes. Clients still use plain HTTP.
+    /// Encrypt as between hosts: with TLS between the nodes, and HTTPS for the clients.
     #[arg(long)]
     tls: bool,
     /// Print JSON: {machine, floor, workloads: [...]}, and {experiments: {...}} if there were any.

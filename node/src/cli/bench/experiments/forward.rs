@@ -184,6 +184,9 @@ impl Forwarder {
             .args(["forward", "--node", node])
             .arg(file)
             .env("RUST_LOG", "off");
+        if setup.tls {
+            command.arg("--ca").arg(cluster.path("https.key"));
+        }
         let child = command.stdin(Stdio::piped()).kill_on_drop(true).spawn()?;
         Ok(Forwarder {
             child,
