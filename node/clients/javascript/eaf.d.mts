@@ -3,6 +3,8 @@ export interface Options {
   token?: string;
   /** How long a call keeps trying, in milliseconds: 30,000 by default, and at most 600,000. */
   timeout?: number;
+  /** With "plain-text", the token also goes to other hosts without HTTPS, as through a VPN. */
+  accept?: "plain-text"[];
 }
 
 export interface EafNode {

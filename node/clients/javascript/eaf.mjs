@@ -3,6 +3,8 @@
 const LOCAL_NODES = [3000, 3001, 3002].map((port) => `127.0.0.1:${port}`);
 /** Nodes remember an idempotency key for 15 minutes. A later retry could book twice. */
 const MAX_TIMEOUT_MS = 600_000;
+/** The host names of this machine, as `URL` normalises them. */
+const LOOPBACK = /^(127(\.\d+){3}|\[::1\]|(.+\.)?localhost\.?)$/;
 const PROBE_MS = 500;
 /** Temporary refusals that every node would make. */
 const CLUSTER_LIMITS = ["rate_limited", "budget_busy", "low_resources"];
@@ -35,11 +37,17 @@ export class EafError extends Error {
 }
 
 /** @type {typeof import("./eaf.d.mts").connect} */
-export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout = 30_000 } = {}) {
+export function connect(nodes = SIMULATED_NODES ?? LOCAL_NODES, { token, timeout = 30_000, accept = [] } = {}) {
   const urls = [nodes].flat().map((node) => new URL(`${node.includes("://") ? "" : "http://"}${node.replace(/\/?$/, "/")}`));
   if (urls.length === 0) throw new TypeError("nodes is empty; expected at least one host:port or URL");
   const foreign = SIMULATED_NODES && urls.find(({ host }) => !SIMULATED_NODES.includes(host));
   if (foreign) throw new TypeError(`${foreign.host} is not a node of the simulation; name no nodes, or those of GRIDSEAL_NODES`);
+  const exposed = urls.find(({ protocol, hostname }) => protocol !== "https:" && !LOOPBACK.test(hostname));
+  if (token && exposed && !SIMULATOR && !accept.includes("plain-text")) {
+    throw new TypeError(
+      `the token would reach ${exposed.host} unencrypted; use the node's https:// address, or accept: ["plain-text"] for a VPN`,
+    );
+  }
   if (!(timeout > 0 && timeout <= MAX_TIMEOUT_MS)) {
     throw new RangeError(`timeout is ${timeout}; expected 1 to ${MAX_TIMEOUT_MS} milliseconds`);
   }

@@ -10,7 +10,9 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::EnvFilter;
 
 use super::support::client::Connection;
-use super::{Failure, refusals};
+use super::support::plain_text;
+use super::{Failure, causes, refusals};
+use server::base::config::Exposure;
 
 /// Records the readings of a site's meters from MQTT, and books their totals whenever the cluster can be
 /// reached.
@@ -32,6 +34,9 @@ pub(super) struct Forward {
     /// How long a request is retried before the cluster counts as unreachable.
     #[arg(long, value_name = "SECONDS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=300))]
     timeout: u64,
+    /// With plain-text, send the broker's password and the token to other hosts without TLS.
+    #[arg(long, value_name = "NAME", value_parser = causes::names(&[&[Exposure::PLAIN_TEXT]]))]
+    accept: Vec<String>,
     #[command(flatten)]
     connection: Connection,
 }
@@ -57,6 +62,17 @@ impl Forward {
         if self.stdin {
             config.use_stdin();
         }
+
+        // The cluster file has no say about the broker, because it comes from the cluster's operator.
+        if config.accepts_plain_text() || self.accept.iter().any(|name| name == Exposure::PLAIN_TEXT) {
+            gridseal_client::accept_plain_text();
+        } else if let Some(broker) = config.broker_with_plain_password() {
+            return Err(causes::stop(
+                "nothing was sent",
+                &[plain_text::wording::password(&broker)],
+            ));
+        }
+
         let filter =
             EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("gridseal_forward=info"));
         let log = tracing_subscriber::fmt()

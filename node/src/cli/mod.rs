@@ -58,6 +58,7 @@ use futures::future::LocalBoxFuture;
 /// Settles off-grid electricity trades (PPAs) on a replicated ledger, with bills that verify offline.
 #[derive(Debug, Parser)]
 #[command(name = "gridseal", version, args_conflicts_with_subcommands = true)]
+#[command(mut_subcommands = support::plain_text::option::add)]
 struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
@@ -203,6 +204,9 @@ fn parse() -> Result<Cli, clap::Error> {
     let mut command = help::grouped(Cli::command());
     let mut matches = command.try_get_matches_from_mut(std::env::args_os())?;
     printed_commands::remember_connection(&matches);
+    if support::plain_text::option::is_given(&matches) {
+        gridseal_client::accept_plain_text();
+    }
     Cli::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut command))
 }
 

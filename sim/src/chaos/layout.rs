@@ -172,7 +172,8 @@ fn cluster_text(settings: &Cluster, addresses: &[NodeAddresses]) -> String {
     // Release 0.12.0 refuses the key `accept`, so only nodes in network namespaces get it.
     let mut text = String::new();
     if addresses.iter().any(|node| !node.api.starts_with("127.")) {
-        text += "accept = [\"open-development\"]\n";
+        // The clients here speak plain HTTP. The nodes still use TLS with each other, as on real hosts.
+        text += "accept = [\"open-development\", \"plain-text\"]\n";
     }
 
     // In development mode the gateways sign instead of the clients. Writing to a string can't fail.

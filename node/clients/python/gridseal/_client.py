@@ -83,6 +83,7 @@ class Client:
     Without `urls` it calls the simulator's nodes if it runs in a scenario, and otherwise those of the cluster file.
     With a `key` file it signs writes on this machine, and only for the cluster of `genesis`. A `token` only reads.
     `ca` is a PEM file with certificates to trust for `https://` addresses, besides the system's.
+    With a key or a token it calls other hosts only at such addresses, unless `accept` has "plain-text", as for a VPN.
     """
 
     def __init__(
@@ -94,16 +95,21 @@ class Client:
         token: str | None = None,
         ca: str | os.PathLike[str] | None = None,
         patience: float = 20,
+        accept: str | Iterable[str] = (),
     ) -> None:
         nodes = [urls] if isinstance(urls, str) else [] if urls is None else list(urls)
         if urls is not None and not nodes:
             raise ValueError("urls is empty; expected at least one node, as host:port")
         if key is not None and token is not None:
             raise ValueError("pass a key or a token, not both: a key makes its own tokens")
+        accepted = {accept} if isinstance(accept, str) else set(accept)
+        if not accepted <= {"plain-text"}:
+            raise ValueError(f'accept is {sorted(accepted)}; a client can accept only "plain-text"')
         if not 0 <= patience < 2**32:
             raise ValueError(f"patience is {patience}; expected a number of seconds")
         command = [_program(), "call", "--pipe", f"--patience={math.ceil(patience)}"]
         command += [f"--node={node}" for node in nodes]
+        command += [f"--accept={name}" for name in accepted]
         if genesis is not None:
             command.append(f"--genesis={Path(genesis).absolute()}")
         if ca is not None:

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 # Each worker is a process and three file descriptors. The least recently used ones are stopped.
 _MAX_IDLE = 64
+REFUSED = 1
 USAGE = 2
 NO_ANSWER = 3
 # The calls on which a node may work for minutes, and the seconds between the notices that it still does.
@@ -74,8 +75,8 @@ class _Worker:
             return Result(**json.loads(line))
         message = process.stderr.read().decode(errors="replace").strip().removeprefix("gridseal: ")
         code = process.wait()
-        if code == USAGE:
-            return Result(USAGE, message)
+        if code in (REFUSED, USAGE):
+            return Result(code, message)
         # A process that was killed may have sent the write.
         ending = f"signal {-code}" if code < 0 else f"exit code {code}"
         return Result(NO_ANSWER, message or f"gridseal ended with {ending}")

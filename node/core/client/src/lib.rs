@@ -54,7 +54,8 @@
 //! as an error, and [`ApiResponse::ok`] doesn't.
 //!
 //! An address `https://host:port` uses TLS 1.3 or 1.2, and trusts the system's certificates and those of
-//! [`trust_ca_file`]. Redirects, forward proxies and cookies are not supported.
+//! [`trust_ca_file`]. Redirects, forward proxies and cookies are not supported. A client with a key or a
+//! token calls other hosts only at such addresses, unless the program calls [`accept_plain_text`].
 //!
 //! In a program that the simulator started, a client takes its time, timeouts and nonces from the simulator,
 //! and sends one request at a time.
@@ -74,6 +75,7 @@ pub mod https;
 pub mod key_file;
 mod liveness;
 mod long_read;
+mod plain_text;
 pub mod reader_token;
 mod request;
 mod response;
@@ -98,6 +100,9 @@ pub use connector::{Socket, connect, connect_tcp, set_listening_addresses, trust
 #[doc(hidden)]
 pub use environment::{new_nonce, simulated_nodes};
 pub use error::Error;
+pub use plain_text::accept_plain_text;
+#[doc(hidden)]
+pub use plain_text::may_send_token;
 pub use protocol;
 pub use request::ApiRequest;
 #[doc(hidden)]
@@ -273,6 +278,16 @@ impl Client {
         mut effect: Option<&mut Effect>,
     ) -> Attempt {
         let endpoint = &self.nodes[node % self.nodes.len()];
+        let has_credentials = token.is_some() || !matches!(self.credentials, Credentials::None);
+        if has_credentials && !may_send_token(endpoint.address()) {
+            let why = plain_text::refusal(endpoint.address());
+            // Another party's node may lack HTTPS, which is no reason to do without the others.
+            if self.nodes.iter().any(|other| may_send_token(other.address())) {
+                return Ok(Err(why));
+            }
+            return Err(Error::Impossible(why));
+        }
+
         let mut http = request.to_http(endpoint.address())?;
         if let Some(token) = token {
             http.headers_mut()

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use causes::Accepted;
+use gridseal_client::address::is_loopback;
 use jiff::tz::TimeZone;
 use ledger::AssetId;
 use ledger::model::estimate::is_mark;
@@ -13,9 +15,13 @@ use site::Definition;
 use crate::error::Error;
 use crate::payload::Unit;
 
+/// The only cause that the file can accept.
+const PLAIN_TEXT: &str = "plain-text";
+
 /// A checked configuration.
 #[derive(Debug)]
 pub struct Config {
+    pub(crate) accept: Accepted,
     pub(crate) data: PathBuf,
     pub(crate) metrics: Option<String>,
     pub(crate) epoch_ms: i64,
@@ -67,6 +73,19 @@ pub(crate) struct Url {
     pub(crate) is_tls: bool,
 }
 
+impl Url {
+    /// The broker's `host:port`.
+    pub(crate) fn authority(&self) -> String {
+        let Url { host, port, .. } = self;
+        let is_ipv6 = host.contains(':');
+        if is_ipv6 {
+            format!("[{host}]:{port}")
+        } else {
+            format!("{host}:{port}")
+        }
+    }
+}
+
 impl TryFrom<String> for Url {
     type Error = &'static str;
 
@@ -91,6 +110,8 @@ impl TryFrom<String> for Url {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
+    #[serde(default)]
+    accept: Accepted,
     data: Option<PathBuf>,
     metrics: Option<String>,
     epoch_seconds: Option<i64>,
@@ -148,6 +169,21 @@ impl Config {
             .map_err(|why| Error::Config(format!("{}: {why}", path.display())))
     }
 
+    /// Whether the file lets the password and the token go to other hosts without TLS.
+    #[must_use]
+    pub fn accepts_plain_text(&self) -> bool {
+        self.accept.contains(PLAIN_TEXT)
+    }
+
+    /// The broker's `host:port`, if a password would leave this host for it without TLS.
+    #[must_use]
+    pub fn broker_with_plain_password(&self) -> Option<String> {
+        let broker = self.mqtt.as_ref()?;
+        let authority = broker.url.authority();
+        let is_exposed = broker.password_file.is_some() && !broker.url.is_tls && !is_loopback(&authority);
+        is_exposed.then_some(authority)
+    }
+
     /// Makes it read standard input, even if the file names a broker.
     pub fn use_stdin(&mut self) {
         self.mqtt = None;
@@ -160,6 +196,8 @@ fn require(holds: bool, otherwise: &str) -> Result<(), String> {
 
 impl File {
     fn check(mut self, folder: &Path) -> Result<Config, String> {
+        let accepted = self.accept.check(&[&[PLAIN_TEXT]]);
+        accepted.map_err(|unknown| format!("`accept`: {unknown}"))?;
         let epoch_seconds = self.epoch_seconds.unwrap_or(900);
         require(
             (1..=86_400).contains(&epoch_seconds),
@@ -221,6 +259,7 @@ impl File {
             }
         }
         Ok(Config {
+            accept: self.accept,
             data: folder.join(self.data.unwrap_or_else(|| "forward-data".into())),
             metrics: self.metrics,
             epoch_ms: epoch_seconds * 1_000,

@@ -135,14 +135,7 @@ fn options(broker: &Broker, recorder: &Recorder) -> Result<MqttOptions, Error> {
 }
 
 async fn connect(url: Url) -> io::Result<TcpStream> {
-    let Url { host, port, .. } = url;
-    let is_ipv6 = host.contains(':');
-    let authority = if is_ipv6 {
-        format!("[{host}]:{port}")
-    } else {
-        format!("{host}:{port}")
-    };
-    gridseal_client::connect_tcp(&authority).await
+    gridseal_client::connect_tcp(&url.authority()).await
 }
 
 /// Runs one connection. Each has its own client, so that no acknowledgement reaches a later connection.

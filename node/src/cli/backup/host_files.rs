@@ -108,6 +108,11 @@ fn keys_in(data: &Path) -> BTreeSet<PathBuf> {
         // An earlier key may still be the registered one.
         keys.extend(identity::earlier_key_paths(&key));
         keys.insert(key);
+
+        let certificate = host_certificate::https_files(&identity::node_dir(data, node)).key;
+        if certificate.exists() {
+            keys.insert(certificate);
+        }
     }
     keys
 }

@@ -1,6 +1,7 @@
 //! `gridseal keys`: creates a cluster's identity or a node's key, and shows public keys.
 
 mod card;
+mod certificates;
 mod founding;
 
 use std::path::PathBuf;
@@ -17,8 +18,9 @@ use serde_json::json;
 use super::founding_zone::FoundingZone;
 use super::printed_commands::as_called;
 use super::rules::FirstRules;
-use super::support::{cards, client, cluster_file, fixed_settings, member_files};
+use super::support::{cards, client, cluster_file, fixed_settings, member_files, plain_text};
 use super::{ClusterPaths, Failure, table, verify};
+use server::base::config::Tls;
 use server::client::Client;
 use server::keys::identity::{self, key_x, os_entropy};
 use server::keys::jwks::{self, jwk};
@@ -45,9 +47,16 @@ enum Action {
     /// It prints the settings that can't be changed later, and overwrites nothing; `up` does this
     /// automatically. If nodes run on several machines, give each one genesis.json, time-zone, peers.key,
     /// its own node-<id>/ and, if it seals automatically or accepts unsigned development calls, gateway.key.
+    /// Nodes that other hosts can reach also get a certificate, and an https:// address in the cluster file.
     /// One machine creates all keys, so parties that don't trust each other use `keys card` and
     /// `keys genesis` instead.
     Init(Init),
+    /// Make or renew the HTTPS certificates of a cluster of `keys init`, and say which files go where.
+    ///
+    /// Run it beside genesis.json and the cluster file, after you have added, moved or removed a node there,
+    /// and when certificates are about to expire or have expired. It updates the cluster file and
+    /// certificates.pem. If the nodes may still run without TLS, it also prepares the change to TLS.
+    Certificates(certificates::Certificates),
     /// Found or join a cluster with other parties, step 1: create your secret keys, and print your public
     /// card.
     Card(card::MakeCard),
@@ -148,7 +157,8 @@ impl Keys {
     /// The data directory and other files of a node that the command may write.
     pub(super) fn written_paths(&self) -> Vec<PathBuf> {
         match &self.action {
-            Action::Init(init) => vec![init.place.data.clone()],
+            Action::Init(init) => certificates::written_paths(&init.place),
+            Action::Certificates(certificates) => certificates.written_paths(),
             Action::Card(card) => card.written_paths(),
             Action::Genesis(genesis) => [
                 vec![genesis.place.data.clone()],
@@ -181,11 +191,18 @@ impl Keys {
         }
         match self.action {
             Action::Init(init) => {
-                let (cluster, _) = cluster_file::of(&init.place)?;
-                cluster_file::openness::check_development(&cluster, "nothing was written")?;
+                let (cluster, file) = cluster_file::of(&init.place)?;
+                let tls = file.as_deref().map_or(Ok(Tls::default()), Tls::read)?;
+                let peers = tls.peers.and_then(|mode| plain_text::of_peers(&cluster, mode));
+                cluster_file::openness::check(&cluster, Vec::from_iter(peers), "nothing was written")?;
                 let data = init.place.data;
                 let is_new = !identity::genesis_path(&data).exists();
                 let zone = init.zone.of_new_cluster(&data)?;
+                // The genesis comes last, because it marks the founding as complete.
+                let mut certified = None;
+                if is_new && let Some(file) = &file {
+                    certified = certificates::found(file, &data)?;
+                }
                 let genesis = fixed_settings::found(
                     &data,
                     &cluster,
@@ -193,6 +210,9 @@ impl Keys {
                     !init.no_log,
                     zone.as_deref(),
                 )?;
+                if let Some(notice) = certified {
+                    errln!("{notice}");
+                }
                 if is_new && cluster.is_shipped() {
                     errln!("{}", as_called(NO_CLUSTER_FILE));
                 }
@@ -210,6 +230,7 @@ impl Keys {
                 outln!("cluster {} in {}", genesis.cluster(), data.display());
                 Ok(())
             }
+            Action::Certificates(certificates) => certificates.run(),
             Action::Show(show) => show.run(),
             Action::Voters(voters) => voters.run().await,
             Action::Card(card) => card.run(),

@@ -9,11 +9,13 @@ use gridseal_client::address::is_dial_out;
 use tokio::sync::watch;
 
 use crate::cli::Failure;
+use crate::cli::support::cluster_file::openness;
 use crate::cli::support::local_nodes::at;
 use crate::cli::support::member_files::{MemberFiles, all_addresses};
+use crate::cli::support::plain_text;
 use server::base::config::{Cluster, HttpsFiles, Member, PeerTlsMode, Tls, split_scheme};
 use server::keys::https::HttpsIdentity;
-use server::keys::identity::host_certificate::https_files;
+use server::keys::identity::host_certificate::{generated_files, https_files};
 use server::keys::identity::{Identity, earlier_key_paths, load_generation_keys, node_key_path, read_key};
 use server::start::Encryption;
 
@@ -48,25 +50,39 @@ impl EncryptionFlags {
             let why = "--peer-tls: a jointly founded cluster always requires TLS";
             return Err(Failure::Usage(why.to_owned()));
         }
-        let peers = self.peer_tls.unwrap_or(tls.peers);
+        let peers = self.peer_tls.or(tls.peers);
+        let peers = peers.unwrap_or_else(|| cluster.default_peer_tls());
+        let mut open = Vec::new();
+        if !joint {
+            open.extend(plain_text::of_peers(cluster, peers));
+        }
+
         let named = self.https_cert.clone().zip(self.https_key.clone());
         let files = named.map(|(cert, key)| HttpsFiles { cert, key });
-        let files = files.or(tls.https.remove(&identity.node));
-        let is_https = cluster
-            .node(identity.node)
-            .is_some_and(|member| split_scheme(&member.api).0);
-        let files =
-            files.or_else(|| Some(https_files(data)).filter(|generated| is_https && generated.key.exists()));
+        let mut files = files.or(tls.https.remove(&identity.node));
         if let Some(member) = cluster.node(identity.node) {
-            if files.is_none() && file.is_some_and(|file| serves_certificate_of_card(member, file)) {
-                return Err(at(&https_files(data).key)(
-                    "no such file; it holds the certificate of this node's card. Put your copy back, or repeat `gridseal keys card` with --renew. \
-                     If a proxy serves that certificate, give the node another bind_api, such as a port of 127.0.0.1",
-                ));
+            let generated = generated_files(data, member.id);
+            let (is_https, _) = split_scheme(&member.api);
+            if files.is_none() && is_https && generated.key.exists() {
+                files = Some(generated);
             }
-            let checked = check_scheme(member, files.is_some());
-            checked.map_err(|why| Failure::Usage(format!("{}: {why}", cluster.source)))?;
+
+            if files.is_none() {
+                if joint && file.is_some_and(|file| serves_certificate_of_card(member, file)) {
+                    return Err(at(&https_files(data).key)(
+                        "no such file; it holds the certificate of this node's card. Put your copy back, or repeat `gridseal keys card` with --renew. \
+                         If a proxy serves that certificate, give the node another bind_api, such as a port of 127.0.0.1",
+                    ));
+                }
+                open.extend(plain_text::of_api(cluster, member, data));
+            }
+            if open.is_empty() {
+                let checked = check_scheme(member, files.is_some());
+                checked.map_err(|why| Failure::Usage(format!("{}: {why}", cluster.source)))?;
+            }
         }
+        openness::check(cluster, open, "the node was not started")?;
+
         let https = files.as_ref().map(HttpsIdentity::load).transpose();
         let key_file = node_key_path(data, identity.node);
         let encryption = Encryption {
@@ -104,8 +120,8 @@ fn check_scheme(member: &Member, serves_https: bool) -> Result<(), String> {
     match (https, serves_https) {
         _ if authority != member.bind_api => Ok(()),
         (true, false) => Err(format!(
-            "node {id} has an https:// address but no certificate; set https_cert and https_key in its [[node]], or pass \
-             --https-cert and --https-key"
+            "node {id} has an https:// address but no certificate; copy the node-{id}/https.key that `gridseal keys certificates` \
+             makes, set https_cert and https_key in its [[node]], or pass --https-cert and --https-key"
         )),
         (false, true) => Err(format!(
             "node {id} has a certificate, so its address must be api = \"https://{authority}\""

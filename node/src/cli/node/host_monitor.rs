@@ -21,7 +21,7 @@ const EVERY: Duration = Duration::from_secs(1);
 pub(super) struct HostMonitor {
     pub(super) directory: PathBuf,
     pub(super) members: MemberMonitor,
-    /// The certificate of the node's card. An operator's own is in two files, so only SIGHUP says when both
+    /// The node's generated certificate. An operator's own is in two files, so only SIGHUP says when both
     /// are complete.
     pub(super) generated: Watched,
     pub(super) https: Option<(HttpsIdentity, HttpsFiles)>,

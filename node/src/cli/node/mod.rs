@@ -191,13 +191,12 @@ impl Node {
         let member = self.find_member(&cluster)?.clone();
 
         let identity = Identity::load(data, self.id, &cluster)?;
-        openness::check_development(&cluster, "the node was not started")?;
         openness::check_reads(&cluster, &identity.genesis)?;
         super::recover::check_finished(&self.place, &identity.genesis)?;
         warn_of_unspecified_addresses(&cluster);
 
         // Note the generated key's state before it is loaded, so that a renewal in between is not missed.
-        let generated_files = host_certificate::https_files(data);
+        let generated_files = host_certificate::generated_files(data, self.id);
         let mut generated_key = Watched::new([generated_files.key.clone()]);
         let (encryption, https_files) = self.encryption.load((&cluster, file), data, &identity)?;
         if https_files != Some(generated_files) {
@@ -360,7 +359,7 @@ struct Settings {
     /// `None` for the built-in one.
     cluster_file: Option<PathBuf>,
     https_files: Option<HttpsFiles>,
-    /// The key of the certificate of the node's card. It watches nothing unless the node serves that one.
+    /// The key of the node's generated certificate. It watches nothing unless the node serves that one.
     generated_key: Watched,
 }
 

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use clap::{Arg, ArgMatches};
 
 use super::{CLI, shell_option};
+use server::base::config::Exposure;
 
 /// An option that printed commands inherit. The value's name tells `--key FILE` from the public `--key X` of
 /// `member`.
@@ -21,9 +22,11 @@ const CA: Inherited = Inherited::new("ca", "FILE");
 const KEY: Inherited = Inherited::new("key", "FILE");
 const GENESIS: Inherited = Inherited::new("genesis", "FILE");
 const DATA: Inherited = Inherited::new("data", "DIR");
+/// Only its name `plain-text` belongs to the connection.
+const ACCEPT: Inherited = Inherited::new("accept", "NAME");
 
 /// `--token` is absent on purpose: it is a secret, and messages end up in logs and mails.
-const INHERITED: [Inherited; 6] = [NODE, CLUSTER, CA, KEY, GENESIS, DATA];
+const INHERITED: [Inherited; 7] = [NODE, CLUSTER, CA, KEY, GENESIS, DATA, ACCEPT];
 
 impl Inherited {
     const fn new(name: &'static str, value_name: &'static str) -> Self {
@@ -84,6 +87,9 @@ impl Connection {
                 if option == KEY && !Path::new(value).exists() {
                     continue;
                 }
+                if option == ACCEPT && value != Exposure::PLAIN_TEXT {
+                    continue;
+                }
 
                 let value = value.to_string_lossy();
                 if option != NODE {
@@ -111,7 +117,11 @@ impl Connection {
         let mut options = String::new();
         for (option, value) in &self.0 {
             let flag = format!("--{}", option.name);
-            let is_given = words.iter().any(|word| word.split('=').next() == Some(&flag));
+            let is_given = if *option == ACCEPT {
+                words.contains(&value.as_str())
+            } else {
+                words.iter().any(|word| word.split('=').next() == Some(&flag))
+            };
             if !is_given && option.find(&arguments).is_some() {
                 options.push(' ');
                 options += &shell_option(option.name, value);

@@ -8,6 +8,7 @@ mod links;
 mod problems;
 mod quarantine;
 mod stalemate;
+mod tls_rollout;
 mod too_old;
 mod unknown_keys;
 
@@ -130,6 +131,9 @@ impl Status {
             notice.on(&text::printable(&failure.to_string()));
             findings = self.check().await?;
         }
+        // These come after the wait, which serves to restart one node after the other.
+        let unfinished = tls_rollout::problems(&statuses(&findings.reports));
+        findings.problems.extend(unfinished);
 
         if self.json {
             findings.print_json()?;

@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::printed_commands::{as_called, quoted};
 use super::progress::Progress;
+use super::support::plain_text;
 use super::{Failure, causes, table, text};
 use server::outln;
 
@@ -78,7 +79,7 @@ impl Command {
         let supplied = study::Supplied {
             strict: self.strict,
             guess: (self.guess || self.no_guess).then_some(self.guess),
-            accept: self.accept,
+            accept: plain_text::option::others(&self.accept),
             ..study::Supplied::default()
         };
         let study = compare(&file, &out, &supplied)?;

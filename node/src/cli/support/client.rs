@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::local_nodes::is_loopback;
 use super::wait_notice::with_notices;
-use super::{cluster_file, dial_out};
+use super::{cluster_file, dial_out, plain_text};
 use crate::cli::{Failure, refusals};
 use server::base::config::split_scheme;
 use server::base::output;
@@ -78,9 +78,19 @@ impl Credentials {
         self.key.clone().or_else(|| inherited().map(PathBuf::from))
     }
 
+    /// The token of the command line, else that of the environment.
+    fn token(&self) -> Option<String> {
+        let inherited = || Some(variable("GRIDSEAL_TOKEN")?.to_string_lossy().into_owned());
+        self.token.clone().or_else(inherited)
+    }
+
     /// A client of these nodes with the key or the token, if there is one. Options win over the environment,
     /// and a key over a token.
     pub(in crate::cli) fn client(&self, nodes: Vec<String>, timeout: Duration) -> Result<Client, Failure> {
+        if self.key_path().is_some() || self.token().is_some() {
+            plain_text::check_token(&nodes)?;
+        }
+
         let client = self.identify(Client::new(nodes, timeout))?;
         refusals::reword_for(client.signer());
         Ok(client)
@@ -88,8 +98,7 @@ impl Credentials {
 
     fn identify(&self, client: Client) -> Result<Client, Failure> {
         let Some(path) = self.key_path() else {
-            let inherited = || Some(variable("GRIDSEAL_TOKEN")?.to_string_lossy().into_owned());
-            return Ok(match self.token.clone().or_else(inherited) {
+            return Ok(match self.token() {
                 Some(token) => client.with_token(token.trim()),
                 None => client,
             });

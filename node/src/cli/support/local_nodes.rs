@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub(in crate::cli) use gridseal_client::address::is_loopback;
 use ledger::{Genesis, NodeId};
 use protocol::request;
 use protocol::response::node::status::Status;
@@ -58,14 +59,6 @@ pub(in crate::cli) fn readable<T>(
 /// A failure that names the file or directory.
 pub(in crate::cli) fn at<E: std::fmt::Display>(path: &Path) -> impl Fn(E) -> Failure {
     move |error| Failure::Usage(format!("{}: {error}", path.display()))
-}
-
-/// Whether only this machine can reach a `host:port` address.
-pub(in crate::cli) fn is_loopback(address: &str) -> bool {
-    let ip = address
-        .parse::<std::net::SocketAddr>()
-        .map(|address| address.ip());
-    address.starts_with("localhost:") || ip.is_ok_and(|ip| ip.is_loopback())
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@ pub(super) mod local_nodes;
 pub(super) mod member_files;
 pub(super) mod ownership;
 pub(super) mod period;
+pub(super) mod plain_text;
 pub(super) mod poll;
 pub(super) mod ppas;
 pub(super) mod running_up;

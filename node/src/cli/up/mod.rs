@@ -30,7 +30,7 @@ use super::printed_commands::{self, as_called, quoted};
 use super::support::cluster_file::openness;
 use super::support::poll::Poll;
 use super::support::wait_notice::WaitNotice;
-use super::support::{cluster_file, local_nodes};
+use super::support::{cluster_file, local_nodes, plain_text};
 use super::{ClusterPaths, Failure, demo, help, rules};
 use server::base::config::{Cluster, api_url};
 use server::base::output;
@@ -127,8 +127,9 @@ impl Up {
             let message = "the demonstration makes unsigned calls, which only a development cluster accepts: use --no-demo";
             return Err(Failure::Usage(format!("{}: {message}", cluster.source)));
         }
-        openness::check_development(&cluster, "nothing was started")?;
         let data = &self.place.data;
+        let in_plain_text = plain_text::of_all_nodes(&cluster, file.as_deref(), data)?;
+        openness::check(&cluster, in_plain_text, "nothing was started")?;
         let _lock = lock(data)?;
         let (cluster, file) = match self.nodes {
             Some(count) => node_count::with_count(cluster, file, data, count.into())?,

@@ -134,7 +134,7 @@ fn explain(error: io::Error) -> io::Error {
     let why = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)) => {
             "the certificate's issuer is not trusted; name its certificate with --ca FILE, or as tls.ca in the cluster file. \
-             If the node has a new card, run `gridseal member add` with it"
+             If the node has a new certificate, get the current certificates.pem, or run `gridseal member add` with its new card"
         }
         Some(InvalidCertificate(CertificateError::Other(other)))
             if matches!(other.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity)) =>

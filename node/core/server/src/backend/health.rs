@@ -68,6 +68,8 @@ pub struct Health {
     pub(crate) needs_gateway_key: bool,
     /// The keys that peers presented in TLS, and that this node refuses because it doesn't know them.
     pub(crate) unknown_keys: BTreeMap<NodeId, raft::NodeKey>,
+    /// The members that connect in plain text, while TLS between hosts is only preferred.
+    pub(crate) plain_peers: Option<Vec<NodeId>>,
     /// The signatures that the newest block lacks.
     pub(crate) awaited_certificate: Option<AwaitedCertificate>,
     /// The cluster's id according to this node's genesis file.

@@ -244,6 +244,7 @@ impl Backend for Gateway {
                 .as_ref()
                 .map(PeerTls::unknown_keys)
                 .unwrap_or_default(),
+            plain_peers: self.plain_peers(),
             broken_link: self.inner.majority.broken_link(),
             changing: status.voters.len() > 1 || status.membership_at > status.committed,
             timing: self.inner.timing,

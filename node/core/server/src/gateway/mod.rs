@@ -200,6 +200,8 @@ pub(crate) struct Inner {
     pub(crate) unendorsed: Unendorsed,
     pub(crate) stalls: Mutex<Stalls>,
     pub(crate) tls: Option<PeerTls>,
+    /// Whether TLS between hosts is only preferred, although the operator hasn't accepted plain text.
+    pub(crate) is_rolling_out_tls: bool,
     pub(crate) lineage: Lineage,
     /// The blocks that this node computed and signed.
     pub(crate) signed: watch::Receiver<Option<SignedRange>>,
@@ -225,6 +227,14 @@ impl Gateway {
     pub fn enable_fault_injection(&self, parent: ParentChannel) {
         // A node has only one parent process, so a second call is ignored.
         let _ = self.inner.parent.set(parent);
+    }
+
+    /// The members that connect in plain text; `None` unless the node is rolling out TLS.
+    fn plain_peers(&self) -> Option<Vec<ledger::NodeId>> {
+        if !self.inner.is_rolling_out_tls {
+            return None;
+        }
+        Some(Vec::from_iter(self.inner.tls.as_ref()?.plain_peers()))
     }
 
     /// Updates the host status shown in the node's status, notices and metrics. `now` is the host's

@@ -60,8 +60,8 @@ impl HostStatus {
         let verb = if expires < now.get() { "expired" } else { "expires" };
         let at = jiff::Timestamp::from_millisecond(expires.cast_signed()).ok()?;
         Some(format!(
-            "the HTTPS certificate of node {node} {verb} at {at}; renew it and send the node SIGHUP, or, if it is from a card, repeat \
-             that `gridseal keys card` command with --renew"
+            "the HTTPS certificate of node {node} {verb} at {at}; renew it with `gridseal keys certificates`. If it is from a card, \
+             repeat that `gridseal keys card` command with --renew. After renewing one of your own, send the node SIGHUP"
         ))
     }
 }

@@ -10,7 +10,7 @@ use ledger::{Genesis, NodeId, PublicKey};
 use raft::{KeyRegistry, NodeKey, PeerTls, Secret};
 use tokio::sync::watch;
 
-use crate::base::config::PeerTlsMode;
+use crate::base::config::{Cluster, PeerTlsMode};
 use crate::keys::https::HttpsIdentity;
 use crate::runtime::notices::Notices;
 
@@ -34,6 +34,12 @@ pub struct Encryption {
 }
 
 impl Encryption {
+    /// Whether other hosts may connect in plain text only until all of them have TLS.
+    pub(super) fn is_rolling_out(&self, cluster: &Cluster, genesis: &Genesis) -> bool {
+        let is_preferred = self.peers == PeerTlsMode::Preferred && !genesis.is_joint();
+        is_preferred && cluster.remote_peer().is_some() && !cluster.accepts_plain_text()
+    }
+
     /// The peers' TLS, with the keys that count before the ledger has any; `None` if it is off.
     pub(super) fn peer_tls(
         &self,

@@ -202,6 +202,7 @@ fn new_gateway(
         unendorsed: Default::default(),
         stalls: Default::default(),
         tls: setup.tls.clone(),
+        is_rolling_out_tls: setup.encryption.is_rolling_out(cluster, &setup.config.genesis),
         signed,
         backlog: Arc::clone(&state.backlog),
         ready_at: state.ready_at.clone(),

@@ -21,7 +21,7 @@ use serde_json::json;
 use super::apply;
 use super::shared::{self, Session, Target};
 use crate::cli::progress::Progress;
-use crate::cli::support::client;
+use crate::cli::support::{client, plain_text};
 use crate::cli::{Failure, causes, table, text};
 use folder::Staging;
 use letterheads::Letterheads;
@@ -51,7 +51,12 @@ pub(super) struct Command {
     #[arg(long = "final")]
     is_final: bool,
     /// Bill despite this cause. The run's record and the invoices name it. Can be repeated.
-    #[arg(long, value_name = "NAME", requires = "is_final", value_parser = causes::names(&[NODE_CAUSES, FILE_CAUSES]))]
+    #[arg(
+        long,
+        value_name = "NAME",
+        requires_ifs = NODE_CAUSES.iter().chain(FILE_CAUSES).map(|name| (*name, "is_final")),
+        value_parser = causes::names(&[NODE_CAUSES, FILE_CAUSES])
+    )]
     accept: Vec<String>,
     /// The same as --accept missing-values. They count as 0, the invoices say so, and a later run corrects
     /// them.
@@ -157,7 +162,7 @@ impl Command {
     }
 
     fn accepted(&self) -> Accepted {
-        Accepted::from_iter(&self.accept).with(MISSING_VALUES, self.allow_missing)
+        Accepted::from_iter(plain_text::option::others(&self.accept)).with(MISSING_VALUES, self.allow_missing)
     }
 
     /// Checks a run, unless it is recorded or can't be final anyway.

@@ -29,8 +29,8 @@ pub(in crate::cli) fn is_production() -> bool {
 }
 
 /// The cluster file of the command line, else `./cluster.toml`, else the built-in one. The path is `None` for
-/// the built-in one. From then on, clients trust the CA that the file names, and also reach the party's own
-/// node where it listens.
+/// the built-in one. From then on, clients trust the CA that the file names, send plain text if the file
+/// accepts that, and also reach the party's own node where it listens.
 pub(in crate::cli) fn find(named: Option<&Path>) -> Result<(Cluster, Option<PathBuf>), Failure> {
     find_with_data(named, Path::new(DATA))
 }
@@ -47,6 +47,9 @@ pub(in crate::cli) fn find_with_data(
     let cluster = Cluster::read(path)?;
     let tls = Tls::read(path)?;
     HAS_READ_PRODUCTION.fetch_or(!cluster.development, Ordering::Relaxed);
+    if cluster.accepts_plain_text() {
+        gridseal_client::accept_plain_text();
+    }
     own_node::reach_directly(&cluster, &tls, &[data, &path.with_file_name(DATA)]);
     if let Some(ca) = tls.ca {
         trust_ca_file(&ca).map_err(|why| Failure::Usage(format!("{}: tls.ca: {why}", cluster.source)))?;

@@ -7,15 +7,36 @@ use crate::cli::support::local_nodes::is_loopback;
 use crate::cli::{Failure, causes};
 use server::base::config::{Cluster, Exposure, split_scheme};
 
-/// Refuses a development cluster that other hosts could reach, unless its file accepts that. `consequence`
-/// says what the command has left undone.
-pub(in crate::cli) fn check_development(cluster: &Cluster, consequence: &str) -> Result<(), Failure> {
-    if !cluster.serves_only_owner() {
+/// Stops at the causes that the cluster file doesn't accept: those of `plain-text` that the caller has found,
+/// and `open-development`. `consequence` says what the command has left undone.
+pub(in crate::cli) fn check(
+    cluster: &Cluster,
+    plain_text: Vec<Report>,
+    consequence: &str,
+) -> Result<(), Failure> {
+    let mut open = Vec::from_iter(open_development(cluster));
+    open.extend(plain_text);
+    if open.is_empty() {
         return Ok(());
     }
-    let Some(address) = address_beyond_loopback(cluster) else {
-        return Ok(());
-    };
+    causes::print(&open);
+
+    let mut names = Vec::from_iter(open.iter().map(|report| format!("{:?}", report.name)));
+    names.dedup();
+    Err(Failure::Refused(format!(
+        "{consequence}. Remedy what is named above, and repeat the command. If it is intended, add {} to `accept = [...]` at the \
+         top of {}",
+        names.join(" and "),
+        cluster.source
+    )))
+}
+
+/// The open cause of a development cluster that other hosts could reach.
+fn open_development(cluster: &Cluster) -> Option<Report> {
+    if !cluster.serves_only_owner() {
+        return None;
+    }
+    let address = address_beyond_loopback(cluster)?;
 
     let cause = Exposure::OpenDevelopment {
         address: address.to_owned(),
@@ -23,18 +44,12 @@ pub(in crate::cli) fn check_development(cluster: &Cluster, consequence: &str) ->
     let message = format!(
         "this development cluster has the address {address}, so anybody who reaches it could read and change its data without a key"
     );
-    causes::print(&[Report::of(&cause, message)
+    let report = Report::of(&cause, message)
         .remedy(Remedy::new(
             "For real use, write `development = false`. A cluster that is founded already can't change, so found a new one with --data DIR",
         ))
-        .remedy(Remedy::new("To try things out, give all nodes addresses on 127.0.0.1"))]);
-
-    Err(Failure::Refused(format!(
-        "{consequence}. Remedy what is named above, and repeat the command. If it is intended, add \"{}\" to `accept = [...]` at the \
-         top of {}",
-        Exposure::OPEN_DEVELOPMENT,
-        cluster.source
-    )))
+        .remedy(Remedy::new("To try things out, give all nodes addresses on 127.0.0.1"));
+    Some(report)
 }
 
 /// Refuses public reads in a jointly founded cluster.

@@ -7,7 +7,7 @@ use std::path::Path;
 use gridseal_client::set_listening_addresses;
 
 use server::base::config::{Cluster, Member, Tls, split_scheme};
-use server::keys::identity::host_certificate::https_files;
+use server::keys::identity::host_certificate::generated_files;
 use server::keys::identity::node_key_path;
 
 /// Makes this process's clients also try the listening addresses of this host's node. Its key is in the first
@@ -35,7 +35,7 @@ fn own_node<'a>(cluster: &'a Cluster, tls: &Tls, data_dirs: &[&Path]) -> Option<
 /// Whether the node runs on this host with a certificate. Behind a proxy it has none, and a customer lacks
 /// its key.
 fn serves_https_here(node: &Member, tls: &Tls, data: &Path) -> bool {
-    let has_certificate = tls.https.contains_key(&node.id) || https_files(data).key.exists();
+    let has_certificate = tls.https.contains_key(&node.id) || generated_files(data, node.id).key.exists();
     split_scheme(&node.api).0 && has_certificate && node_key_path(data, node.id).is_file()
 }
 
@@ -61,6 +61,8 @@ fn listening_addresses(node: &Member) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use std::fs;
+
+    use server::keys::identity::host_certificate::https_files;
 
     use super::*;
 

@@ -3,6 +3,7 @@
 
 mod accepted;
 mod listening;
+mod operator;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,6 +17,7 @@ use serde::Deserialize;
 use toml::{Spanned, Value};
 
 pub(in crate::cli) use self::listening::{all_addresses, has_dns_name};
+pub(in crate::cli) use self::operator::{https_api, is_for};
 use super::drafts;
 use super::local_nodes::at;
 use crate::cli::Failure;
@@ -27,6 +29,8 @@ use server::keys::identity::host_certificate::HostCertificate;
 const BUNDLE: &str = "certificates.pem";
 /// The line above a certificate that doesn't come from a card.
 const CA_LABEL: &str = "# from --ca\n";
+/// What follows `# node ID` above a certificate that has been renewed, but that the node may still serve.
+const EARLIER: &str = ", earlier";
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
 
@@ -248,7 +252,7 @@ impl MemberFiles {
                 self.text.insert_str(header.end, &line);
             }
             (None, None) => self.append(&format!(
-                "\n# The certificates from the nodes' cards.\n[tls]\n{line}"
+                "\n# The nodes' certificates, which clients trust.\n[tls]\n{line}"
             )),
         }
         self.bundle = Some((path, bundle));
@@ -300,6 +304,7 @@ fn certificate_blocks(pem_file: &str) -> impl Iterator<Item = (&str, &str)> {
 }
 
 fn is_node_label(line: &str) -> bool {
+    let line = line.strip_suffix(EARLIER).unwrap_or(line);
     line.strip_prefix("# node ")
         .is_some_and(|id| id.parse::<NodeId>().is_ok())
 }

@@ -104,6 +104,16 @@ pub struct Status {
     pub last_entry: LastEntry,
     /// The IANA name of the cluster's time zone, in which commands read dates; null if this node has none.
     pub time_zone: Option<String>,
+    /// The progress of the change to TLS between hosts; null unless this node runs with `peers = "preferred"`,
+    /// and its cluster file doesn't accept `plain-text`.
+    pub tls_rollout: Option<TlsRollout>,
+}
+
+/// The state of a node that prefers TLS, but still lets other hosts connect without it.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct TlsRollout {
+    /// The members whose newest connection with this node is in plain text.
+    pub plain_peers: Vec<NodeId>,
 }
 
 impl Status {

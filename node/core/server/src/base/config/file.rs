@@ -104,7 +104,7 @@ struct File {
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct TlsTable {
-    peers: PeerTlsMode,
+    peers: Option<PeerTlsMode>,
     ca: Option<PathBuf>,
 }
 

@@ -1,16 +1,17 @@
-//! The self-signed HTTPS certificate in a card, and the file `DATA/https.key`, which holds it together with
-//! its private key.
+//! A node's self-signed HTTPS certificate, and the file `https.key`, which holds it together with its private
+//! key. That of a card is in the data directory, and that of `gridseal keys init` in the node's directory.
 
 use std::path::{Path, PathBuf};
 
+pub use gridseal_client::address::host_of;
 use gridseal_client::certificate::Scope;
-use ledger::Timestamp;
 use ledger::crypto::digest::digest;
+use ledger::{NodeId, Timestamp};
 use rcgen::{CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair};
 use rustls::pki_types::{CertificateDer, ServerName};
 
-use super::IdentityError;
 use super::key_file::replace;
+use super::{IdentityError, node_dir};
 use crate::base::config::{HttpsFiles, split_scheme};
 use crate::base::https::certificates;
 use crate::keys::{https, to_pem};
@@ -30,8 +31,8 @@ pub struct NewCertificate {
     key: KeyPair,
 }
 
-/// The files of the certificate that `gridseal keys card` makes. One file holds both parts, so that a renewal
-/// is atomic.
+/// The files of the generated certificate in a directory. One file holds both parts, so that a renewal is
+/// atomic.
 #[must_use]
 pub fn https_files(data: &Path) -> HttpsFiles {
     HttpsFiles {
@@ -40,16 +41,16 @@ pub fn https_files(data: &Path) -> HttpsFiles {
     }
 }
 
-fn path(data: &Path) -> PathBuf {
-    data.join("https.key")
+/// The files of a node's generated certificate: those in its own directory if they exist, and else those of a
+/// card.
+#[must_use]
+pub fn generated_files(data: &Path, node: NodeId) -> HttpsFiles {
+    let own = https_files(&node_dir(data, node));
+    if own.key.exists() { own } else { https_files(data) }
 }
 
-/// The host of an API or peer address, without the brackets of IPv6.
-#[must_use]
-pub fn host_of(address: &str) -> &str {
-    let (_, authority) = split_scheme(address);
-    let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
-    host.trim_matches(['[', ']'])
+fn path(data: &Path) -> PathBuf {
+    data.join("https.key")
 }
 
 impl HostCertificate {

@@ -9,6 +9,7 @@
 //! DATA/peers.key            the shared secret that authenticates peers
 //! DATA/https.key            the private key and the certificate of a card that names a host
 //! DATA/node-<id>/node.key   signs that node's block headers
+//! DATA/node-<id>/https.key  the same as DATA/https.key, in a cluster that one operator founded
 //! ```
 //!
 //! [`init`] never overwrites and writes `genesis.json` last, so a data directory is either complete or can be

@@ -7,7 +7,7 @@ use ledger::{NodeId, PublicKey};
 use protocol::response::Hex;
 use protocol::response::node::status::{
     Actors, Checkpoints, Generation, Host, KeyStatus, Member, PresentedKey, RulesStatus, SealSettings,
-    Status, TimeStatus, TimingSettings,
+    Status, TimeStatus, TimingSettings, TlsRollout,
 };
 use serde_json::json;
 
@@ -99,6 +99,10 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         damaged_files: health.unrepaired_files,
         last_entry: health.last_entry,
         time_zone: health.time_zone.clone(),
+        tls_rollout: health
+            .plain_peers
+            .clone()
+            .map(|plain_peers| TlsRollout { plain_peers }),
         checkpoints: Checkpoints {
             required: health.checkpoints.required,
             certified: health.checkpoints.certified,

@@ -1,0 +1,142 @@
+//! The changes of `gridseal keys certificates` to the files of a cluster that one operator founded.
+
+use gridseal_client::address::split_scheme;
+use ledger::{NodeId, Timestamp};
+use toml::Value;
+
+use super::{EARLIER, MemberFiles, certificate_blocks, host_certificate, is_node_label, whole_lines};
+use crate::cli::Failure;
+use crate::cli::support::local_nodes::at;
+use server::base::config::{Member, Tls};
+use server::keys::identity::host_certificate::HostCertificate;
+
+/// The `https://` form of a node's API address.
+pub(in crate::cli) fn https_api(node: &Member) -> String {
+    let (_, authority) = split_scheme(&node.api);
+    format!("https://{authority}")
+}
+
+/// Whether the certificate is for the host of this node's API.
+pub(in crate::cli) fn is_for(certificate: &HostCertificate, node: &Member) -> bool {
+    HostCertificate::new(certificate.der().to_vec(), &https_api(node)).is_ok()
+}
+
+fn earlier_entry(id: NodeId, certificate: &HostCertificate) -> String {
+    format!("# node {id}{EARLIER}\n{}", certificate.pem())
+}
+
+impl MemberFiles {
+    /// The settings for encryption, with the changes so far and with paths as the file has them.
+    pub(in crate::cli) fn tls(&self) -> Result<Tls, Failure> {
+        Ok(Tls::parse(&self.path.display().to_string(), &self.text)?)
+    }
+
+    /// The path of the bundle.
+    pub(in crate::cli) fn bundle_path(&self) -> Result<std::path::PathBuf, Failure> {
+        Ok(self.read_bundle()?.0)
+    }
+
+    /// Whether the bundle has changes that are yet to be written.
+    pub(in crate::cli) fn has_changed_bundle(&self) -> bool {
+        self.bundle.is_some()
+    }
+
+    /// Whether the bundle has a certificate that was generated for any node.
+    pub(in crate::cli) fn has_node_certificates(&self) -> Result<bool, Failure> {
+        let (_, bundle) = self.read_bundle()?;
+        Ok(certificate_blocks(&bundle).any(|(label, _)| is_node_label(label)))
+    }
+
+    /// Gives the node an `https://` address, and makes clients trust this certificate for it. They go on
+    /// trusting the one before, so that they can get the bundle before the node gets its new key.
+    pub(in crate::cli) fn serve_https(
+        &mut self,
+        node: &Member,
+        certificate: &HostCertificate,
+        now: Timestamp,
+    ) -> Result<(), Failure> {
+        self.set_option(node.id, "api", &https_api(node))?;
+        let previous = self.stored_certificate(node.id);
+        if previous.as_ref() == Some(certificate) {
+            return Ok(());
+        }
+
+        self.set_certificate(node.id, Some(&certificate.pem()))?;
+        if let Some(previous) = previous
+            && is_for(&previous, node)
+            && previous.expires() > now
+        {
+            self.edit_bundle(None, &earlier_entry(node.id, &previous))?;
+        }
+        Ok(())
+    }
+
+    /// Drops the certificates of nodes that have left or moved, and earlier ones that have expired.
+    pub(in crate::cli) fn drop_unused_certificates(&mut self, now: Timestamp) -> Result<(), Failure> {
+        if !self.has_node_certificates()? {
+            return Ok(());
+        }
+        let cluster = self.cluster()?;
+        let (path, bundle) = self.read_bundle()?;
+        // A bundle that is yet to be written has only current certificates.
+        let stored = gridseal_client::https::certificates(&path).unwrap_or_default();
+
+        for certificate in stored.iter().filter_map(|der| host_certificate(der)) {
+            let pem = certificate.pem();
+            let mut blocks = certificate_blocks(&bundle);
+            let Some((label, _)) =
+                blocks.find(|(label, found)| is_node_label(label) && *found == pem.trim_end())
+            else {
+                continue;
+            };
+
+            let is_in_use = cluster.nodes.iter().any(|node| {
+                let is_current = label == format!("# node {}", node.id);
+                let is_earlier = label == format!("# node {}{EARLIER}", node.id);
+                is_for(&certificate, node) && (is_current || (is_earlier && certificate.expires() > now))
+            });
+            if !is_in_use {
+                self.drop_entry(&format!("{label}\n{pem}"))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn drop_entry(&mut self, entry: &str) -> Result<(), Failure> {
+        let (_, bundle) = self.read_bundle()?;
+        match bundle.find(entry) {
+            Some(start) => self.edit_bundle(Some(start..start + entry.len()), ""),
+            None => Ok(()),
+        }
+    }
+
+    /// Sets `tls.peers` to `preferred`.
+    pub(in crate::cli) fn prefer_peer_tls(&mut self) -> Result<(), Failure> {
+        const LINE: &str = "peers = \"preferred\"\n";
+
+        self.append("");
+        match self.layout()?.tls {
+            Some(table) => match table.get_ref().get("peers") {
+                Some(old) => self
+                    .text
+                    .replace_range(old.span(), &Value::from("preferred").to_string()),
+                None => {
+                    let header = whole_lines(&self.text, table.span().start..table.span().start);
+                    self.text.insert_str(header.end, LINE);
+                }
+            },
+            None => self.append(&format!("\n[tls]\n{LINE}")),
+        }
+        Ok(())
+    }
+
+    /// Fails if the changes have missed their places, as in a file that has `[tls]` as an inline table.
+    pub(in crate::cli) fn check_changes(&self) -> Result<(), Failure> {
+        let unusable = |_| {
+            at(&self.path)(
+                "can't be updated; write each node as a [[node]] section, and [tls] as a section too",
+            )
+        };
+        self.cluster().map(drop).map_err(unusable)
+    }
+}
