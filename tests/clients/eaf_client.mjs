@@ -98,3 +98,12 @@ test("mistakes are thrown", async () => {
   await assert.rejects(direct.call("../metrics"), /expected service.action/);
   await assert.rejects(direct.call("contract.add", { price: Number("0,12") }), /price is NaN/);
 });
+
+test("a token goes to another host in plain text only if that is accepted", () => {
+  for (const exposed of ["192.0.2.1:3000", "http://127.0.0.1.example:3000"]) {
+    assert.throws(() => connect([node, exposed], { token: "secret" }), /unencrypted/);
+    connect(exposed, { token: "secret", accept: ["plain-text"] });
+    connect(exposed);
+  }
+  connect([node, "localhost:3000", "[::1]:3000", "https://192.0.2.1:3000"], { token: "secret" });
+});

@@ -12,5 +12,6 @@ mod failover;
 mod logs;
 mod membership;
 mod partitions;
+mod plain_text;
 mod rules_upgrade;
 mod stalls;

@@ -108,8 +108,13 @@ fn an_operators_listener_serves_plain_http_to_a_proxy_that_has_the_cards_certifi
     // The record of the card stays, because a renewal also adds one to the file of an earlier release.
     let listener = format!("\nbind_api = {:?}\npeer = ", address.replace("127.0.0.1", "[::]"));
     let text = fs::read_to_string(&file).expect("the cluster file");
-    fs::write(&file, text.replace("\npeer = ", &listener)).expect("written");
+    let text = text.replace("\npeer = ", &listener);
+    fs::write(&file, &text).expect("written");
     fs::remove_file(coop.dir.join("data/https.key")).expect("the key");
+
+    // The proxy may be on another host, so the way from there has to be accepted.
+    refused(&coop, &["node"], 1, "plain-text");
+    fs::write(&file, format!("accept = [\"plain-text\"]\n{text}")).expect("written");
 
     let _node = Running::start(&coop, &[]);
     eventually("the node answers in plain HTTP", SOON, || {

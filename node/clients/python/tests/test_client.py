@@ -100,6 +100,18 @@ def test_another_cluster_a_missing_key_and_silence_are_told_apart(node, tmp_path
     assert silence.value.idempotency_key
 
 
+def test_a_token_goes_to_another_host_in_plain_text_only_if_that_is_accepted():
+    # As a client's address this means the same machine, but it doesn't count as loopback.
+    address = free_address().replace("127.0.0.1", "0.0.0.0")
+    with pytest.raises(gridseal.ClientError, match="plain-text") as refusal:
+        gridseal.Client(address, token="secret").call("asset.find")
+    assert not isinstance(refusal.value, gridseal.NoAnswer)
+    with pytest.raises(gridseal.NoAnswer, match="refused"):
+        gridseal.Client(address, token="secret", accept=["plain-text"], patience=0).call("asset.find")
+    with pytest.raises(ValueError, match="plain-text"):
+        gridseal.Client(address, accept=["missing-values"])
+
+
 def test_a_502_of_a_tls_1_2_proxy_is_an_unknown_outcome(tmp_path):
     class BadGateway(http.server.BaseHTTPRequestHandler):
         def do_POST(self):
