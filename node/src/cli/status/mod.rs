@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use admin::status::causes::Causes;
 use admin::status::problems::{self, Problem};
-use admin::status::{clocks, leadership, links, quarantine, stalemate, unknown_keys};
+use admin::status::{clocks, leadership, links, quarantine, stalemate, tls_rollout, unknown_keys};
 use clap::Args;
 use gridseal_client::address::is_dial_out;
 use gridseal_client::{ApiRequest, ApiResponse, Client};
@@ -122,6 +122,9 @@ impl Status {
             notice.on(&text::printable(&failure.to_string()));
             findings = self.check().await?;
         }
+        // These come after the wait, which serves to restart one node after the other.
+        let unfinished = tls_rollout::problems(&statuses(&findings.reports));
+        findings.problems.extend(unfinished);
 
         if self.json {
             findings.print_json()?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+pub use gridseal_client::address::is_loopback;
 use ledger::NodeId;
 
 use crate::Failure;
@@ -28,14 +29,6 @@ pub fn ids(data: &Path) -> Vec<NodeId> {
         .collect();
     ids.sort_unstable();
     ids
-}
-
-/// Whether only this machine can reach a `host:port` address.
-pub fn is_loopback(address: &str) -> bool {
-    let ip = address
-        .parse::<std::net::SocketAddr>()
-        .map(|address| address.ip());
-    address.starts_with("localhost:") || ip.is_ok_and(|ip| ip.is_loopback())
 }
 
 /// A failure that names the file or directory.

@@ -7,6 +7,7 @@ pub mod links;
 pub mod problems;
 pub mod quarantine;
 pub mod stalemate;
+pub mod tls_rollout;
 mod too_old;
 pub mod unknown_keys;
 
