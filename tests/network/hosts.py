@@ -117,9 +117,10 @@ class Host:
             target.with_name("arriving").replace(target)
 
     def send_node_keys(self, other: "Host", node: int) -> None:
-        """Copies what every release needs to run a founder's node."""
+        """Copies the shared files of a founding, and the folder of one node."""
         shared = ["cluster.toml", "data/genesis.json", "data/time-zone", "data/peers.key", "data/gateway.key"]
-        self.send(other, *shared, f"data/node-{node}/node.key")
+        own = [f"data/node-{node}/{file.name}" for file in (self.folder / f"data/node-{node}").iterdir()]
+        self.send(other, *shared, *own)
 
 
 def files_for(printed: str, node: int | None) -> list[str]:

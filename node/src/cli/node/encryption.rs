@@ -15,8 +15,10 @@ use crate::cli::support::member_files::{MemberFiles, all_addresses};
 use crate::cli::support::plain_text;
 use server::base::config::{Cluster, HttpsFiles, Member, PeerTlsMode, Tls, split_scheme};
 use server::keys::https::HttpsIdentity;
-use server::keys::identity::host_certificate::{generated_files, https_files};
-use server::keys::identity::{Identity, earlier_key_paths, load_generation_keys, node_key_path, read_key};
+use server::keys::identity::host_certificate::{HostCertificate, generated_files, https_files};
+use server::keys::identity::{
+    Identity, earlier_key_paths, load_generation_keys, node_dir, node_key_path, read_key,
+};
 use server::start::Encryption;
 
 /// How often the key files are read again.
@@ -64,6 +66,7 @@ impl EncryptionFlags {
             let generated = generated_files(data, member.id);
             let (is_https, _) = split_scheme(&member.api);
             if files.is_none() && is_https && generated.key.exists() {
+                warn_of_other_host(member, data);
                 files = Some(generated);
             }
 
@@ -93,6 +96,20 @@ impl EncryptionFlags {
             https: https.map_err(Failure::Usage)?,
         };
         Ok((encryption, files))
+    }
+}
+
+/// Warns if the node has moved without its new certificate. It still starts, because the majority may need it.
+fn warn_of_other_host(member: &Member, data: &Path) {
+    let directory = node_dir(data, member.id);
+    let key = https_files(&directory).key;
+    if key.exists() && HostCertificate::load(&directory, &member.api) == Ok(None) {
+        tracing::warn!(
+            "{} is for another host than {}, so clients will refuse this node. Run `gridseal keys certificates` on the admin's \
+             machine, and copy the files that it names",
+            key.display(),
+            member.api
+        );
     }
 }
 
