@@ -31,7 +31,7 @@ fn page(keys: &str, code: i32) -> Page {
 #[test]
 fn each_unmet_expectation_is_named_with_its_reason_its_moment_and_its_faults() {
     let page = page(
-        "fault = [{ at = '900ms', do = 'transfer', node = 1 }, { at = '1600ms', do = 'kill', node = 1, for = '1s' }]
+        "fault = [{ at = '900ms', do = 'transfer', node = 1 }, { at = '1600ms', do = 'partition', node = 1, for = '1s' }]
         expect = ['bill of ann is 9.99', 'node 1 leads at 2500ms', 'writes resume within 120ms', 'the nodes agree']",
         1,
     );
@@ -45,7 +45,7 @@ fn each_unmet_expectation_is_named_with_its_reason_its_moment_and_its_faults() {
         &[
             "“writes resume within 120ms” is not met",
             "<a href=\"#at=1720\">the limit ran out at 1.720 s</a>",
-            "Faults during the wait: n1 is killed; the page cache survives (1.600 s to 2.600 s).",
+            "Fault during the wait: n1 is cut off from the other nodes (1.600 s to 2.600 s).",
         ],
     );
     assert_contains(
@@ -56,7 +56,7 @@ fn each_unmet_expectation_is_named_with_its_reason_its_moment_and_its_faults() {
 
     assert_contains(
         &page.picture,
-        &[">“writes resume within 120ms” is not met: waited 0."],
+        &[">wait too long: “writes resume within 120ms” is not met</text>"],
     );
     assert_contains(&page.rest, &["\"firstFailureMs\":1720"]);
 }

@@ -218,7 +218,7 @@ fn a_scenario_needs_something_to_test() {
     for command in [
         "scenario empty.toml",
         "scenario settings.toml",
-        "explore settings.toml",
+        "explore settings.toml --seeds 0..1",
     ] {
         assert_contains(&folder.run(command, 2), &["the scenario has nothing to test"]);
     }

@@ -1,12 +1,14 @@
 //! Finds the seals that a fault kept from being certified, and the reason.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use checkers::oracle::book::quorum;
 use serde::Serialize;
 
 use super::waits::{certified_index, first_certified_ms};
-use crate::faults::timeline::{Event, EventKind, Topology};
+use crate::faults::timeline::{Event, EventKind};
+use crate::support::trace::Origin;
 
 /// A seal that has waited for less than this, among enough voters, was only about to be certified.
 const USUAL_WAIT_MS: u64 = 1_000;
@@ -32,29 +34,28 @@ impl Uncertified {
     /// Returns `None` if certificates kept up during `lasts`.
     pub(crate) fn during(events: &[Event], lasts: &Range<u64>) -> Option<Self> {
         let mut certified = 0;
-        let mut topology = None;
         let mut blocks = Vec::new();
         for event in events.iter().take_while(|event| event.at_ms < lasts.end) {
             certified = certified.max(certified_index(event).unwrap_or(0));
-            match &event.what {
-                EventKind::Topology(now) => topology = Some(&**now),
-                EventKind::NewestBlock { index, new_seals, .. }
-                    if *new_seals > 0 && event.at_ms >= lasts.start =>
-                {
-                    blocks.push(Block {
-                        made_ms: event.at_ms,
-                        index: *index,
-                        seals: *new_seals,
-                    });
-                }
-                _ => {}
+            if let EventKind::NewestBlock {
+                index,
+                new_seals: seals @ 1..,
+                ..
+            } = event.what
+                && event.at_ms >= lasts.start
+            {
+                blocks.push(Block {
+                    made_ms: event.at_ms,
+                    index,
+                    seals,
+                });
             }
         }
 
         blocks.retain(|block| block.index > certified);
         let oldest = blocks.first()?;
         let newest = blocks.last()?;
-        let why = topology.and_then(lack_of_signers);
+        let why = lack_of_signers(events, lasts.end);
         if why.is_none() && oldest.made_ms + USUAL_WAIT_MS > lasts.end {
             return None;
         }
@@ -67,12 +68,26 @@ impl Uncertified {
     }
 }
 
-/// Says why no leader could have collected enough signatures, if that is so.
-fn lack_of_signers(topology: &Topology) -> Option<String> {
+/// Says why no leader could have collected enough signatures just before a time, if that is so.
+pub(super) fn lack_of_signers(events: &[Event], at_ms: u64) -> Option<String> {
+    let mut topology = None;
+    // A node with an alarm still follows, but signs nothing.
+    let mut alarmed = BTreeSet::new();
+    for event in events.iter().take_while(|event| event.at_ms < at_ms) {
+        match (&event.what, event.who) {
+            (EventKind::Topology(now), _) => topology = Some(&**now),
+            (EventKind::Alarm(_), Origin::Node(node)) => {
+                alarmed.insert(node);
+            }
+            _ => {}
+        }
+    }
+
+    let topology = topology?;
     for voters in &topology.voters {
         let reached = |leader: &u64| {
             voters
-                .iter()
+                .difference(&alarmed)
                 .filter(|node| topology.reaches(*leader, **node))
                 .count()
         };
@@ -93,7 +108,22 @@ fn lack_of_signers(topology: &Topology) -> Option<String> {
 mod tests {
     use super::*;
     use crate::report::test_events::{newest_block, topology};
-    use crate::support::trace::Origin;
+
+    #[test]
+    fn a_node_with_an_alarm_is_no_signer() {
+        let events = [
+            (100, Origin::World, topology(5, &[1], &[])),
+            (200, Origin::Node(5), EventKind::Alarm(String::new())),
+        ];
+        let events = events.map(|(at_ms, who, what)| Event { at_ms, who, what });
+
+        assert_eq!(lack_of_signers(&events, 200), None);
+        assert!(
+            lack_of_signers(&events, 201)
+                .unwrap()
+                .ends_with("only 3 could work together")
+        );
+    }
 
     #[test]
     fn seals_count_if_voters_are_lacking_or_they_have_waited_long() {

@@ -15,6 +15,7 @@ use crate::report::availability::Wait;
 use crate::report::related::Line;
 use crate::report::text::findings::{self, shortened};
 use crate::report::text::timeline_lines;
+use crate::report::uncertified::lack_of_signers;
 use crate::report::verdict::Verdict;
 use crate::scenario::{Expect, RunSpec};
 
@@ -173,8 +174,8 @@ fn circumstances(when: When, faults: &[NamedFault], assessment: &Assessment) -> 
         begun.partition(|fault| fault.lasts.end >= *period.start());
 
     let mut heading = match when {
-        When::At(_) => "Faults at that moment",
-        When::Overdue { .. } => "Faults during the wait",
+        When::At(_) => "Fault at that moment",
+        When::Overdue { .. } => "Fault during the wait",
         // The picture below shows all of them.
         When::End(_) => return Vec::new(),
     };
@@ -186,25 +187,19 @@ fn circumstances(when: When, faults: &[NamedFault], assessment: &Assessment) -> 
         return vec!["No fault had struck by then.".to_owned()];
     }
 
-    let named = suspects.iter().take(MAX_FAULTS);
-    let mut named = Vec::from_iter(named.map(|fault| describe(fault, &assessment.moments)));
-    if suspects.len() > MAX_FAULTS {
-        named.push(format!("and {} more", suspects.len() - MAX_FAULTS));
+    let mut sentences = Vec::new();
+    for fault in suspects.iter().take(MAX_FAULTS) {
+        sentences.push(format!("{heading}: {}.", describe(fault, &assessment.moments)));
     }
-    let mut sentences = vec![format!("{heading}: {}.", named.join("; "))];
+    if suspects.len() > MAX_FAULTS {
+        let others = counted((suspects.len() - MAX_FAULTS) as u64, "more fault(s)");
+        sentences.push(format!("The picture has {others} of that time."));
+    }
 
-    for around in assessment
-        .agreement
-        .iter()
-        .flat_map(|agreement| &agreement.faults)
+    if let When::Overdue { .. } = when
+        && let Some(why) = lack_of_signers(&assessment.report.timeline.events, when.at_ms())
     {
-        let is_suspect = suspects
-            .iter()
-            .any(|fault| fault.lasts == (around.from_ms..around.until_ms));
-        if is_suspect && let Some(why) = around.uncertified.as_ref().and_then(|seals| seals.why.as_ref()) {
-            sentences.push(format!("Seals stayed uncertified, because {why}."));
-            break;
-        }
+        sentences.push(format!("Nothing could be certified then, because {why}."));
     }
     sentences
 }

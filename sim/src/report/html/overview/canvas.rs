@@ -43,7 +43,7 @@ pub(super) fn text_width(text: &str) -> f64 {
 
 /// The same for bold text.
 pub(super) fn label_width(text: &str) -> f64 {
-    1.1 * text_width(text)
+    1.17 * text_width(text)
 }
 
 impl Canvas {

@@ -46,7 +46,7 @@ pub(super) fn draw(
     let gap = agreement.and_then(|agreement| Gap::widest(&agreement.faults, &not_compared));
 
     let end_ms = end_ms(case, run, gap.as_ref(), failures);
-    let strips = Strips::arrange(faults, failures, end_ms, &assessment.moments);
+    let strips = Strips::arrange(faults, failures, end_ms);
 
     let mut panels = Canvas::new(end_ms, strips.height());
     let mut shown = timeline.events.iter().take_while(|event| event.at_ms <= end_ms);

@@ -6,7 +6,7 @@ use checkers::wording::list;
 
 use super::canvas::{Anchor, Canvas, LEFT, PURPLE, RED, RIGHT, label_width};
 use super::gap::Gap;
-use crate::faults::moments::{Moments, seconds};
+use crate::faults::moments::Moments;
 use crate::report::html::failures::{Failure, When};
 use crate::report::html::named_faults::NamedFault;
 use crate::report::text::findings::shortened;
@@ -21,7 +21,7 @@ const MAX_DESCRIPTION_CHARS: usize = 110;
 /// The short names that fit into one strip.
 const MAX_NAMES: usize = 5;
 /// The longest name of a failure that fits into the picture.
-const MAX_FAILURE_CHARS: usize = 135;
+const MAX_FAILURE_CHARS: usize = 125;
 
 #[derive(Clone, Copy)]
 enum Subject<'a> {
@@ -56,12 +56,7 @@ struct Strip<'a> {
 pub(super) struct Strips<'a>(Vec<Strip<'a>>);
 
 impl<'a> Strips<'a> {
-    pub(super) fn arrange(
-        faults: &'a [NamedFault],
-        failures: &'a [Failure],
-        end_ms: u64,
-        moments: &Moments,
-    ) -> Self {
+    pub(super) fn arrange(faults: &'a [NamedFault], failures: &'a [Failure], end_ms: u64) -> Self {
         let axis = Canvas::new(end_ms, 0.0);
         let mut strips = Strips(Vec::new());
         for fault in faults.iter().filter(|fault| fault.lasts.start < end_ms) {
@@ -72,7 +67,7 @@ impl<'a> Strips<'a> {
 
         let first_row = strips.rows();
         for failure in failures {
-            if let Some(name) = failure_name(failure, moments) {
+            if let Some(name) = failure_name(failure) {
                 strips.add(Subject::Failure(failure), name, &axis, first_row);
             }
         }
@@ -207,19 +202,11 @@ fn names(fault: &NamedFault, count: usize) -> Vec<String> {
 }
 
 /// A failure that has no moment of its own gets no strip.
-fn failure_name(failure: &Failure, moments: &Moments) -> Option<String> {
+fn failure_name(failure: &Failure) -> Option<String> {
     let name = match failure.when {
         When::End(_) => return None,
         When::At(_) => failure.what.clone(),
-        When::Overdue { wait, .. } if wait.ongoing => format!("{}: the wait didn't end", failure.what),
-        When::Overdue { wait, .. } => {
-            format!(
-                "{}: waited {}{}",
-                failure.what,
-                seconds(wait.ms),
-                moments.on_day_clock(wait.ms)
-            )
-        }
+        When::Overdue { .. } => format!("wait too long: {}", failure.what),
     };
     Some(shortened(&name, MAX_FAILURE_CHARS))
 }
@@ -245,7 +232,7 @@ mod tests {
                 }
             }));
             let named = Vec::from_iter(spans.iter().map(NamedFault::from));
-            let Strips(strips) = Strips::arrange(&named, &[], 10_000, &Moments::default());
+            let Strips(strips) = Strips::arrange(&named, &[], 10_000);
 
             let faults: usize = spans.iter().map(|span| span.faults.len()).sum();
             let named: usize = strips
