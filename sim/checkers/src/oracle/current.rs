@@ -348,7 +348,7 @@ impl Oracle {
         let community = self.community(epoch, &valid);
         let delivered = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::deal(&community),
-            Rules::Three | Rules::Four | Rules::Five => quantities::allocate(&community),
+            Rules::Three | Rules::Four | Rules::Five | Rules::Six => quantities::allocate(&community),
         };
         Some(Deliveries {
             backed: self.backed(&community, &delivered),

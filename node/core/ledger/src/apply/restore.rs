@@ -27,9 +27,9 @@ use crate::state::nonce::NonceTable;
 use crate::state::rules_version::{InForce, Rules};
 use crate::state::snapshot::{
     BEFORE_ACCESS, BEFORE_BUDGETS, BEFORE_COMPACT_ARCHIVE, BEFORE_GENERATIONS, BEFORE_GROUPS,
-    BEFORE_READINGS, BEFORE_RECORDS, BEFORE_REPLACEMENTS, BEFORE_RULES, BEFORE_RULES_5, BEFORE_SAFEGUARDS,
-    Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored, inconsistent, restore_clearings,
-    restore_seals,
+    BEFORE_READINGS, BEFORE_RECORDS, BEFORE_REPLACEMENTS, BEFORE_RULES, BEFORE_RULES_5, BEFORE_RULES_6,
+    BEFORE_SAFEGUARDS, Bounds, Captured, OLDEST, SnapshotError, VERSION, decode_stored, inconsistent,
+    restore_clearings, restore_seals,
 };
 use crate::state::stored::Tag;
 use std::collections::{BTreeMap, BTreeSet};
@@ -90,8 +90,10 @@ impl Ledger {
 
     /// The oldest format version that can hold the state. The newest feature in use decides.
     fn snapshot_version(&self) -> u8 {
-        if self.compact_since.is_some() {
+        if self.has_rules_6() {
             VERSION
+        } else if self.compact_since.is_some() {
+            BEFORE_RULES_6
         } else if self.replacements.in_use {
             BEFORE_COMPACT_ARCHIVE
         } else if self.in_force.rules >= Rules::Five {
@@ -170,8 +172,13 @@ impl Ledger {
         if version > BEFORE_REPLACEMENTS {
             self.replacements.signatures.encode(out);
         }
-        if let Some(index) = self.compact_since {
+        if version > BEFORE_COMPACT_ARCHIVE {
             self.replacements.in_use.encode(out);
+        }
+
+        if version > BEFORE_RULES_6 {
+            self.compact_since.encode(out);
+        } else if let Some(index) = self.compact_since {
             index.encode(out);
         }
         local
@@ -365,6 +372,11 @@ fn decode_tail(ledger: &mut Ledger, version: u8, from: &mut Decoder<'_>) -> Resu
     }
     if version > BEFORE_COMPACT_ARCHIVE {
         ledger.replacements.in_use = Canonical::decode(from)?;
+    }
+
+    if version > BEFORE_RULES_6 {
+        ledger.compact_since = Canonical::decode(from)?;
+    } else if version > BEFORE_COMPACT_ARCHIVE {
         ledger.compact_since = Some(Canonical::decode(from)?);
     }
     Ok(())

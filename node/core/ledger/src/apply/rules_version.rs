@@ -163,7 +163,7 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         let seal = match self.rules_of(epoch) {
             Rules::One => self.seal_under_rules_1(work, handle, epoch)?,
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 self.seal_under_current_rules(work, handle, epoch)?
             }
         };
@@ -182,7 +182,7 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         let seal = match self.rules_of(epoch) {
             Rules::One => self.correct_under_rules_1(work, handle, epoch)?,
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 self.correct_under_current_rules(work, handle, epoch)?
             }
         };
@@ -264,7 +264,7 @@ impl Ledger {
     ) -> Result<(Vec<SealRef>, Vec<Held>), Refusal> {
         let (seals, held) = match self.rules_of(epoch) {
             Rules::One => self.seal_epoch_under_rules_1(work, epoch, scope),
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 self.seal_epoch_under_current_rules(work, epoch, scope)?
             }
         };

@@ -20,7 +20,7 @@ impl Ledger {
     ) -> Option<Epoch> {
         match self.in_force.rules {
             Rules::One => None,
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 Some(given.unwrap_or_else(|| usual(self)))
             }
         }

@@ -13,7 +13,7 @@ use crate::log::genesis::Genesis;
 pub const VERSION: u8 = 1;
 /// The newest entry version that this build supports. Every supported release reads version 9. A later
 /// one may be written only to found a cluster, or once all members support it.
-pub const NEWEST: u8 = 9;
+pub const NEWEST: u8 = 10;
 /// The entry version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;
 /// The entry version of [`Body::EmptyBlock`], which is valid under all rules.

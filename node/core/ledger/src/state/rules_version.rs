@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The newest rules version that this build supports.
-pub const NEWEST: u32 = 5;
+pub const NEWEST: u32 = 6;
 
 /// A version of the rules.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +36,9 @@ pub(crate) enum Rules {
     /// Like rules 4, but energy that a contract delivered backs a fill, and orders are protected against
     /// changes above their member.
     Five,
+    /// Like rules 5, but a new PPA's lifetime cap goes to its earliest epochs, the leaves of blocks are
+    /// salted, and pools stay whole. The allocation is the same, so no epoch differs from one of rules 5.
+    Six,
 }
 
 impl Rules {
@@ -46,13 +49,21 @@ impl Rules {
             Rules::Three => 3,
             Rules::Four => 4,
             Rules::Five => 5,
+            Rules::Six => 6,
         }
     }
 
     pub(crate) fn of(number: u32) -> Option<Rules> {
-        [Rules::One, Rules::Two, Rules::Three, Rules::Four, Rules::Five]
-            .into_iter()
-            .find(|rules| rules.number() == number)
+        [
+            Rules::One,
+            Rules::Two,
+            Rules::Three,
+            Rules::Four,
+            Rules::Five,
+            Rules::Six,
+        ]
+        .into_iter()
+        .find(|rules| rules.number() == number)
     }
 
     /// The rules that introduced a seal's format. [`InForce::of_epoch`] tells rules 2 from later ones.
@@ -74,7 +85,7 @@ impl Rules {
         match self {
             Rules::One => links.upstreams(),
             // A missing upstream defaults to the other one.
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 [links.from().or(links.to()), links.to().or(links.from())]
                     .map(|upstream| upstream.unwrap_or(ROOT_HANDLE))
             }
@@ -86,7 +97,7 @@ impl Rules {
         match self {
             Rules::One => settlement::sides(links, meter, consumption),
             // Feed-in goes to the upstream `to`, and drawn energy comes from the upstream `from`.
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 self.flow(links, meter, links.to().is_some() == (consumption >= 0))
             }
         }
@@ -120,7 +131,7 @@ impl Order {
     pub(crate) fn compare(self, a: &contract::Record, b: &contract::Record) -> Ordering {
         match self.rules {
             Rules::One => a.rank_in(self.epoch).cmp(&b.rank_in(self.epoch)),
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 a.place_in(self.epoch).cmp(&b.place_in(self.epoch))
             }
         }

@@ -31,8 +31,9 @@
 //! | 12 | appends the data of rules 5: suspended members, each meter's first epoch; the rules in force end with the epochs that were sealed before them |
 //! | 13 | the map from later versions to their PPAs precedes the assets; appends the versions' envelopes |
 //! | 14 | appends whether a replacement was ever admitted, which version 13 implies, and the index from which the archive is compact |
+//! | 15 | that index becomes optional; appends the data of rules 6 |
 //!
-//! A ledger is written in the oldest of versions 3 to 14 that can represent it.
+//! A ledger is written in the oldest of versions 3 to 15 that can represent it.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::chunks::Chunks;
@@ -56,8 +57,10 @@ use std::sync::Arc;
 pub use crate::state::archive_row::Bounds;
 
 /// The newest snapshot format version.
-pub const VERSION: u8 = 14;
+pub const VERSION: u8 = 15;
 
+/// The version that is written once the archive is compact, until rules 6 are in force.
+pub(crate) const BEFORE_RULES_6: u8 = 14;
 /// The version that is written from the first replacement of a contract, until the archive is compact.
 pub(crate) const BEFORE_COMPACT_ARCHIVE: u8 = 13;
 /// The version that is written under rules 5, until the first replacement of a contract.

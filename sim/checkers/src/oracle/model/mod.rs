@@ -38,11 +38,20 @@ pub enum Rules {
     Four,
     /// Energy that a contract delivered backs a fill.
     Five,
+    /// Lifetime caps go to the earliest epochs, leaves are salted, and pools stay whole.
+    Six,
 }
 
 impl Rules {
     pub(super) fn from_number(number: u64) -> Option<Rules> {
-        let all = [Rules::One, Rules::Two, Rules::Three, Rules::Four, Rules::Five];
+        let all = [
+            Rules::One,
+            Rules::Two,
+            Rules::Three,
+            Rules::Four,
+            Rules::Five,
+            Rules::Six,
+        ];
         all.into_iter().find(|rules| rules.number() == number)
     }
 
@@ -53,6 +62,7 @@ impl Rules {
             Rules::Three => 3,
             Rules::Four => 4,
             Rules::Five => 5,
+            Rules::Six => 6,
         }
     }
 }

@@ -26,7 +26,7 @@ impl Oracle {
         let (from, to) = match self.rules_of(epoch) {
             Rules::One => (from, to),
             // A rule that names only one upstream uses it in both directions.
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 (from.clone().or(to.clone()), to.or(from))
             }
         };
@@ -94,7 +94,9 @@ impl Oracle {
     ) -> u64 {
         match self.in_force {
             Rules::One => 0,
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => given.unwrap_or_else(|| default(self)),
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
+                given.unwrap_or_else(|| default(self))
+            }
         }
     }
 
@@ -263,7 +265,7 @@ impl Oracle {
         match self.rules_of(epoch) {
             // The sort is stable, so ties stay ordered by id.
             Rules::One => order.sort_by_key(|c| *c.priority.at(epoch)),
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 // Purchases come before sales.
                 order.sort_by_key(|c| (c.sells(), *c.priority.at(epoch), c.age))
             }

@@ -95,7 +95,7 @@ impl Ledger {
         let (terms, values, places) = input.finish(&self.assets, epoch);
         let rules = match self.rules_of(epoch) {
             Rules::One | Rules::Two => allocation::Rules::Two,
-            Rules::Three | Rules::Four | Rules::Five => allocation::Rules::Three,
+            Rules::Three | Rules::Four | Rules::Five | Rules::Six => allocation::Rules::Three,
         };
         let parts = IncrementalAllocation::cached(&mut self.allocations.components, rules, terms, &values)
             .and_then(|parts| parts.with_fills(fills, self.contracts_back_fills(epoch)));

@@ -29,6 +29,11 @@ impl Ledger {
         self.in_force.rules >= Rules::Four
     }
 
+    /// Whether rules 6 or later are in force.
+    pub fn has_rules_6(&self) -> bool {
+        self.in_force.rules >= Rules::Six
+    }
+
     /// The newest rules version that a node has announced support for; 1 if it has announced none.
     pub fn known_rules(&self, node: NodeId) -> u32 {
         self.in_force.known.get(&node).copied().unwrap_or(1)
@@ -76,7 +81,7 @@ impl Ledger {
     pub fn check_totals(&self, epoch: Epoch) -> Result<(), Refusal> {
         match self.rules_of(epoch) {
             Rules::One => Err(TOO_OLD),
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => Ok(()),
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => Ok(()),
         }
     }
 

@@ -315,7 +315,7 @@ impl AllocationCache {
 
         let procedure = match rules {
             Rules::One | Rules::Two => allocation::Rules::Two,
-            Rules::Three | Rules::Five => allocation::Rules::Three,
+            Rules::Three | Rules::Five | Rules::Six => allocation::Rules::Three,
         };
         let mut parts = IncrementalAllocation::cached(&mut self.components, procedure, input, &values)
             .and_then(|parts| parts.with_fills(fills, rules >= Rules::Five))

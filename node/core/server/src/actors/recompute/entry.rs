@@ -345,7 +345,9 @@ impl ShadowLedger {
 
         let result = match self.load_epoch(epoch)? {
             Rules::One => self.seal_under_rules_1(cursor, number, claim),
-            Rules::Two | Rules::Three | Rules::Five => self.seal_under_current_rules(cursor, number, claim),
+            Rules::Two | Rules::Three | Rules::Five | Rules::Six => {
+                self.seal_under_current_rules(cursor, number, claim)
+            }
         };
         result.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))?;
         Ok(number)

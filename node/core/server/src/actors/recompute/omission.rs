@@ -25,7 +25,7 @@ impl ShadowLedger {
         let mut scope = Scope::new(under.map(|top| self.names.number(top)), epoch);
         let allocation = match self.load_epoch(epoch)? {
             Rules::One => None,
-            Rules::Two | Rules::Three | Rules::Five => Some(self.allocation_of(epoch)?),
+            Rules::Two | Rules::Three | Rules::Five | Rules::Six => Some(self.allocation_of(epoch)?),
         };
         let Some(book) = self.books.get(&epoch) else {
             return Ok(());

@@ -12,6 +12,7 @@ pub(crate) enum Rules {
     Two,
     Three,
     Five,
+    Six,
 }
 
 /// An asset's upstreams as its rule names them.
@@ -70,6 +71,7 @@ impl Rules {
             // Rules 4 only add the markets' fills as an input, and otherwise seal like rules 3.
             3 | 4 => Some(Rules::Three),
             5 => Some(Rules::Five),
+            6 => Some(Rules::Six),
             _ => None,
         }
     }
@@ -81,7 +83,7 @@ impl Rules {
                 from: from.unwrap_or(ROOT_NUM),
                 to: to.unwrap_or(ROOT_NUM),
             },
-            Rules::Two | Rules::Three | Rules::Five => Upstreams {
+            Rules::Two | Rules::Three | Rules::Five | Rules::Six => Upstreams {
                 from: from.or(to).unwrap_or(ROOT_NUM),
                 to: to.or(from).unwrap_or(ROOT_NUM),
             },
@@ -107,7 +109,7 @@ impl Rules {
                     },
                 )
             }
-            Rules::Two | Rules::Three | Rules::Five => self.route(meter, links, side),
+            Rules::Two | Rules::Three | Rules::Five | Rules::Six => self.route(meter, links, side),
         }
     }
 
