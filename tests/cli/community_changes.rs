@@ -32,7 +32,7 @@ fn edits_are_shown_and_applied_once_the_cluster_has_rules_3() {
     let run = |command: &str, rest: &[&str]| {
         cluster.cli(&["community", command, &write(&cluster.path("c.toml"), rest)])
     };
-    assert_says(run("apply", &[STREET]), 1, &["needs rules 3", "rules adopt 5"]);
+    assert_says(run("apply", &[STREET]), 1, &["needs rules 3", "rules adopt 6"]);
     cluster.adopt_rules(3);
     assert_says(
         run("plan", &[STREET]),

@@ -129,7 +129,7 @@ fn gate_a_cluster_comes_to_the_same_figures_and_signs_them() {
     };
     cluster.wait_until_rules_are_known();
     let Output { code, stderr, .. } = certify(&[]);
-    assert!(code == 1 && stderr.contains("rules adopt 5"), "{stderr}");
+    assert!(code == 1 && stderr.contains("rules adopt 6"), "{stderr}");
     cluster.adopt_rules(2);
     // Contracts of somebody else make those of the study younger.
     for number in 0..3 {

@@ -189,7 +189,7 @@ fn admin_commands_wait_for_the_first_election_and_for_one_after_a_restart() {
     let mut cluster = Plan::nodes(2).prepare();
     let (file, data, peer) = (cluster.file(), cluster.data(), cluster.peer(2));
     for command in [
-        &["rules", "adopt", "5"][..],
+        &["rules", "adopt", "6"][..],
         &["member", "lead", "--id", "2"],
         &["member", "address", "--id", "2", "--peer", &peer],
     ] {

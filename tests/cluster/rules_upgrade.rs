@@ -81,7 +81,7 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
         let status = cluster.status(id).expect("it answers");
         assert_eq!(
             status["rules"],
-            json!({"in_force": 2, "newest": 5, "unknown_to": []})
+            json!({"in_force": 2, "newest": 6, "unknown_to": []})
         );
     }
     let back = cluster.call(1, "cluster.adoptRules", &json!({"rules": 1}));
@@ -139,26 +139,26 @@ fn a_cluster_goes_on_under_newer_rules_with_what_it_has() {
 fn an_admin_adopts_rules_from_the_command_line() {
     let cluster = Plan::nodes(3).rules(1).in_production().start();
     let data = cluster.data();
-    let Output { code, stderr, .. } = cluster.cli(&["rules", "adopt", "6", "--data", &data]);
+    let Output { code, stderr, .. } = cluster.cli(&["rules", "adopt", "7", "--data", &data]);
     assert_eq!(code, 1, "{stderr}");
     assert!(
-        stderr.contains("supports rules 1 to 5, and rules 1 are in force"),
+        stderr.contains("supports rules 1 to 6, and rules 1 are in force"),
         "{stderr}"
     );
     // Each node says first what it knows.
     let said = eventually("all nodes know the newest rules", SOON, || {
         let said = cluster.cli(&["rules", "show"]).stdout;
-        said.contains("gridseal rules adopt 5").then_some(said)
+        said.contains("gridseal rules adopt 6").then_some(said)
     });
     assert!(said.starts_with("Rules 1 are in force."), "{said}");
-    cluster.status_shows(0, &["gridseal rules adopt 5"]);
-    let Output { code, stdout, stderr } = cluster.cli(&["rules", "adopt", "5", "--data", &data]);
+    cluster.status_shows(0, &["gridseal rules adopt 6"]);
+    let Output { code, stdout, stderr } = cluster.cli(&["rules", "adopt", "6", "--data", &data]);
     assert_eq!(
         (code, stdout.as_str()),
-        (0, "Rules 5 are in force.\n"),
+        (0, "Rules 6 are in force.\n"),
         "{stderr}"
     );
-    let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 5})).body;
+    let unsigned: Value = cluster.call(1, "cluster.adoptRules", &json!({"rules": 6})).body;
     assert!(unsigned["error"].is_object(), "{unsigned}");
 }
 
@@ -187,13 +187,13 @@ fn a_new_cluster_works_by_the_newest_rules_from_its_first_write() {
         "balancing.setSettlement",
         &json!({"meterId": "roof", "epoch": 2, "drawn": -7, "label": "day"}),
     );
-    let Output { code, stdout, stderr } = cluster.cli(&["rules", "adopt", "5", "--data", &cluster.data()]);
+    let Output { code, stdout, stderr } = cluster.cli(&["rules", "adopt", "6", "--data", &cluster.data()]);
     assert_eq!(
         (code, stdout.as_str()),
-        (0, "Rules 5 are in force.\n"),
+        (0, "Rules 6 are in force.\n"),
         "{stderr}"
     );
-    cluster.ok(3, "cluster.adoptRules", &json!({"rules": 5}));
+    cluster.ok(3, "cluster.adoptRules", &json!({"rules": 6}));
     seal(&cluster, 2);
     cluster.certified(&[1, 2, 3], 2);
     has_no_alarm(&cluster);
@@ -205,7 +205,7 @@ fn a_genesis_keeps_the_rules_that_it_was_made_with() {
     let data = cluster.data();
     for (option, expected) in [
         ("--rules=2", "starts the cluster with rules 1"),
-        ("--rules=6", "1..=5"),
+        ("--rules=7", "1..=6"),
     ] {
         let Output { code, stderr, .. } = cluster.cli(&["keys", "init", "--data", &data, option]);
         assert!(code == 2 && stderr.contains(expected), "{code} {stderr}");

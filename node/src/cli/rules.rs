@@ -176,11 +176,16 @@ pub(super) fn hint(rules: &RulesStatus) -> String {
     if newest <= rules.in_force {
         return String::new();
     }
-    let reason = if rules.in_force == 2 {
-        " Newer rules are recommended: under rules 2, a buyer can be billed beyond its demand, and a worse priority can be served first."
-    } else {
-        ""
-    };
+
+    let mut reason = String::new();
+    if rules.in_force == 2 {
+        reason += " Newer rules are recommended: under rules 2, a buyer can be billed beyond its demand, and a worse priority can be served first.";
+    }
+    if rules.guessable_values {
+        reason += " Until this cluster adopts rules 6, a key can guess values that it may not read: other parties' from its own proofs, and withheld \
+                   ones from the digests of pending actions. Afterwards, whoever verifies a bill needs a release later than 0.12.0.";
+    }
+
     match rules.unknown_to.as_slice() {
         nodes @ [_, ..] => {
             let nodes: Vec<String> = nodes.iter().map(u64::to_string).collect();
@@ -225,11 +230,26 @@ mod tests {
                 in_force,
                 newest: 3,
                 unknown_to: unknown_to.to_vec(),
+                guessable_values: false,
             })
         };
         assert_eq!(of(3, &[]), "");
         assert!(of(2, &[]).contains("recommended"));
         assert!(of(1, &[]).ends_with("gridseal rules adopt 3"));
         assert!(of(1, &[2, 3]).ends_with("supports them: 2, 3."));
+    }
+
+    #[test]
+    fn only_a_private_cluster_is_told_what_older_rules_reveal() {
+        for guessable_values in [false, true] {
+            let hint = hint(&RulesStatus {
+                in_force: 5,
+                newest: 6,
+                unknown_to: Vec::new(),
+                guessable_values,
+            });
+            assert_eq!(hint.contains("can guess values"), guessable_values);
+            assert!(hint.ends_with("gridseal rules adopt 6"));
+        }
     }
 }

@@ -1,11 +1,14 @@
 //! `gridseal seal`: seals and corrects the epochs of a period.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use clap::Args;
 use ledger::Role;
 use proofs::epoch_text;
+use protocol::request::balancing::DueForCaps;
 use protocol::request::{asset, cluster};
+use protocol::response::books::seal::{EpochResult, Held};
 use protocol::response::node::status::Status;
 
 use super::progress::Progress;
@@ -23,7 +26,8 @@ const BATCH: usize = 64;
 /// Seal a month or any other period: new and late values, backdated terms and firm contracts.
 ///
 /// Epochs that need no seal stay as they are, so it is safe to repeat or interrupt. Epochs that haven't ended
-/// are left out. The exit code is 1 if an asset can't be sealed; all others still are.
+/// are left out. Epochs outside the period are sealed too if a PPA's lifetime cap ties them to it. The exit
+/// code is 1 if an asset can't be sealed; all others still are.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -39,6 +43,28 @@ pub(super) struct Command {
     connection: client::Connection,
 }
 
+/// The results so far. An epoch can be sealed twice, if an earlier one changes its lifetime cap.
+#[derive(Default)]
+struct Tally {
+    /// The epochs that got new seals.
+    changed: BTreeSet<u64>,
+    /// The assets that each epoch's last attempt couldn't seal, if there are any.
+    held: BTreeMap<u64, Vec<Held>>,
+}
+
+impl Tally {
+    fn add(&mut self, result: EpochResult) {
+        if result.seals != 0 {
+            self.changed.insert(result.epoch);
+        }
+        if result.held.is_empty() {
+            self.held.remove(&result.epoch);
+        } else {
+            self.held.insert(result.epoch, result.held);
+        }
+    }
+}
+
 impl Command {
     pub(super) async fn run(self) -> Result<(), Failure> {
         refusals::needs(Role::Operator, Some(self.under.as_deref().unwrap_or("*")));
@@ -51,49 +77,78 @@ impl Command {
         let client = self.connection.connect(TIMEOUT).await?;
         let epoch_ms = client.fetch(0, &cluster::Genesis::new()).await?.epoch_ms;
         let epochs = self.ended_epochs(&client, epoch_ms).await?;
-        let key = client::random_key()?;
         let due = without_up_to_date(&client, &epochs).await?;
         if let Some(under) = self.under.as_deref().filter(|_| due.is_empty()) {
             // No request to seal will expose a mistyped asset.
             client.fetch(0, &asset::Get::new(under)).await?;
         }
+
         let progress = Progress::new("epochs", due.len() as u64);
-        let mut rest = &due[..];
-        let mut changed = 0;
-        let mut held = 0;
-        let mut first_held = None;
-        while let Some(first) = rest.first() {
-            let results = match self.under.as_deref() {
-                None => sealing::seal_some(&client, 0, &rest[..rest.len().min(BATCH)], &key).await,
-                under => sealing::seal_one(&client, 0, *first, under, &key)
-                    .await
-                    .map(|result| vec![result]),
-            };
-            let results = results.inspect_err(|_| progress.finish())?;
-            for result in &results {
-                changed += usize::from(result.seals != 0);
-                if !result.held.is_empty() {
-                    held += 1;
-                    first_held.get_or_insert_with(|| {
-                        format!(
-                            "{}: {}",
-                            epoch_text::start(result.epoch, epoch_ms),
-                            held::describe(&result.held, result.epoch, epoch_ms)
-                        )
-                    });
-                }
-            }
-            progress.add(results.len() as u64);
-            rest = &rest[results.len()..];
-        }
+        let mut tally = Tally::default();
+        let sealed = self.seal_in_order(&client, &due, &mut tally, |count| progress.add(count)).await;
         progress.finish();
+        sealed?;
+        let followed = self.follow_caps(&client, &epochs, &mut tally).await;
+
+        let changed = epochs.iter().filter(|epoch| tally.changed.contains(epoch)).count();
         outln!("{changed} of {} epochs got new seals.", epochs.len());
-        first_held.map_or(Ok(()), |first| {
-            Err(Failure::Refused(format!(
-                "assets are held in {held} of {} epochs, first at {first}",
-                epochs.len()
-            )))
-        })
+        match tally.changed.len() - changed {
+            0 => {}
+            1 => outln!("So did 1 epoch outside the period, because of a lifetime cap."),
+            others => outln!("So did {others} epochs outside the period, because of a lifetime cap."),
+        }
+        followed?;
+
+        let Some((&first, assets)) = tally.held.first_key_value() else {
+            return Ok(());
+        };
+        let outside = tally.held.keys().filter(|epoch| epochs.binary_search(epoch).is_err());
+        Err(Failure::Refused(format!(
+            "assets are held in {} of {} epochs, first at {}: {}",
+            tally.held.len(),
+            epochs.len() + outside.count(),
+            epoch_text::start(first, epoch_ms),
+            held::describe(assets, first, epoch_ms)
+        )))
+    }
+
+    /// Seals ascending epochs, and reports to `advance` how many more are done.
+    async fn seal_in_order(
+        &self,
+        client: &Client,
+        mut epochs: &[u64],
+        tally: &mut Tally,
+        advance: impl Fn(u64),
+    ) -> Result<(), Failure> {
+        let key = client::random_key()?;
+        while let Some(first) = epochs.first() {
+            let results = match self.under.as_deref() {
+                None => sealing::seal_some(client, 0, &epochs[..epochs.len().min(BATCH)], &key).await?,
+                under => vec![sealing::seal_one(client, 0, *first, under, &key).await?],
+            };
+
+            advance(results.len() as u64);
+            epochs = &epochs[results.len()..];
+            results.into_iter().for_each(|result| tally.add(result));
+        }
+        Ok(())
+    }
+
+    /// Seals the earlier epochs on which the period's lifetime caps depend, and all whose caps have changed.
+    /// A cap depends only on earlier epochs, so one pass in order of time is enough.
+    async fn follow_caps(&self, client: &Client, period: &[u64], tally: &mut Tally) -> Result<(), Failure> {
+        let mut request = DueForCaps::new();
+        request.asset_id.clone_from(&self.under);
+        request.first = period.first().copied();
+        request.last = period.last().copied();
+
+        loop {
+            let epochs = sealing::next_due_for_caps(client, &mut request).await?;
+            if epochs.is_empty() {
+                return Ok(());
+            }
+            self.seal_in_order(client, &epochs, tally, |_| ()).await?;
+        }
     }
 
     /// The period's epochs that have ended. Sealing a later one would bill its firm contracts ahead of time.

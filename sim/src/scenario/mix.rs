@@ -194,10 +194,13 @@ impl TryFrom<BTreeMap<Kind, u64>> for Mix {
 
 /// The rules with which the cluster of a seed starts.
 pub(crate) fn initial_rules(seed: u64) -> u32 {
-    if Mix::of_seed(seed).adopts_newest {
+    let mix = Mix::of_seed(seed);
+    if !mix.adopts_newest {
+        NEWEST
+    } else if mix.has(Operation::Adopt) {
         1
     } else {
-        NEWEST
+        NEWEST - 1
     }
 }
 
@@ -213,8 +216,8 @@ impl Mix {
     /// The mix for a seed: the default weights, plus large batches (10% of seeds), the community week (10%),
     /// occasional (30%) or constant (20%) reads after writes, late values (20%), or many concurrent
     /// settlements without keys (10%). One in ten seeds starts with rules 1, and adopts newer rules and at
-    /// last the newest. All use bills, events and a market, and three in ten the other services too, except
-    /// `isolation`.
+    /// last the newest. Another starts with the previous rules, and adopts the newest midway. All use bills,
+    /// events and a market, and three in ten the other services too, except `isolation`.
     pub(crate) fn of_seed(seed: u64) -> Self {
         let mut mix = Mix::standard();
         mix.set(Service::Market, 1);
@@ -247,7 +250,11 @@ impl Mix {
                     mix.set(service, 1);
                 }
             }
-            3..=5 | 7 => mix.set(Operation::RulesV2, 20),
+            3..=5 => mix.set(Operation::RulesV2, 20),
+            7 => {
+                mix.set(Operation::RulesV2, 20);
+                mix.adopts_newest = true;
+            }
             8 => {
                 mix.set(Operation::RulesV2, 15);
                 mix.set(Operation::Adopt, 1);
@@ -388,7 +395,10 @@ mod tests {
     fn most_seeds_have_the_newest_rules_and_some_have_each_service() {
         let mixes: Vec<Mix> = (0..200).map(Mix::of_seed).collect();
         let older = Vec::from_iter((0..200).filter(|seed| initial_rules(*seed) < NEWEST));
-        assert!((10..30).contains(&older.len()), "{older:?}");
+        assert!((25..55).contains(&older.len()), "{older:?}");
+        for rules in [1, NEWEST - 1] {
+            assert!(older.iter().any(|seed| initial_rules(*seed) == rules), "{rules}");
+        }
         assert!(older.iter().all(|seed| Mix::of_seed(*seed).adopts_newest));
 
         for (service, name) in SERVICES {
@@ -411,7 +421,7 @@ mod tests {
         assert!(!listed.mix.adopts_first(listed.rules));
 
         for (text, line, message) in [
-            ("rules = 6", 2, "`rules` is 6; expected 1 to 5"),
+            ("rules = 7", 2, "`rules` is 7; expected 1 to 6"),
             (
                 "rules = 1\nparties = true",
                 2,

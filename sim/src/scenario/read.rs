@@ -146,6 +146,7 @@ impl Raw {
         let faults = self.read_faults(day, &mut nodes, duration_ms)?;
 
         let mut trade = self.read_trade(file, day, founders, duration_ms)?;
+        self.check_caps(trade.as_ref())?;
         let expect = self.read_expect(trade.as_ref(), day, &nodes, duration_ms)?;
         let test_writes = self.read_test_writes(&expect)?;
         if let Some(trade) = &mut trade {
@@ -217,6 +218,17 @@ impl Raw {
             ));
         }
         Ok(())
+    }
+
+    fn check_caps(&self, trade: Option<&Trade>) -> Result<(), Mistake> {
+        let has_cap = trade.is_some_and(|trade| trade.ppas.iter().any(|ppa| ppa.total_wh.is_some()));
+        match &self.rules {
+            Some(rules) if has_cap && *rules.get_ref() < 6 => Err(Mistake::at(
+                rules,
+                "before rules 6, `energy_total` makes the bills depend on the order of sealing; remove `rules`",
+            )),
+            _ => Ok(()),
+        }
     }
 
     fn read_clients(&self) -> Result<u64, Mistake> {

@@ -92,9 +92,9 @@ fn a_mistake_gets_its_line_and_a_suggestion() {
         ("\"20ct\"", "0.2", 10, "such as \"20ct\""),
         (
             "\"20ct\"",
-            "'20ct', energy_total = '2kWh'",
+            "'20ct', energy_total = 2",
             10,
-            "order of sealing",
+            "`energy_total` is 2",
         ),
         ("\"bake\"", "'wash@2'", 11, "marks the versions"),
         ("from_epoch = 5, ", "", 14, "expected 1 to 8"),
@@ -434,4 +434,13 @@ fn a_pool_is_saved_as_it_was_read_and_nothing_splits_or_overbooks_it() {
         let mistake = parse(first, second, rest).unwrap_err().what;
         assert!(mistake.contains(expected), "{mistake}");
     }
+}
+
+#[test]
+fn a_lifetime_cap_needs_rules_6() {
+    let capped = EXAMPLE.replacen("\"20ct\"", "'20ct', energy_total = '2kWh'", 1);
+    let trade = RunSpec::parse("s.toml", &capped).unwrap().trade.unwrap();
+    assert_eq!(trade.ppas[0].total_wh, Some(2000));
+
+    assert!(RunSpec::parse("s.toml", &format!("rules = 5\n{capped}")).is_err());
 }

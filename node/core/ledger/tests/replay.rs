@@ -409,6 +409,7 @@ impl Memory {
             | Event::ContractSetFrom { .. }
             | Event::ContractReplaced { .. }
             | Event::CourseRestored { .. }
+            | Event::CapUseRestored { .. }
             | Event::EpochRulesRestored { .. }
             | Event::Read { .. }
             | Event::DirectionSet { .. }

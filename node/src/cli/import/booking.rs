@@ -187,6 +187,9 @@ impl<'a> Booking<'a> {
             }
             values_left = values_left.saturating_sub(window.entries.len() as u64);
         }
+        if seal {
+            sender.seal_changed_caps().await?;
+        }
         progress.add(values_left);
         progress.finish();
         text::note(&energy.to_string());

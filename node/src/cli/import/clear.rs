@@ -143,6 +143,9 @@ impl Request<'_> {
             }
         }
         sent?;
+        if self.seal {
+            sender.seal_changed_caps().await?;
+        }
         self.report(client, &plan, sender.sealed).await
     }
 

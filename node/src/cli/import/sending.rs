@@ -14,7 +14,7 @@ use protocol::response::books::write::{Pending, SetMany};
 
 use super::super::progress::Progress;
 use super::super::support::client::random_key;
-use super::super::support::sealing::seal_epochs;
+use super::super::support::sealing::{seal_changed_caps, seal_epochs};
 use super::super::{Failure, totals};
 use super::approval::Waiting;
 use super::pace::Pace;
@@ -94,6 +94,12 @@ impl<'a> Sender<'a> {
                 .filter(|epoch| !up_to_date.contains(epoch) || is_changed(epoch))
                 .collect();
         }
+        Ok(())
+    }
+
+    /// Seals the later epochs whose lifetime caps the seals so far have changed.
+    pub(super) async fn seal_changed_caps(&mut self) -> Result<(), Failure> {
+        self.sealed += seal_changed_caps(self.client, self.node).await? as u64;
         Ok(())
     }
 

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use proofs::epoch_text;
 use protocol::Call as _;
-use protocol::request::balancing::{Epochs, SealEpoch, SealEpochs};
+use protocol::request::balancing::{DueForCaps, Epochs, SealEpoch, SealEpochs};
 use protocol::response::books::epoch::EpochSummary;
 use protocol::response::books::seal::EpochResult;
 use serde_json::json;
 
+use super::client::random_key;
 use super::epoch_clock::EpochClock;
 use super::held;
 use crate::cli::Failure;
@@ -98,6 +99,35 @@ pub(in crate::cli) async fn seal_epochs(
         epochs = &epochs[done.len()..];
     }
     Ok(sealed)
+}
+
+/// The next epochs that need a seal because of a lifetime cap. The request then continues after them.
+pub(in crate::cli) async fn next_due_for_caps(
+    client: &Client,
+    request: &mut DueForCaps,
+) -> Result<Vec<u64>, Failure> {
+    let response = client.call(0, &ApiRequest::of(&*request)).await?;
+    // A node of 0.12.0 lacks the action, and so its cluster has no such caps.
+    if response.code() == "unknown_action" {
+        return Ok(Vec::new());
+    }
+
+    let epochs: Vec<u64> = response.parse(DueForCaps::NAME)?;
+    request.after = epochs.last().copied();
+    Ok(epochs)
+}
+
+/// Seals the epochs whose lifetime caps have changed, and returns the number that got new seals.
+pub(in crate::cli) async fn seal_changed_caps(client: &Client, node: usize) -> Result<usize, Failure> {
+    let mut request = DueForCaps::new();
+    let mut sealed = 0;
+    loop {
+        let epochs = next_due_for_caps(client, &mut request).await?;
+        if epochs.is_empty() {
+            return Ok(sealed);
+        }
+        sealed += seal_epochs(client, node, &epochs, &random_key()?).await?.len();
+    }
 }
 
 /// Fails if the epoch has assets that could not be sealed.

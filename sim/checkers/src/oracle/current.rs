@@ -434,7 +434,11 @@ impl Oracle {
             let Some((owner, partner)) = index_of(&c.terms.asset).zip(index_of(&c.terms.partner)) else {
                 continue;
             };
-            let elsewhere = self.booked(&c.terms.id, None) - self.booked(&c.terms.id, Some(epoch));
+            let counts = |other: u64| other < epoch || (other > epoch && !c.caps_in_order_of_time);
+            let used_of_total = match c.terms.energy_total {
+                Some(_) => self.booked_where(&c.terms.id, counts),
+                None => 0,
+            };
             community.contracts.push(allocation::Contract {
                 owner,
                 partner,
@@ -444,7 +448,7 @@ impl Oracle {
                 age: c.age,
                 load_min: c.terms.load_min.into(),
                 price: c.terms_in(epoch).price.into(),
-                cap: c.terms_in(epoch).cap(0, elsewhere),
+                cap: c.terms_in(epoch).cap(0, used_of_total),
             });
         }
         community

@@ -8,7 +8,7 @@ use crate::Checker;
 use crate::evidence::Evidence;
 use crate::oracle::book::Book;
 use crate::oracle::by_epoch::ByEpoch;
-use crate::oracle::model::{Oracle, ROOT, Statement};
+use crate::oracle::model::{Contract, Oracle, ROOT, Statement};
 use crate::wording::{list, or_none};
 
 /// Returns the violations, each with the name of the guarantee that it violates.
@@ -120,7 +120,12 @@ fn caps(oracle: &Oracle) -> Vec<String> {
         let versions = ppa.versions().filter_map(|version| booked.get(&version.id));
         let lifetime: i128 = versions.flat_map(BTreeMap::values).sum();
         let total = terms.energy_total.map_or(i128::MAX, i128::from);
-        if lifetime > total || epochs.values().any(|energy| *energy > cap) {
+        let exceeds_total = if ppa.caps_in_order_of_time {
+            lifetime > total && took_from_earlier_epochs(oracle, ppa, total)
+        } else {
+            lifetime > total
+        };
+        if exceeds_total || epochs.values().any(|energy| *energy > cap) {
             violations.push(format!(
                 "contract {id} booked {}, but its caps are {cap} Wh per epoch and {} in total",
                 describe(epochs),
@@ -129,6 +134,24 @@ fn caps(oracle: &Oracle) -> Vec<String> {
         }
     }
     violations
+}
+
+/// Whether any delivery of a PPA exceeded what the earlier epochs left of its total at that time. The sum of
+/// all epochs may exceed it, until the later ones are sealed again.
+fn took_from_earlier_epochs(oracle: &Oracle, ppa: &Contract, total: i128) -> bool {
+    let mut by_epoch = BTreeMap::<u64, i128>::new();
+    for s in oracle.statements.iter().filter(|s| s.kind == "contract") {
+        if s.contract.as_deref().is_none_or(|id| ppa.version(id).is_none()) {
+            continue;
+        }
+
+        let (_, _, energy, _) = s.counts();
+        *by_epoch.entry(s.epoch).or_default() += energy;
+        if energy > 0 && by_epoch.range(..=s.epoch).map(|(_, energy)| energy).sum::<i128>() > total {
+            return true;
+        }
+    }
+    false
 }
 
 /// I4: contracts don't distort an upstream's balance. A sealed group passes upstream its metered net, plus

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use checkers::Checker;
 use checkers::wording::list;
-use ledger::state::rules_version::NEWEST;
 
 use crate::faults::duration::duration;
 use crate::faults::{Fault, LineProperty, Loss, Mechanism};
@@ -99,7 +98,8 @@ fn unsupported(case: &RunSpec) -> BTreeSet<String> {
             found.insert(format!("`{key}`"));
         }
     }
-    if case.rules != NEWEST {
+    // Nodes of release 0.12.0 need rules 5.
+    if case.rules < 5 {
         found.insert("older rules (remove `rules`)".to_owned());
     }
 

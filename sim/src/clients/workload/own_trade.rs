@@ -88,7 +88,8 @@ impl OwnTrade {
         Ok(())
     }
 
-    /// Seals every epoch again, because a value or a change may have come after its last seal.
+    /// Seals every epoch again, because a value or a change may have come after its last seal. In order
+    /// of time, that also gives each lifetime cap to its earliest epochs.
     pub(super) async fn seal_again(&self, mut client: Client) -> Result<(), String> {
         for epoch in 1..=self.trade.epochs {
             client.confirm(Request::seal(epoch)).await?;

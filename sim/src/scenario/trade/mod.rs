@@ -96,6 +96,8 @@ pub(crate) struct Ppa {
     pub(crate) buyer: String,
     /// The most that it delivers in an epoch.
     pub(crate) energy_wh: i64,
+    /// Its lifetime cap.
+    pub(crate) total_wh: Option<i64>,
     /// In millionths of the currency per kWh.
     pub(crate) price: i64,
     pub(crate) delivery: Delivery,

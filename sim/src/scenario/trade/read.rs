@@ -39,7 +39,6 @@ pub(crate) struct PpaEntry {
     #[serde(default)]
     delivery: Delivery,
     share: Option<Value>,
-    /// Never valid. It is read so that the error can give the reason.
     energy_total: Option<Value>,
 }
 
@@ -259,6 +258,15 @@ fn read_ppa_energy(value: &Value) -> Result<i64, String> {
     }
 }
 
+fn read_total(value: &Value) -> Result<i64, String> {
+    match value.as_str().map(read_energy) {
+        Some(Ok(wh @ 1..=MAX_WH)) => Ok(wh),
+        _ => Err(format!(
+            "`energy_total` is {value}; expected whole watt-hours from 1 Wh to 1 GWh with a unit, such as \"40kWh\""
+        )),
+    }
+}
+
 fn read_price(value: &Value) -> Result<i64, String> {
     let text = value.as_str().unwrap_or_default();
     match formatting::quantity::price(text) {
@@ -285,15 +293,13 @@ fn read_ppa(id: String, entry: &PpaEntry, trade: &Trade) -> Result<Ppa, String> 
             entry.seller
         ));
     }
-    if entry.energy_total.is_some() {
-        return Err("with `energy_total`, the bills would depend on the order of sealing; remove it, or end the PPA with a `change`".to_owned());
-    }
 
     Ok(Ppa {
         id,
         seller: entry.seller.clone(),
         buyer: entry.buyer.clone(),
         energy_wh: read_ppa_energy(&entry.energy)?,
+        total_wh: entry.energy_total.as_ref().map(read_total).transpose()?,
         price: read_price(&entry.price)?,
         delivery: entry.delivery,
         share: read_share(entry, trade)?,

@@ -98,6 +98,9 @@ impl Trade {
                 "contractId": ppa.id, "assetId": ppa.seller, "partnerId": ppa.buyer, "direction": "to", "delivery": ppa.delivery,
                 "energy": ppa.energy_wh, "price": ppa.price, "priority": place + 1, "valid_from": 1, "valid_until": self.epochs,
             });
+            if let Some(total_wh) = ppa.total_wh {
+                item["energy_total"] = json!(total_wh);
+            }
             if let Some(share) = ppa.share {
                 item["share"] = json!(f64::from(share) / f64::from(WHOLE_SHARE));
             }

@@ -81,6 +81,9 @@ fn ppa_fields(ppa: &Ppa) -> String {
         price_field(ppa.price),
         json!(ppa.delivery)
     );
+    if let Some(total_wh) = ppa.total_wh {
+        fields += &format!(", energy_total = \"{total_wh}Wh\"");
+    }
     if let Some(share) = ppa.share {
         fields += &format!(", share = \"{}%\"", short_decimal(share, 4, 0));
     }

@@ -9,7 +9,8 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
         "nonce-forgotten-early", "envelope-for-ever", "watt-hour-lost", "own-metered-in-residual", "upstream-before-downstream",
         "counter-outside-watermark", "restored-never-archived", "thawed-files-swept", "fields-replaced", "moved-asset-stays",
         "refusals-forgotten", "value-truncated", "remainders-ignored", "minority-of-admins", "metering-unchecked",
-        "revoked-key-accepted", "snapshot-without-revoked", "both-versions-deliver",
+        "revoked-key-accepted", "snapshot-without-revoked", "both-versions-deliver", "cap-in-sealing-order",
+        "node-seals-ahead",
     ]),
     ("calm", &[
         "archived-once", "columns-swapped", "places-kept", "order-by-anyone", "order-carried-out-twice", "oldest-seal-shown",

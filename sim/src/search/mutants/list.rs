@@ -143,6 +143,7 @@ pub(crate) const MUTANTS: &[Mutant] = &[
     mutant(6, "due-asset-omitted", &[Alarm], "sealing an epoch skips every third asset, which is neither sealed nor held"),
     mutant(6, "alarmed-by-one", &[Alarm], "a node raises the alarm as soon as one peer signs a different block"),
     mutant(7, "both-versions-deliver", &[Oracle], "a backdated version of a contract delivers without reversing the one that it replaces"),
+    mutant(7, "cap-in-sealing-order", &[Oracle], "under rules 6, the bookings of later epochs count against a lifetime cap"),
     mutant(7, "ppas-in-another-order", &[Agreement], "one node serves a seller's PPAs in reverse merit order"),
     mutant(7, "value-truncated", &[Oracle], "a delivery's value is truncated to whole millionths instead of rounded"),
     mutant(7, "remainders-ignored", &[Oracle], "a pool's leftover watt-hours are handed out in turn, not to the largest remainders"),
@@ -157,6 +158,7 @@ pub(crate) const MUTANTS: &[Mutant] = &[
     mutant(8, "read-without-scope", &[Rights], "any known key reads the balances of any asset"),
     mutant(8, "peers-in-plain-text", &[Encryption], "the peers of a jointly founded cluster don't use TLS"),
     mutant(8, "metering-unchecked", &[Authority], "any known key books values for any meter"),
+    mutant(8, "node-seals-ahead", &[Authority], "a node's key seals a range of epochs that aren't due"),
     mutant(8, "minority-of-admins", &[Authority], "half of the admins, rounded down, are enough"),
 ];
 

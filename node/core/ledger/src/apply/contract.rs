@@ -78,6 +78,9 @@ impl Ledger {
         };
         let number = self.contracts.push(contract.clone(), [owner, partner]);
         self.assets.get_mut(owner).contracts.push(number);
+        if self.has_rules_6() && terms.energy_total.is_some() {
+            self.cap_in_order_of_time(number);
+        }
 
         if status == Status::Active {
             self.seal_progress

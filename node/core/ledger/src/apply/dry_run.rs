@@ -3,6 +3,7 @@
 
 use crate::base::epoch_set::only;
 use crate::base::units::{Epoch, Wh};
+use crate::crypto::digest::Digest;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
 use crate::model::asset::AssetId;
@@ -32,6 +33,8 @@ pub struct Outstanding {
     pub held: BTreeSet<AssetId>,
     /// Pairs of an asset and a held one with which it has a contract, or whose market it is.
     pub held_partners: BTreeSet<(AssetId, AssetId)>,
+    /// The PPAs whose lifetime caps go to the earliest epochs, and which would leave later ones more or less.
+    pub moved_caps: BTreeSet<ContractId>,
 }
 
 impl Outstanding {
@@ -48,9 +51,10 @@ pub struct Revision {
     archived_bytes: Option<u64>,
     /// The numbers of statements, seals, approvals and clearings in memory.
     counts: Option<[usize; 4]>,
+    caps: Option<Digest>,
 }
 
-/// How much of their lifetime caps contracts have in a dry run.
+/// How much contracts have in a dry run of the lifetime caps that go to the epochs that are sealed first.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum LifetimeCaps {
     /// What the other epochs leave them now.
@@ -75,6 +79,7 @@ impl Ledger {
             terms_index: self.seal_progress.terms_index,
             archived_bytes: self.archived_bytes(epoch),
             counts: self.epochs.get(&epoch).map(counts),
+            caps: self.caps_digest(epoch),
         }
     }
 
@@ -99,6 +104,7 @@ impl Ledger {
     pub fn mark_checked(&mut self, epoch: Epoch, revision: Revision) {
         if self.revision(epoch) == revision {
             self.seal_progress.checked.insert(only(epoch));
+            self.record_checked_caps(epoch);
         }
     }
 
@@ -223,7 +229,7 @@ impl DryRun {
                     .get_mut(number)
                     .set_status(Status::Cancelled, epoch);
                 differs = true;
-            } else if caps == LifetimeCaps::AsSealed && seal.is_some() && terms.energy_total.is_some() {
+            } else if caps == LifetimeCaps::AsSealed && seal.is_some() && record.is_capped_in_sealing_order() {
                 let version = ledger.contracts.version_in(number, epoch);
                 let id = &ledger.contracts.get(version).contract.terms.id;
                 let mut served = seal.into_iter().flat_map(|record| &record.seal.contracts);
@@ -240,7 +246,10 @@ impl DryRun {
 /// Seals an epoch of a copy, and reports what was sealed and held.
 fn seal(mut copy: Ledger, epoch: Epoch) -> Result<Outstanding, Refusal> {
     let mut work = ApplyContext::new(copy.applied.unwrap_or(0) + 1, copy.now);
-    let mut outstanding = Outstanding::default();
+    let mut outstanding = Outstanding {
+        moved_caps: moved_caps(&mut copy, epoch)?,
+        ..Outstanding::default()
+    };
     if let Outcome::EpochSealed { seals, held, .. } = copy.seal_epoch(&mut work, epoch, None)? {
         outstanding.due = seals.iter().map(|seal| seal.asset.clone()).collect();
         outstanding.held = held.into_iter().map(|held| held.asset).collect();
@@ -250,6 +259,25 @@ fn seal(mut copy: Ledger, epoch: Epoch) -> Result<Outstanding, Refusal> {
         outstanding.held_partners = held_partners(&copy, epoch, &outstanding.held);
     }
     Ok(outstanding)
+}
+
+/// Computes [`Outstanding::moved_caps`]. It asks the allocation, because sealing books nothing for an owner
+/// that lacks an approval.
+fn moved_caps(copy: &mut Ledger, epoch: Epoch) -> Result<BTreeSet<ContractId>, Refusal> {
+    let mut moved = BTreeSet::new();
+    if copy.rules_of(epoch) == Rules::One {
+        return Ok(moved);
+    }
+
+    let allocation = copy.allocation_of(epoch)?;
+    for (number, record) in copy.contracts.numbered() {
+        let Some(cap_use) = &record.cap_use else { continue };
+        let target_wh = allocation.get(number).map_or(0, |delivered| delivered.energy);
+        if cap_use.within(epoch) != i128::from(target_wh) {
+            moved.insert(record.contract.terms.id.clone());
+        }
+    }
+    Ok(moved)
 }
 
 /// Computes [`Outstanding::held_partners`].

@@ -168,7 +168,7 @@ impl Ledger {
             }
         };
 
-        self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
+        self.note_single_seal(asset, handle, epoch);
         Ok(seal)
     }
 
@@ -187,8 +187,13 @@ impl Ledger {
             }
         };
 
-        self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
+        self.note_single_seal(asset, handle, epoch);
         Ok(seal)
+    }
+
+    fn note_single_seal(&mut self, asset: &AssetId, handle: Handle, epoch: Epoch) {
+        self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
+        self.record_sealed_caps(epoch, |owner| owner == handle);
     }
 
     /// Seals all open journals of `epoch`, or only those `under` an asset.
@@ -269,6 +274,7 @@ impl Ledger {
             }
         };
 
+        self.record_sealed_caps(epoch, |owner| scope.is_none_or(|scope| scope.contains(&owner)));
         match scope {
             None => self.seal_progress.sealed_whole(epoch, &held),
             Some(scope) => {

@@ -62,6 +62,14 @@ impl EpochSet {
         EpochSet(ranges.filter(|(from, to)| from < to).collect())
     }
 
+    /// The range from its first epoch to its last.
+    pub(crate) fn span(&self) -> Range<u64> {
+        match (self.0.first_key_value(), self.0.last_key_value()) {
+            (Some((start, _)), Some((_, end))) => *start..*end,
+            _ => 0..0,
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -1,20 +1,35 @@
 //! I5: a contract books at most `min(energy, load_max)` in an epoch and `energy_total` in its lifetime, and
 //! never less than `load_min`. Within a seal, it is served only after every higher-ranked contract took all
 //! it could or had a reason not to.
+//!
+//! Of a PPA that was added under rules 6, only earlier epochs count against `energy_total`. Later ones may
+//! exceed it until they are sealed again.
 
 use super::InvariantChecker;
 use crate::base::units::Epoch;
 use crate::log::event::{Event, Sealed};
 use crate::model::contract::{Contract, ContractId, Delivery, Direction};
 use crate::model::merit_order::{PartnerView, Reason};
-use std::collections::BTreeSet;
+use crate::model::statement::{Kind, Statement};
+use std::collections::{BTreeMap, BTreeSet};
 
 impl InvariantChecker {
     pub(super) fn check_caps(&mut self, events: &[Event]) -> Result<(), String> {
         for event in events {
             match event {
+                Event::Booked { statement } => self.record_delivery(statement),
+                Event::Sealed(sealed) => sealed.statements().for_each(|statement| self.record_delivery(statement)),
+                _ => {}
+            }
+
+            match event {
+                Event::RulesAdopted { rules } => self.rules = *rules,
                 Event::ContractSet { contract } | Event::ContractSetFrom { contract, .. } => {
-                    self.contracts.insert(contract.terms.id.clone(), contract.clone());
+                    let id = &contract.terms.id;
+                    let is_new = self.contracts.insert(id.clone(), contract.clone()).is_none();
+                    if is_new && self.rules >= 6 {
+                        self.in_order_of_time.insert(id.clone(), BTreeMap::new());
+                    }
                     self.dated |= matches!(event, Event::ContractSetFrom { .. });
                 }
                 Event::ContractReplaced { ppa, terms } => {
@@ -41,6 +56,18 @@ impl InvariantChecker {
             }
         }
         Ok(())
+    }
+
+    /// Adds a statement to its PPA's energy, if that PPA's cap goes to the earliest epochs.
+    fn record_delivery(&mut self, statement: &Statement) {
+        let Kind::Contract { contract, .. } = &statement.kind else {
+            return;
+        };
+        let ppa = self.ppas.get(contract).unwrap_or(contract);
+        if let Some(by_epoch) = self.in_order_of_time.get_mut(ppa) {
+            let sign = if statement.back { -1 } else { 1 };
+            *by_epoch.entry(statement.epoch).or_default() += sign * statement.energy.wide();
+        }
     }
 
     /// Adds what a seal of rules 1 booked to its contracts' totals.
@@ -76,10 +103,15 @@ impl InvariantChecker {
             let before = self.booked_in.insert(here, total).unwrap_or(0);
             let in_lifetime = self.booked.entry(ppa.clone()).or_default();
             *in_lifetime += total - before;
+            let counted = match self.in_order_of_time.get(ppa) {
+                Some(_) if total == 0 => 0,
+                Some(by_epoch) => total + by_epoch.range(..sealed.seal.epoch).map(|(_, wh)| wh).sum::<i128>(),
+                None => *in_lifetime,
+            };
 
             let within = (0..=cap).contains(&total)
                 && (total == 0 || total >= terms.load_min.wide())
-                && terms.energy_total.is_none_or(|max| *in_lifetime <= max.wide());
+                && terms.energy_total.is_none_or(|max| counted <= max.wide());
             if !within || (total == 0) != served.reason.is_some() {
                 return Err(format!(
                     "{} has {served:?}, its terms are {terms:?}",

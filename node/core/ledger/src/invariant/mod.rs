@@ -52,6 +52,10 @@ pub struct InvariantChecker {
     booked: BTreeMap<ContractId, i128>,
     /// The energy that each version of a contract has booked in each epoch.
     booked_in: BTreeMap<(ContractId, Epoch), i128>,
+    /// The rules in force; 0 until an event names them.
+    rules: u32,
+    /// The energy in each epoch of the PPAs whose lifetime caps go to the earliest epochs.
+    in_order_of_time: BTreeMap<ContractId, BTreeMap<Epoch, i128>>,
     /// The index of the last entry that set a rule.
     last_rule: u64,
     /// The digest of the newest header.

@@ -118,6 +118,12 @@ pub enum Event {
         /// The energy booked in each epoch, in watt-hours.
         booked: Vec<(Epoch, i128)>,
     },
+    /// Emitted only by [`crate::Ledger::export`]: a PPA's lifetime cap goes to the earliest epochs.
+    CapUseRestored {
+        contract: ContractId,
+        /// The energy booked in each epoch, archived or not, in watt-hours.
+        booked: Vec<(Epoch, i128)>,
+    },
     /// Emitted only by [`crate::Ledger::export`]: the sealed part of a journal at the time of the export.
     JournalRestored(Box<JournalImage>),
     /// Emitted only by [`crate::Ledger::export`]: a statement that was open at the time of the export, or any

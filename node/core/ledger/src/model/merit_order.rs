@@ -46,11 +46,7 @@ pub fn rank(contract: &Contract) -> (i64, &ContractId) {
 /// The contract's remaining capacity: the minimum of `energy` and `load_max`, less what it booked in this
 /// epoch, and of `energy_total − balanced`; at least 0.
 pub fn cap(terms: &Terms, booked_in_epoch: i128, balanced: i128) -> i128 {
-    let per_epoch = terms
-        .load_max
-        .map_or(terms.energy, |max| max.min(terms.energy))
-        .wide()
-        - booked_in_epoch;
+    let per_epoch = terms.limit_per_epoch().wide() - booked_in_epoch;
     let in_life = terms
         .energy_total
         .map_or(per_epoch, |total| total.wide() - balanced);

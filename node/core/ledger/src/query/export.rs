@@ -219,7 +219,12 @@ impl Export {
     fn contract(&self, record: &contract::Record) -> impl Iterator<Item = Event> + use<> {
         let mut terms = None;
         let mut history = None;
+        let mut cap_use = None;
         if self.only.is_none() {
+            cap_use = record.cap_use.as_ref().map(|cap_use| Event::CapUseRestored {
+                contract: record.contract.terms.id.clone(),
+                booked: cap_use.bookings(),
+            });
             terms = Some(self.contract_terms(record));
             history = record.history.as_ref().map(|history| Event::CourseRestored {
                 contract: record.contract.terms.id.clone(),
@@ -237,7 +242,7 @@ impl Export {
             contract: record.contract.terms.id.clone(),
             booked,
         });
-        terms.into_iter().chain(history).chain(restored)
+        terms.into_iter().chain(history).chain(cap_use).chain(restored)
     }
 
     /// The event that creates a contract: as a PPA's first version, or as a replacement.

@@ -1,6 +1,7 @@
 //! Read-only views of the state, and the certificates that prove seals to third parties.
 
 pub mod archive_rows;
+pub mod cap_dependencies;
 pub mod certificate;
 pub mod consistency;
 pub mod export;

@@ -5,6 +5,7 @@ pub(crate) mod allocation_cache;
 pub mod archive;
 pub(crate) mod archive_row;
 pub(crate) mod budgets;
+pub(crate) mod cap_history;
 pub(crate) mod contract_sides;
 pub(crate) mod first_values;
 pub mod journal;

@@ -8,14 +8,15 @@ use crate::base::units::{EPOCHS, Epoch};
 use crate::log::outcome::Held;
 use crate::log::refusal::Refusal;
 use crate::model::asset::{AssetId, Handle};
+use crate::state::cap_history::CapHistories;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The maximum number of held assets that are remembered per epoch.
 const MAX_HELD: usize = 16;
 
-/// The sealing progress. Only `complete` follows from the log alone. The other fields are local to this
-/// process.
+/// The sealing progress. Only `complete` and `sealed_caps` follow from the log alone. The other fields are
+/// local to this process.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct SealProgress {
     /// The epochs that were sealed as a whole under their current terms, with no asset held.
@@ -24,6 +25,11 @@ pub(crate) struct SealProgress {
     pub(crate) unaffected: EpochSet,
     /// The epochs in which a dry run found nothing to seal, and which no change has affected since.
     pub(crate) checked: EpochSet,
+    /// The caps at the owner's last seal of each epoch, for every PPA whose lifetime cap goes to the earliest
+    /// epochs. `complete` and `unaffected` count only where these are still today's.
+    pub(crate) sealed_caps: CapHistories,
+    /// The caps at the dry runs, which qualify `checked` likewise.
+    pub(crate) checked_caps: CapHistories,
     /// What the current entry has changed so far. It is empty between entries.
     pub(crate) changes: Changes,
     /// The epochs whose terms and seals are unchanged since the ledger was restored from a snapshot.

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::base::canonical::{Canonical as _, Encoder};
+use ledger::query::cap_dependencies::CapDependencies;
 use ledger::{AssetId, Epoch, Ledger, Outstanding};
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +18,8 @@ const MAX_PARTNERS: usize = 16;
 #[serde(rename_all = "snake_case")]
 #[doc(hidden)]
 pub enum Reason {
-    /// Sealing the epoch would book to the asset, or its orders await their clearing.
+    /// Sealing the epoch would book to the asset, its orders await their clearing, or a lifetime cap awaits
+    /// the seal of an earlier epoch.
     Due = 1,
     /// The asset can't be sealed.
     Held = 2,
@@ -25,6 +27,17 @@ pub enum Reason {
     PartnerHeld = 3,
     /// The node ran out of time before it checked the epoch.
     Unchecked = 4,
+}
+
+impl Reason {
+    /// Why the epochs after one may change, given its dry run if there is one; `None` if their caps stay.
+    pub fn of_later_caps(caps: &CapDependencies, outstanding: Option<&Outstanding>) -> Option<Reason> {
+        match outstanding {
+            None => Some(Reason::Unchecked),
+            Some(outstanding) if outstanding.moved_caps.is_disjoint(&caps.ppas) => None,
+            Some(_) => Some(Reason::Due),
+        }
+    }
 }
 
 /// The caveats of a bill. They are part of its proof and of the request to confirm it.
@@ -68,11 +81,26 @@ impl Caveats {
     pub(super) fn of_resident(ledger: &Ledger, asset: &AssetId, period: &Period) -> Caveats {
         let (mut caveats, unchecked) = Caveats::begin(ledger, asset, period);
         caveats.add_open_trades(ledger, asset, period);
+        let dry_run = |epoch| ledger.dry_run(epoch, None).and_then(|run| run.run().ok());
         for epoch in unchecked {
-            let outstanding = ledger.dry_run(epoch, None).and_then(|run| run.run().ok());
-            caveats.add(asset, epoch, outstanding);
+            caveats.add(asset, epoch, dry_run(epoch));
+        }
+
+        let caps = ledger.cap_dependencies(Some(asset), period.range());
+        for &epoch in &caps.doubtful {
+            if let Some(reason) = Reason::of_later_caps(&caps, dry_run(epoch).as_ref()) {
+                caveats.add_dependent(&caps, epoch, reason);
+                break;
+            }
         }
         caveats
+    }
+
+    /// Adds the epochs whose lifetime caps depend on an earlier one, unless they have a reason of their own.
+    pub fn add_dependent(&mut self, caps: &CapDependencies, earlier: Epoch, reason: Reason) {
+        for epoch in caps.dependent_on(earlier) {
+            self.epochs.entry(epoch.get()).or_insert(reason);
+        }
     }
 
     /// Adds the epochs in which the asset's orders await their clearing, or its fills the first seals below

@@ -119,6 +119,19 @@ request! {
 }
 
 request! {
+    /// The first 64 ended epochs that need a seal because of a lifetime cap, ascending. These are the epochs
+    /// whose cap has changed since their seal, and those that await a seal on which a period's caps may depend.
+    /// Sealing one can add or remove later ones, so ask again with `after`.
+    DueForCaps = "balancing.dueForCaps" [ReadSealed] -> Vec<u64>;
+    optional {
+        asset_id: String = ("assetId", ID, "only the caps that can affect this asset"),
+        after: u64 = ("after", EPOCH in Epoch, "only epochs after this one"),
+        first: u64 = ("first", EPOCH in Epoch, "the first epoch of a period; needs `last`"),
+        last: u64 = ("last", EPOCH in Epoch, "the last epoch of that period; needs `first`"),
+    }
+}
+
+request! {
     /// An epoch's energy flows among an asset and those directly below it, each including its own downstream;
     /// the contracts' deliveries; and the open assets, with the reason. The largest parties are named and the
     /// rest combined.

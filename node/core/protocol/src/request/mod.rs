@@ -31,7 +31,7 @@ catalog! {
         Withdraw, List;
     asset: Upsert, UpsertMany, Get, Find, Query;
     audit: Log, RequestApproval, SetRule, Approve;
-    balancing: Balance, UnsealedBalance, SealedBalance, IsSealed, LatestBalances, Bill, Epochs, Epoch, Course, Journal,
+    balancing: Balance, UnsealedBalance, SealedBalance, IsSealed, LatestBalances, Bill, Epochs, DueForCaps, Epoch, Course, Journal,
         Metered, Late, Statements, Assets, Proof, DecodeSeal, Seal, Correct, SealEpoch, SealEpochs, AddSettlement,
         AddSettlements, SetSettlement, SetSettlements, AddRoster, Peers, GetUpstream, Diagnosis;
     cluster: Status, Blocks, Genesis, Voters, Order, AdoptRules, Unlinked, Nodes, CertifiedEpochs, DialOuts;

@@ -1,5 +1,5 @@
 //! On the leader, seals the due epochs that no new statement brings to the scheduler's attention: those whose
-//! terms have changed, those with only firm contracts, and held ones whose obstacle is gone.
+//! terms or caps have changed, those with only firm contracts, and held ones whose obstacle is gone.
 //!
 //! It takes a [wave](super::seal_waves) of epochs at a time, and proposes only what a dry run shows to be
 //! needed. All that it knows comes from the ledger, so another leader continues the work.
@@ -31,7 +31,7 @@ type Stuck = BTreeMap<Epoch, Revision>;
 /// Why an epoch needs a check, with the most urgent reason first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Urgency {
-    /// Its terms have changed, or it has only firm contracts.
+    /// Its terms or caps have changed, or it has only firm contracts.
     Changed,
     /// It is held, and the obstacle may be gone.
     Held,
@@ -127,7 +127,9 @@ impl Gateway {
                 return Ok(false);
             }
         }
-        Ok(batch.len() == BATCH)
+
+        // A seal that changes a lifetime cap can make later epochs due.
+        Ok(batch.len() == BATCH || (!batch.is_empty() && self.inner.view.read().has_lifetime_caps()))
     }
 
     /// Seals those of these epochs that need it. Returns whether the ledger accepted all seals.

@@ -223,7 +223,7 @@ impl<'a> Courier<'a> {
         let rules = status.rules_in_force();
         if std::mem::replace(&mut self.rules, rules) != rules && rules < send::MARKING_RULES {
             tracing::warn!(
-                "until `gridseal rules adopt 5`, calls of metering.updateReading for these meters would add to their totals"
+                "until `gridseal rules adopt 6`, calls of metering.updateReading for these meters would add to their totals"
             );
         }
 

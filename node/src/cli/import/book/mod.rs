@@ -181,7 +181,11 @@ impl Book {
 
         // The value is booked even if sealing has failed.
         outln!("{}", text::printable(&sentences.join(" ")));
-        sealed.map(drop)
+        sealed?;
+        if seals {
+            sealing::seal_changed_caps(client, 0).await?;
+        }
+        Ok(())
     }
 
     /// The time of the meter's last register reading.

@@ -59,6 +59,18 @@ impl Oracle {
     /// The net energy that all versions of a PPA have booked in an epoch, or in all epochs if `epoch` is
     /// `None`.
     pub(in crate::oracle) fn booked(&self, contract: &str, epoch: Option<u64>) -> i128 {
+        match epoch {
+            Some(epoch) => self.booked_among(contract, self.of_epoch(epoch)),
+            None => self.booked_among(contract, self.statements.iter()),
+        }
+    }
+
+    /// The net energy that all versions of a PPA have booked in the epochs that count.
+    pub(in crate::oracle) fn booked_where(&self, contract: &str, counts: impl Fn(u64) -> bool) -> i128 {
+        self.booked_among(contract, self.statements.iter().filter(|s| counts(s.epoch)))
+    }
+
+    fn booked_among<'a>(&self, contract: &str, statements: impl Iterator<Item = &'a Statement>) -> i128 {
         let ppa = self.ppa(contract);
         let is_own = |id: &str| ppa.is_some_and(|ppa| ppa.version(id).is_some());
         let signed = |s: &Statement| {
@@ -67,11 +79,7 @@ impl Oracle {
             }
             if s.back { -s.energy } else { s.energy }
         };
-
-        match epoch {
-            Some(epoch) => self.of_epoch(epoch).map(signed).sum(),
-            None => self.statements.iter().map(signed).sum(),
-        }
+        statements.map(signed).sum()
     }
 
     /// The energy that a contract has booked over its lifetime.

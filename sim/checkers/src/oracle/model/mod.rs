@@ -232,6 +232,8 @@ pub struct Contract {
     pub(super) later: Vec<Terms>,
     /// Its sequence number in order of creation.
     pub age: u64,
+    /// Whether only earlier epochs count against its `energy_total`, because it was added under rules 6.
+    pub(super) caps_in_order_of_time: bool,
     /// Its priority in the merit order.
     pub priority: ByEpoch<i64>,
     /// Its status apart from any cancellation, which is kept in `end` because it can be moved.

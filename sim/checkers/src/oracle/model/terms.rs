@@ -189,6 +189,7 @@ impl Oracle {
         let cancelled = status == "cancelled";
         let contract = Contract {
             age: self.contracts.len() as u64,
+            caps_in_order_of_time: self.in_force >= Rules::Six,
             priority: ByEpoch::always(priority),
             // A contract that is added as cancelled must stay inactive if its end is moved later.
             status: ByEpoch::always(if cancelled { "suspended" } else { status }.to_owned()),

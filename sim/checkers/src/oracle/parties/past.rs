@@ -43,7 +43,7 @@ fn is_protected(view: &View<'_>, allowed: &Allowed, epoch: u64) -> bool {
         | Action::Confirm { .. }
         | Action::Replace(_)
         | Action::ChangeContract { .. } => epoch <= current,
-        // A seal uses up `energy_total`, which goes to the epochs that are sealed first.
+        // A seal uses up `energy_total`, which other epochs then lack.
         Action::Settle { settlements } if settlements.iter().any(|value| value.autoseal.is_some()) => false,
         // The consent was given with the allowances.
         Action::SetTotals { totals, .. } if view.parties.allowances.cover(totals, view.oracle.now_ms()) => {

@@ -6,7 +6,7 @@ use super::state::Parties;
 use crate::oracle::digest::Key;
 use crate::oracle::entry::Action;
 use crate::oracle::grant::{AccessChange, Scope};
-use crate::oracle::model::{Contract, Oracle, ROOT, Refused, Terms, refuse_if};
+use crate::oracle::model::{Contract, Oracle, ROOT, Refused, Rules, Terms, refuse_if};
 use crate::oracle::orders::{MarketAction, check_lists};
 use crate::oracle::versions::Replacement;
 
@@ -39,9 +39,14 @@ impl View<'_> {
             Action::KnowRules { node, .. } => self.nodes.get(node) == Some(key),
             Action::Endorse { .. } => self.is_node(key),
             Action::SealEpoch { under: None, .. } => self.is_node(key) && self.parties.policy.is_some(),
+            Action::SealEpochs { .. } => self.seals_ranges_as_node(key) && self.parties.policy.is_some(),
             _ => false,
         };
         (allowed_for_action || self.parties.has_rights(key)) && !self.parties.revoked.contains(key)
+    }
+
+    fn seals_ranges_as_node(&self, key: &Key) -> bool {
+        self.oracle.in_force >= Rules::Six && self.is_node(key)
     }
 
     /// The refusal for an unknown key. The missing role is revealed only if the signature is valid.
@@ -128,6 +133,9 @@ impl View<'_> {
                 None | Some(ROOT) => self.role(key, "operator", Scope::All).and(self.has_ended(*epoch)),
                 Some(asset) => may_seal(asset, *epoch),
             },
+            Action::SealEpochs { last, .. } if self.seals_ranges_as_node(key) => {
+                refuse_if(!self.is_due(*last), "not_due")
+            }
             Action::SealEpochs { last, .. } => {
                 self.role(key, "operator", Scope::All).and(self.has_ended(*last))
             }

@@ -3,8 +3,10 @@
 //! The [`Terms`] are immutable. Status, priority and the booked energy change. A new price or energy is a new
 //! [version](ppa).
 
+pub mod cap_use;
 pub mod ppa;
 
+use self::cap_use::CapUse;
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, string_enum};
 use crate::base::id::name;
 use crate::base::units::{EPOCHS, Epoch, MicroCurrency, Wh};
@@ -176,6 +178,11 @@ impl Terms {
         self.valid_from.unwrap_or_default().get()..self.valid_until.map_or(EPOCHS, |last| last.get() + 1)
     }
 
+    /// The lesser of `energy` and `load_max`.
+    pub(crate) fn limit_per_epoch(&self) -> Wh {
+        self.load_max.map_or(self.energy, |max| max.min(self.energy))
+    }
+
     /// The digest that a confirmation refers to. It covers these terms and their notice period in epochs.
     pub fn digest(&self, notice: u64) -> Digest {
         digest_of("terms", |out| {
@@ -268,6 +275,8 @@ pub struct Record {
     pub(crate) partner: Handle,
     /// The energy booked in each epoch, in watt-hours.
     pub(crate) booked: Booked,
+    /// Present if it has a lifetime cap that goes to the earliest epochs, as from rules 6 on.
+    pub(crate) cap_use: Option<Arc<CapUse>>,
     /// The status and priority by epoch, if they differ between epochs.
     pub(crate) history: Option<Box<TermsHistory>>,
     /// The PPA's number in creation order, which later versions don't advance.
@@ -393,6 +402,30 @@ impl Record {
         all.fold((last, last), |(best, worst), (priority, _)| {
             (best.min(*priority), worst.max(*priority))
         })
+    }
+
+    /// Whether it has a lifetime cap that goes to the epochs that are sealed first, as before rules 6.
+    pub fn is_capped_in_sealing_order(&self) -> bool {
+        self.contract.terms.energy_total.is_some() && self.cap_use.is_none()
+    }
+
+    /// The energy that counts against the lifetime cap in an epoch that is in memory, from rules 2 on. The
+    /// epoch's own bookings don't, because its allocation is computed from scratch.
+    pub(crate) fn used_of_cap(&self, epoch: Epoch) -> i128 {
+        match &self.cap_use {
+            Some(cap_use) => cap_use.before(epoch),
+            None if self.contract.terms.energy_total.is_none() => 0,
+            None => self.contract.balanced - self.booked.get(epoch).unwrap_or(0),
+        }
+    }
+
+    /// Records a delivery, which is negative for a reversal.
+    pub(crate) fn book(&mut self, epoch: Epoch, energy_wh: i128) {
+        self.contract.balanced += energy_wh;
+        *self.booked.entry(epoch) += energy_wh;
+        if let Some(cap_use) = &mut self.cap_use {
+            Arc::make_mut(cap_use).add(epoch, energy_wh);
+        }
     }
 
     /// The seller and the buyer.

@@ -65,6 +65,16 @@ impl<'a> Ppa<'a> {
         self.first.age
     }
 
+    /// Whether it has a lifetime cap that goes to the epochs that are sealed first, as before rules 6.
+    pub fn is_capped_in_sealing_order(self) -> bool {
+        self.first.is_capped_in_sealing_order()
+    }
+
+    /// The energy that counts against its lifetime cap in an epoch in which it has booked nothing.
+    pub fn used_of_cap(self, epoch: Epoch) -> i128 {
+        self.first.used_of_cap(epoch)
+    }
+
     /// All versions in creation order, including dropped ones.
     pub fn versions(self) -> impl DoubleEndedIterator<Item = &'a Terms> {
         let later = self.first.versions.iter().flat_map(|versions| &versions.later);
@@ -311,6 +321,7 @@ impl Contracts {
             owner,
             partner,
             booked: Booked::default(),
+            cap_use: None,
             history: None,
             age,
             versions: None,

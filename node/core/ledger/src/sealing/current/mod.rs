@@ -395,9 +395,7 @@ impl Ledger {
             back: draft.back,
         };
         if let Tag::Contract { contract, .. } = draft.tag {
-            let record = self.contracts.ppa_mut(contract);
-            record.contract.balanced += draft.signed();
-            *record.booked.entry(epoch) += draft.signed();
+            self.contracts.ppa_mut(contract).book(epoch, draft.signed());
         }
         self.append(epoch, stored).statement(epoch, &stored)
     }

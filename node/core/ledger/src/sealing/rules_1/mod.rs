@@ -151,9 +151,7 @@ impl Ledger {
                 // The delivery uses up part of any `energy_total`, which outdates other epochs' cached
                 // allocations.
                 self.allocations.spent(epoch);
-                let record = self.contracts.get_mut(number);
-                record.contract.balanced += statement.energy.wide();
-                *record.booked.entry(epoch) += statement.energy.wide();
+                self.contracts.get_mut(number).book(epoch, statement.energy.wide());
             }
         }
         booked

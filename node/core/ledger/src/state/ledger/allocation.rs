@@ -147,13 +147,7 @@ impl AllocationInput {
         };
         self.terms.contracts.push(contract);
 
-        // Ignore the contract's bookings in this epoch, because the allocation is computed from scratch. They
-        // matter only for a lifetime cap.
-        let booked_here_wh = match terms.energy_total {
-            Some(_) => record.booked.get(epoch).unwrap_or(0),
-            None => 0,
-        };
-        let cap_wh = cap(terms, 0, record.contract.balanced - booked_here_wh);
+        let cap_wh = cap(terms, 0, record.used_of_cap(epoch));
         self.values.caps.push(i64::try_from(cap_wh).unwrap_or(i64::MAX));
     }
 

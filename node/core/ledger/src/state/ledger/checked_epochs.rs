@@ -56,11 +56,17 @@ impl Ledger {
             return None;
         }
 
+        // The file has no caps, so it can't vouch for a dry run that depended on one.
+        let mut checked = progress.checked.clone();
+        for history in progress.checked_caps.values() {
+            history.epochs().for_each(|epochs| checked.remove(epochs));
+        }
+
         Some(CheckedEpochs {
             cluster: self.cluster,
             state: self.state,
             unaffected: progress.unaffected.clone(),
-            checked: progress.checked.clone(),
+            checked,
         })
     }
 

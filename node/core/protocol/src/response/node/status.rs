@@ -159,6 +159,9 @@ pub struct RulesStatus {
     pub newest: u32,
     /// The voters that haven't announced support for `newest`.
     pub unknown_to: Vec<NodeId>,
+    /// Present in a private cluster whose rules let a key guess values that it may not read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guessable_values: bool,
 }
 
 /// A node's signing key.

@@ -289,10 +289,7 @@ impl AllocationCache {
             let agreed = terms.terms_of(state.version_in(epoch));
             input.contracts.push(columns.contract(*age, state, agreed, epoch));
 
-            // The epoch is allocated from scratch, so only the bookings of other epochs count against a
-            // contract's cap.
-            let booked_elsewhere = state.contract.balanced - terms.booked_in(*age, epoch);
-            let cap = cap(agreed, 0, booked_elsewhere);
+            let cap = cap(agreed, 0, terms.used_of_cap(*age, epoch));
             values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
 

@@ -327,7 +327,7 @@ impl ShadowLedger {
                     _ => Aspect::Status,
                 };
                 self.terms
-                    .set_from(contract, aspect, *valid_from, &mut self.names)
+                    .set_from(contract, aspect, *valid_from, self.in_force, &mut self.names)
             }
             event => self.take(event.clone()),
         }

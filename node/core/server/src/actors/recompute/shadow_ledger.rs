@@ -123,6 +123,7 @@ impl ShadowLedger {
                 priority,
             } => self.terms.restore_course(&contract, status, end, priority),
             Event::ContractRestored { contract, booked } => self.terms.restore_booked(&contract, booked),
+            Event::CapUseRestored { contract, booked } => self.terms.cap_in_order_of_time(&contract, booked),
 
             Event::RulesAdopted { rules } => return self.adopt_rules(rules),
             Event::EpochRulesRestored { epoch, rules } => self.book_of(epoch).rules = Rules::of(rules),

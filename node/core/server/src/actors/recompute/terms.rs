@@ -9,13 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::base::radix_map::RadixMap;
 use ledger::model::audit::AuditRule;
 use ledger::model::by_epoch::ByEpoch;
+use ledger::model::contract::cap_use::CapUse;
 use ledger::model::contract::ppa::Replacement;
 use ledger::model::contract::{self, Contract, Status};
 use ledger::{ContractId, Epoch, PublicKey};
 use smallvec::SmallVec;
 
 use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
-use super::rules_version::Links;
+use super::rules_version::{Links, Rules};
 
 /// The ages of an asset's contracts.
 pub(crate) type Ages = SmallVec<[u32; 4]>;
@@ -42,6 +43,8 @@ pub(crate) struct Terms {
     own: RadixMap<Ages>,
     /// The energy that contracts booked, by epoch and age.
     booked: BTreeMap<Epoch, RadixMap<i128>>,
+    /// All bookings of the PPAs whose lifetime caps go to the earliest epochs, by age.
+    cap_uses: BTreeMap<u32, CapUse>,
 }
 
 /// One version of a PPA.
@@ -303,10 +306,14 @@ impl Terms {
         now: &Contract,
         aspect: Aspect,
         valid_from: Epoch,
+        in_force: Rules,
         names: &mut AssetNumbers,
     ) -> Result<(), String> {
         let Some(version) = self.version(&now.terms.id) else {
             self.add(now.clone(), names);
+            if in_force >= Rules::Six && now.terms.energy_total.is_some() {
+                self.cap_in_order_of_time(&now.terms.id, Vec::new());
+            }
             return Ok(());
         };
 
@@ -410,6 +417,22 @@ impl Terms {
         }
     }
 
+    /// Gives the lifetime cap of a PPA with these bookings to its earliest epochs.
+    pub(crate) fn cap_in_order_of_time(&mut self, id: &ContractId, booked: Vec<(Epoch, i128)>) {
+        if let Some(age) = self.age(id) {
+            self.cap_uses.insert(age, CapUse::from_iter(booked));
+        }
+    }
+
+    /// The energy that counts against a contract's lifetime cap in an epoch. The epoch is allocated from
+    /// scratch, so its own bookings never do.
+    pub(crate) fn used_of_cap(&self, age: u32, epoch: Epoch) -> i128 {
+        match self.cap_uses.get(&age) {
+            Some(cap_use) => cap_use.before(epoch),
+            None => self.contract(age).contract.balanced - self.booked_in(age, epoch),
+        }
+    }
+
     /// Drops the bookings of an epoch.
     pub(crate) fn forget(&mut self, epoch: Epoch) {
         self.booked.remove(&epoch);
@@ -483,5 +506,8 @@ impl Terms {
     pub(crate) fn book(&mut self, age: u32, epoch: Epoch, energy: i128) {
         self.contracts[age as usize].contract.balanced += energy;
         *self.booked.entry(epoch).or_default().entry(age) += energy;
+        if let Some(cap_use) = self.cap_uses.get_mut(&age) {
+            cap_use.add(epoch, energy);
+        }
     }
 }

@@ -104,7 +104,7 @@ pub(crate) enum ApiError {
         refused: Box<ApiError>,
     },
     #[error(
-        "the cluster uses older rules, which don't support this; an admin adopts the newest with `gridseal rules adopt 5` (the minimum is `{ADOPT_RULES_2}`)"
+        "the cluster uses older rules, which don't support this; an admin adopts the newest with `gridseal rules adopt 6` (the minimum is `{ADOPT_RULES_2}`)"
     )]
     NotAdopted,
     #[error("the Idempotency-Key was used for another request within 15 minutes; choose another")]

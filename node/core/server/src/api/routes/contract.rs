@@ -93,7 +93,7 @@ async fn create(
         let until = params.optional("valid_until", parse::string).ok()??;
         review::boundary_note(id.as_str(), &until, request.limits.epoch_ms)
     });
-    let note = notes::join([boundary, notes::depends_on_sealing(&action)]);
+    let note = notes::join([boundary, notes::depends_on_sealing(&action, &request.ledger())]);
 
     let receipt = request.submit(action).await?;
     Submitted::New { ids, note }

@@ -338,12 +338,37 @@ fn an_epoch_is_up_to_date_until_its_values_or_any_terms_change() {
         client.done(action, body);
         assert!(!up_to_date(), "after {action}");
     }
-    client.done("contract.add", contract("capped", Some(10)));
+
+    client.done("contract.add", contract("capped", Some(1)));
     seal();
-    assert!(
-        !up_to_date(),
-        "with a cap, sealing another epoch may change this one"
-    );
+    assert!(up_to_date(), "its cap is that of its seal");
+    let due_for_caps = |params| client.done("balancing.dueForCaps", params);
+    assert_eq!(due_for_caps(json!({})), json!([]));
+
+    // An earlier epoch is about to take the whole cap.
+    client.settle("a", 6, -5);
+    assert_eq!(due_for_caps(json!({})), json!([]));
+    assert_eq!(due_for_caps(json!({ "first": 7, "last": 7 })), json!([6]));
+    client.done("balancing.sealEpoch", json!({ "epoch": 6 }));
+    assert!(!up_to_date(), "its cap has changed");
+    assert_eq!(due_for_caps(json!({ "assetId": "b" })), json!([7]));
+    assert_eq!(due_for_caps(json!({ "after": 7 })), json!([]));
+    seal();
+    assert!(up_to_date());
+}
+
+#[test]
+fn no_epoch_is_up_to_date_beside_a_cap_from_before_rules_6() {
+    let client = Client::new();
+    client.adopt_rules(5);
+    let terms = json!({ "contractId": "capped", "assetId": "a", "partnerId": "b", "direction": "to", "energy": 1,
+        "energy_total": 10, "valid_from": 0 });
+    client.done("contract.add", terms);
+    client.adopt_rules(6);
+
+    client.settle("a", 7, -5);
+    client.done("balancing.sealEpoch", json!({ "epoch": 7 }));
+    assert_eq!(client.done("balancing.epochs", json!({}))[0].get("upToDate"), None);
 }
 
 #[test]

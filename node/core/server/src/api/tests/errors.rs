@@ -51,6 +51,7 @@ pub(super) fn good(action: &str) -> Value {
         "balancing.late"
         | "balancing.assets"
         | "balancing.epochs"
+        | "balancing.dueForCaps"
         | "asset.find"
         | "contract.list"
         | "contract.history"

@@ -235,10 +235,7 @@ fn a_contract_whose_bills_depend_on_the_sealing_has_a_note() {
             json!({ "delivery": "firm", "valid_from": null }),
             Some("no `valid_from`"),
         ),
-        (
-            json!({ "delivery": "shared", "energy_total": 90 }),
-            Some("lifetime cap"),
-        ),
+        (json!({ "delivery": "shared", "energy_total": 90 }), None),
         (json!({ "delivery": "firm", "energy_total": 90 }), None),
         (json!({ "delivery": "shared", "valid_from": null }), None),
     ] {
@@ -251,6 +248,14 @@ fn a_contract_whose_bills_depend_on_the_sealing_has_a_note() {
             }
         }
     }
+}
+
+#[test]
+fn before_rules_6_a_cap_in_a_pool_has_a_note() {
+    let client = Client::new();
+    client.adopt_rules(5);
+    let capped = sale("sun", "ann", &json!({ "delivery": "shared", "energy_total": 90 }));
+    assert_notes(&client.done("contract.add", capped), "lifetime cap");
 }
 
 #[test]

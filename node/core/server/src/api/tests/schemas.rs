@@ -154,6 +154,7 @@ fn gate_every_response_matches_its_schema() {
         ("balancing.late", json!({})),
         ("balancing.correct", of("buyer1")),
         ("balancing.epochs", json!({})),
+        ("balancing.dueForCaps", json!({ "first": 1337, "last": 1338 })),
         ("balancing.epoch", json!({ "epoch": 5 })),
         (
             "balancing.epoch",

@@ -43,7 +43,8 @@ pub(crate) fn regardless_of_need(terms: &Terms) -> Option<String> {
 
 /// Warns of the first of the requested contracts whose bills would depend on what is sealed, and in which
 /// order.
-pub(crate) fn depends_on_sealing(action: &Action) -> Option<String> {
+pub(crate) fn depends_on_sealing(action: &Action, ledger: &Ledger) -> Option<String> {
+    let capped_pool = |terms: &Terms| if ledger.has_rules_6() { None } else { capped_pool(terms) };
     match action {
         Action::AddContract { terms, .. } => firm_without_start(terms).or_else(|| capped_pool(terms)),
         Action::AddContracts { contracts } => join([
@@ -72,7 +73,7 @@ fn capped_pool(terms: &Terms) -> Option<String> {
     (matches!(terms.delivery, Delivery::Shared { .. }) && terms.energy_total.is_some()).then(|| {
         format!(
             "{} has a lifetime cap in a pool, so all members' shares depend on the order in which epochs are sealed, and any \
-             correction can move them. `valid_until` limits a contract without that effect",
+             correction can move them. A contract that is added under rules 6 has no such effect",
             quoted_id(&terms.id)
         )
     })

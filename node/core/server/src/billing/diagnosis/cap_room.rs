@@ -55,7 +55,7 @@ fn shares_pool_with_cap(case: &Case<'_>, sides: &Sides<'_>, ppa: &ActivePpa<'_>)
         .filter(|other| other.terms.id != ppa.terms.id);
     ppa.is_in_pool()
         && others.any(|other| {
-            other.is_in_pool() && other.terms.asset == ppa.terms.asset && other.terms.energy_total.is_some()
+            other.is_in_pool() && other.terms.asset == ppa.terms.asset && other.stored.is_capped_in_sealing_order()
         })
 }
 
@@ -107,9 +107,8 @@ async fn resealing(
 
 fn has_capped_pool(ledger: &Ledger, epoch: Epoch) -> bool {
     let pooled = ledger.list_ppas(None).only(|record| {
-        let terms = &record.as_ref().terms;
-        terms.energy_total.is_some()
-            && matches!(terms.delivery, Delivery::Shared { .. })
+        record.is_capped_in_sealing_order()
+            && matches!(record.as_ref().terms.delivery, Delivery::Shared { .. })
             && record.as_of(epoch).served_in(epoch)
     });
     !pooled.is_empty()

@@ -54,7 +54,7 @@ fn unsealed(
 
     let is_forgotten = |epoch: &Epoch| {
         let terms = ppa.stored.terms_in(*epoch);
-        let cap_wh = cap(terms, 0, ppa.delivered_wh);
+        let cap_wh = cap(terms, 0, ppa.stored.used_of_cap(*epoch));
         let delivers = cap_wh >= terms.load_min.wide().max(1);
         let is_pending = awaited.contains(epoch) || case.ledger.is_held(*epoch);
         delivers && !observations.is_booked(*epoch) && !is_pending

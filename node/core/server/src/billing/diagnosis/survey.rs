@@ -101,7 +101,8 @@ impl Survey {
 
         let rivals = sides.capped_rivals.values().map(|rival| &rival.ppa);
         for ppa in case.active_ppas.iter().chain(rivals) {
-            if ppa.cap_has_room() == Some(true) {
+            // A cap of rules 6 can't keep room that an epoch lacks, because that epoch is then due.
+            if ppa.stored.is_capped_in_sealing_order() && ppa.cap_has_room() == Some(true) {
                 caps::watch(case, ppa, &mut observations);
             }
         }

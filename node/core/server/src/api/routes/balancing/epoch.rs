@@ -1,4 +1,4 @@
-//! Epoch overviews: `balancing.epochs`, `.epoch`, `.course`.
+//! Epoch overviews: `balancing.epochs`, `.dueForCaps`, `.epoch`, `.course`.
 
 use ledger::query::overview::{EpochState, Flows, Party};
 use ledger::{AssetId, Epoch, Ledger, ROOT};
@@ -18,6 +18,8 @@ use crate::api::wire::Sum;
 
 /// The maximum number of epochs per response.
 const MAX_EPOCHS: usize = 1000;
+/// The maximum number of epochs that `balancing.dueForCaps` lists. Sealing them may settle the others.
+const MAX_DUE_FOR_CAPS: usize = 64;
 /// The maximum number of assets, and of contracts, listed in one response.
 const MAX_NAMED: usize = 100;
 /// The maximum number of epochs read from the archive for one response.
@@ -29,6 +31,9 @@ const MAX_DEPTH: usize = 8;
 
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::balancing::Epochs>(|request| Box::pin(epochs(request))).scope(ReadScope::Filtered),
+    Route::new::<request::balancing::DueForCaps>(|request| Box::pin(due_for_caps(request)))
+        .scope(ReadScope::AssetOrAll)
+        .refusals(&["unknown_asset"]),
     Route::new::<request::balancing::Epoch>(|request| Box::pin(epoch(request)))
         .scope(ReadScope::All)
         .refusals(&["unknown_asset"]),
@@ -88,6 +93,30 @@ async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         summary
     });
     Ok(ApiResponse::list(states))
+}
+
+async fn due_for_caps(request: ApiRequest) -> Result<ApiResponse, ApiError> {
+    let params = &request.params;
+    let asset = params.optional("assetId", parse::asset)?;
+    let start = params.optional("after", parse::epoch)?.map_or(0, |after| after.get() + 1);
+    let period = match (params.optional("first", parse::epoch)?, params.optional("last", parse::epoch)?) {
+        (None, None) => 0..0,
+        _ => params.required("first", parse::epoch)?.get()..params.required("last", parse::epoch)?.get() + 1,
+    };
+
+    let ledger = request.ledger();
+    if let Some(asset) = &asset {
+        require_asset(&ledger, asset)?;
+    }
+
+    let ended = start..ledger.epoch_now().get().max(start);
+    let due = raft::block_in_place_if(ledger.has_lifetime_caps(), || {
+        let mut due = ledger.epochs_with_changed_caps(asset.as_ref(), ended.clone());
+        due.extend(ledger.cap_dependencies(asset.as_ref(), period).doubtful);
+        due
+    });
+    let due = due.into_iter().map(Epoch::get).filter(|epoch| ended.contains(epoch));
+    Ok(ApiResponse::json(Vec::from_iter(due.take(MAX_DUE_FOR_CAPS))))
 }
 
 /// What an asset got and gave in each epoch. A reader who may see only its meter values gets the epochs

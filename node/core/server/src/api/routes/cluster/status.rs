@@ -65,6 +65,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
             in_force: rules_in_force,
             newest: NEWEST,
             unknown_to: ledger.unaware.clone(),
+            guessable_values: backend.is_private() && rules_in_force < 6,
         },
         removed: health.removed,
         key: KeyStatus {

@@ -151,6 +151,7 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ),
         ("meritorder.get", roof(), READERS),
         ("balancing.late", roof(), READERS),
+        ("balancing.dueForCaps", roof(), READERS),
         ("balancing.statements", roof(), READERS),
         ("balancing.statements", at(SEALED), READERS),
         (
@@ -191,6 +192,7 @@ fn reads(client: &Client) -> Vec<(&'static str, Value, Who)> {
         ),
         ("balancing.journal", root, READERS_OF_ALL),
         ("balancing.late", json!({}), READERS_OF_ALL),
+        ("balancing.dueForCaps", json!({}), READERS_OF_ALL),
         ("balancing.assets", json!({}), READERS_OF_ALL),
         ("balancing.epoch", json!({ "epoch": SEALED }), READERS_OF_ALL),
         (
