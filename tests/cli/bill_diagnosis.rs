@@ -350,9 +350,9 @@ fn wrong_dates_and_missing_values_are_named_until_they_are_corrected() {
 }
 
 #[test]
-fn energy_that_returns_to_a_cap_is_delivered_by_the_advised_seal() {
+fn before_rules_6_energy_that_returns_to_a_cap_is_delivered_by_the_advised_seal() {
     for options in ["", "[archive]\nafter_epochs = 0\n"] {
-        let cluster = &Plan::nodes(1).options(options).start();
+        let cluster = &Plan::nodes(1).rules(5).options(options).start();
         add(
             cluster,
             "weir",
@@ -381,7 +381,7 @@ fn energy_that_returns_to_a_cap_is_delivered_by_the_advised_seal() {
 }
 
 #[test]
-fn a_cap_that_went_to_a_later_epoch_is_refused_until_the_ppa_is_added_again() {
+fn before_rules_6_a_cap_that_went_to_a_later_epoch_is_refused_until_the_ppa_is_added_again() {
     let seal_in_order = |cluster: &Cluster, epochs: &[u64]| {
         for epoch in epochs {
             cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": FIRST + epoch}));
@@ -395,7 +395,7 @@ fn a_cap_that_went_to_a_later_epoch_is_refused_until_the_ppa_is_added_again() {
         ([3, 3, 3, 3], [2, 3, 0, 1], true),
         ([0, 0, 3, 3], [0, 1, 3, 2], true),
     ] {
-        let cluster = &Plan::nodes(1).start();
+        let cluster = &Plan::nodes(1).rules(5).start();
         let terms = |id| json!({"contractId": id, "delivery": "as_available", "energy_total": 5000});
         add(cluster, "weir", "mill", terms("sun"));
         for (epoch, kwh) in (0..).zip(kwh) {
@@ -417,9 +417,9 @@ fn a_cap_that_went_to_a_later_epoch_is_refused_until_the_ppa_is_added_again() {
 }
 
 #[test]
-fn a_rivals_cap_that_went_to_a_later_epoch_is_refused_until_it_is_mended() {
+fn before_rules_6_a_rivals_cap_that_went_to_a_later_epoch_is_refused_until_it_is_mended() {
     for options in ["", "[archive]\nafter_epochs = 0\n"] {
-        let cluster = &Plan::nodes(1).options(options).start();
+        let cluster = &Plan::nodes(1).rules(5).options(options).start();
         let capped = |id| json!({"contractId": id, "energy_total": 3000, "priority": -1});
         add(cluster, "weir", "inn", capped("beer"));
         add(cluster, "weir", "mill", json!({}));
@@ -451,8 +451,8 @@ fn a_rivals_cap_that_went_to_a_later_epoch_is_refused_until_it_is_mended() {
 }
 
 #[test]
-fn a_buyers_correction_that_a_used_up_cap_ignored_concerns_no_later_period() {
-    let cluster = &Plan::nodes(1).start();
+fn before_rules_6_a_buyers_correction_that_a_used_up_cap_ignored_concerns_no_later_period() {
+    let cluster = &Plan::nodes(1).rules(5).start();
     add(cluster, "weir", "mill", json!({"energy_total": 5000}));
     book(cluster, "weir", 0..4, -9);
     book(cluster, "mill", 0..4, 2);
@@ -526,8 +526,8 @@ fn a_register_that_has_ended_is_named_until_it_has_zeros() {
 }
 
 #[test]
-fn beside_a_capped_pool_the_advice_is_to_seal_one_epoch() {
-    let cluster = &Plan::nodes(1).start();
+fn before_rules_6_beside_a_capped_pool_the_advice_is_to_seal_one_epoch() {
+    let cluster = &Plan::nodes(1).rules(5).start();
     add(
         cluster,
         "roof",

@@ -130,7 +130,7 @@ pub(crate) fn opens(archive: &Path) {
 
     // Under the newest rules both nodes sign the same digest of the old data, and the old archive files pass
     // a recovery's check.
-    cluster.adopt_rules(5);
+    cluster.adopt_rules(6);
     // One of two voters has a new key, which the other can't endorse alone.
     super::generate::member(&cluster, &["endorse"]);
     for id in [1, 2] {

@@ -1,5 +1,6 @@
 //! `gridseal import`, without a cluster and with one.
 
+mod caps;
 mod causes;
 mod clearing;
 mod corrections;

@@ -3,10 +3,11 @@
 use serde_json::json;
 
 use super::{FIRST, Node, table};
+use crate::common::Plan;
 
 #[test]
-fn a_capped_pool_is_resealed_only_in_epochs_that_have_changed() {
-    let node = Node::start();
+fn before_rules_6_a_capped_pool_is_resealed_only_in_epochs_that_have_changed() {
+    let node = Node(Plan::nodes(1).rules(5).start());
     let terms = format!(
         "assetId=roof direction=to energy=10kWh delivery=shared price=10ct priority=1 valid_from={FIRST}"
     );

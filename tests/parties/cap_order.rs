@@ -1,4 +1,4 @@
-//! What each party learns about the order in which a lifetime cap was used up.
+//! What each party learns about the order in which a lifetime cap from before rules 6 was used up.
 
 use ed25519_dalek::SigningKey;
 use ledger::model::contract::{Delivery, Direction, Status, Terms};
@@ -88,7 +88,9 @@ fn book_and_seal(party: &Party, key: &SigningKey, pair: &str, epoch: Epoch, fed_
 
 #[test]
 fn its_two_parties_learn_the_order_of_a_cap_and_a_rival_only_whom_to_ask() {
-    let parties = Parties::start("");
+    let mut parties = Parties::found_under(5);
+    parties.all.iter_mut().for_each(Party::spawn);
+    parties.all.iter_mut().for_each(Party::wait_ready);
     let coop = &parties.all[0];
     let [all, seller, buyer, neighbour] = ["all", "seller", "buyer", "neighbour"].map(|name| coop.key(name));
     parties.grant(&all, Role::Operator, "*");

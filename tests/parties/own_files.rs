@@ -175,7 +175,6 @@ impl Street {
 fn gate_the_bills_are_right_although_the_leader_is_killed_in_every_step() {
     let mut street = Street::found(&format!(" --total {CAP_WH}Wh"));
 
-    // A lifetime cap goes to the epochs that are sealed first, so the capped buyer's file comes last.
     for place in [0, 2, 1] {
         street.import(place, "");
         street.kill_leader_while_sealing(street.applied());

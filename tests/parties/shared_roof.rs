@@ -252,7 +252,7 @@ fn gate_a_request_that_waits_counts_as_a_member_of_its_pool() {
 
 #[test]
 #[ignore = "long: run by `.ci/run`"]
-fn gate_a_seller_mends_a_cap_with_room_by_sealing_its_own_asset() {
+fn gate_the_nodes_give_energy_that_returns_to_a_cap_to_the_next_day() {
     let street = Street::found();
     let [coop, _, grid] = &street.parties.all;
     let first = MONTH_STARTS[0];
@@ -264,24 +264,8 @@ fn gate_a_seller_mends_a_cap_with_room_by_sealing_its_own_asset() {
 
     // The first day now leaves 7 kWh for the second, which got only 2.
     street.book("grid/depot", first..first + 1, || 3000);
-    says(
-        grid,
-        &format!("bill grid/depot {period}"),
-        1,
-        "Ask the operator of `coop/roof`",
-    );
-    let said = says(
-        coop,
-        &format!("bill coop/roof {period}"),
-        1,
-        "has room under its lifetime cap",
-    );
-    let seal = said
-        .lines()
-        .find_map(|line| line.trim().strip_prefix("gridseal seal "))
-        .expect(&said);
-
-    says(coop, &format!("seal {seal}"), 0, "");
+    let second_day = "--from 2021-07-02 --to 2021-07-02 --wait --timeout 60 --key own.key";
+    says(grid, &format!("bill grid/depot {second_day}"), 0, "due: 0.70");
     says(coop, &format!("bill coop/roof {period}"), 0, "due: -1.00");
     says(grid, &format!("bill grid/depot {period}"), 0, "due: 1.00");
 }

@@ -85,12 +85,17 @@ impl Command {
 
         let progress = Progress::new("epochs", due.len() as u64);
         let mut tally = Tally::default();
-        let sealed = self.seal_in_order(&client, &due, &mut tally, |count| progress.add(count)).await;
+        let sealed = self
+            .seal_in_order(&client, &due, &mut tally, |count| progress.add(count))
+            .await;
         progress.finish();
         sealed?;
         let followed = self.follow_caps(&client, &epochs, &mut tally).await;
 
-        let changed = epochs.iter().filter(|epoch| tally.changed.contains(epoch)).count();
+        let changed = epochs
+            .iter()
+            .filter(|epoch| tally.changed.contains(epoch))
+            .count();
         outln!("{changed} of {} epochs got new seals.", epochs.len());
         match tally.changed.len() - changed {
             0 => {}
@@ -102,7 +107,10 @@ impl Command {
         let Some((&first, assets)) = tally.held.first_key_value() else {
             return Ok(());
         };
-        let outside = tally.held.keys().filter(|epoch| epochs.binary_search(epoch).is_err());
+        let outside = tally
+            .held
+            .keys()
+            .filter(|epoch| epochs.binary_search(epoch).is_err());
         Err(Failure::Refused(format!(
             "assets are held in {} of {} epochs, first at {}: {}",
             tally.held.len(),

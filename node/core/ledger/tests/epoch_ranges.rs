@@ -1,7 +1,7 @@
 //! One action for a range of epochs does what an action for each would do, and stops where the rules say.
 
-use crate::common::{Cluster, script};
-use ledger::{Action, Body, Epoch, EpochRange, Event, Ledger, Outcome};
+use crate::common::{ADMIN, Cluster, key, node_key, script};
+use ledger::{Action, Body, Epoch, EpochRange, Event, Ledger, Outcome, Refusal, SealPolicy};
 
 fn range(first: u64, last: u64) -> Action {
     let [first, last] = [first, last].map(|number| Epoch::new(number).expect("an epoch"));
@@ -115,4 +115,31 @@ fn its_outcome_is_in_a_snapshot_that_older_builds_recognise_as_newer() {
         restored.remembered(&envelope.id()).map(|(_, stored)| stored),
         Some(&outcome)
     );
+}
+
+#[test]
+fn from_rules_6_a_node_seals_a_range_whose_epochs_are_all_due() {
+    let by_node = |rules: u32, auto: Option<bool>, last: u64| {
+        let mut cluster = cluster_after(rules, &["settle roof 1 5, roof 2 5"]);
+        cluster.now = 5 * 900_000;
+        if let Some(auto) = auto {
+            let policy = SealPolicy {
+                auto,
+                grace_epochs: 2,
+                correction_epochs: 100,
+            };
+            let envelope = cluster.signed(&key(ADMIN), Action::SetSealPolicy { policy });
+            assert_eq!(cluster.submit(envelope).refusal(), None);
+        }
+        let envelope = cluster.signed(&node_key(1), range(1, last));
+        cluster.submit(envelope)
+    };
+
+    assert_eq!(counts(by_node(6, Some(true), 2)), (vec![1, 1], 0));
+    for outcome in [by_node(6, Some(true), 3), by_node(6, Some(false), 2)] {
+        assert_eq!(outcome.refusal().map(Refusal::code), Some("not_due"));
+    }
+    for outcome in [by_node(6, None, 2), by_node(5, Some(true), 2)] {
+        assert_eq!(outcome.refusal().map(Refusal::code), Some("unknown_signer"));
+    }
 }

@@ -8,6 +8,7 @@ mod approvals;
 mod archive;
 mod batches;
 mod books;
+mod caps;
 mod certificates;
 mod checkpoints;
 mod common;

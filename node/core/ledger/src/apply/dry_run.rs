@@ -229,7 +229,8 @@ impl DryRun {
                     .get_mut(number)
                     .set_status(Status::Cancelled, epoch);
                 differs = true;
-            } else if caps == LifetimeCaps::AsSealed && seal.is_some() && record.is_capped_in_sealing_order() {
+            } else if caps == LifetimeCaps::AsSealed && seal.is_some() && record.is_capped_in_sealing_order()
+            {
                 let version = ledger.contracts.version_in(number, epoch);
                 let id = &ledger.contracts.get(version).contract.terms.id;
                 let mut served = seal.into_iter().flat_map(|record| &record.seal.contracts);

@@ -18,7 +18,9 @@ impl InvariantChecker {
         for event in events {
             match event {
                 Event::Booked { statement } => self.record_delivery(statement),
-                Event::Sealed(sealed) => sealed.statements().for_each(|statement| self.record_delivery(statement)),
+                Event::Sealed(sealed) => sealed
+                    .statements()
+                    .for_each(|statement| self.record_delivery(statement)),
                 _ => {}
             }
 
@@ -105,7 +107,13 @@ impl InvariantChecker {
             *in_lifetime += total - before;
             let counted = match self.in_order_of_time.get(ppa) {
                 Some(_) if total == 0 => 0,
-                Some(by_epoch) => total + by_epoch.range(..sealed.seal.epoch).map(|(_, wh)| wh).sum::<i128>(),
+                Some(by_epoch) => {
+                    total
+                        + by_epoch
+                            .range(..sealed.seal.epoch)
+                            .map(|(_, wh)| wh)
+                            .sum::<i128>()
+                }
                 None => *in_lifetime,
             };
 

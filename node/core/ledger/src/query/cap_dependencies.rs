@@ -94,7 +94,11 @@ impl Ledger {
             }
 
             changed.subtract(&settled);
-            found.extend(changed.into_epochs().filter(|epoch| self.may_have_energy(&component, *epoch)));
+            found.extend(
+                changed
+                    .into_epochs()
+                    .filter(|epoch| self.may_have_energy(&component, *epoch)),
+            );
         }
         found
     }
@@ -110,11 +114,18 @@ impl Ledger {
 
             let end = served.span().end;
             let doubtful = self.doubtful_epochs(&component, end - 1);
-            if component.capped.iter().all(|ppa| self.stays_full(ppa, doubtful.len(), end)) {
+            if component
+                .capped
+                .iter()
+                .all(|ppa| self.stays_full(ppa, doubtful.len(), end))
+            {
                 continue;
             }
 
-            let ids = component.capped.iter().map(|ppa| ppa.record.contract.terms.id.clone());
+            let ids = component
+                .capped
+                .iter()
+                .map(|ppa| ppa.record.contract.terms.id.clone());
             dependencies.ppas.extend(ids);
             dependencies.doubtful.extend(doubtful);
             dependencies.served.add(&served);
@@ -124,7 +135,10 @@ impl Ledger {
 
     /// The epochs before `end` in which a seal may change what a component has used of its caps.
     fn doubtful_epochs(&self, component: &Component<'_>, end: u64) -> Vec<Epoch> {
-        let starts = component.capped.iter().map(|ppa| ppa.record.valid_since(None).start);
+        let starts = component
+            .capped
+            .iter()
+            .map(|ppa| ppa.record.valid_since(None).start);
         let range = starts.fold(end, u64::min)..end;
         let settled = self.settled_epochs(range.clone());
 
@@ -166,14 +180,21 @@ impl Ledger {
         let mut sets = AssetSets(assets.clone().collect());
         for asset in assets.clone() {
             for (links, _) in self.assets.links_within(asset, (0, EPOCHS)) {
-                links.upstreams().into_iter().for_each(|upstream| sets.join([asset, upstream]));
+                links
+                    .upstreams()
+                    .into_iter()
+                    .for_each(|upstream| sets.join([asset, upstream]));
             }
         }
         self.contracts.ppas().for_each(|record| sets.join(record.sides()));
 
         let mut components = BTreeMap::<Handle, Component<'_>>::new();
         for ppa in self.capped_ppas() {
-            components.entry(sets.find(ppa.record.owner)).or_default().capped.push(ppa);
+            components
+                .entry(sets.find(ppa.record.owner))
+                .or_default()
+                .capped
+                .push(ppa);
         }
 
         // Contracts back the fills of a market's members, which may be in any component.
@@ -191,7 +212,9 @@ impl Ledger {
         }
         for record in self.contracts.ppas().filter(|record| record.is_firm()) {
             if let Some(component) = components.get_mut(&sets.find(record.owner)) {
-                record.served_within(0..EPOCHS).for_each(|epochs| component.firm.insert(epochs));
+                record
+                    .served_within(0..EPOCHS)
+                    .for_each(|epochs| component.firm.insert(epochs));
             }
         }
         components.into_values().collect()

@@ -27,7 +27,11 @@ impl EpochCap {
     /// epoch to the next, so they are consecutive.
     fn epochs(self, total_wh: i128, cap_use: &CapUse) -> Range<u64> {
         let used_wh = total_wh - i128::from(self.energy_wh);
-        let start = if self.is_full { 0 } else { cap_use.first_after(used_wh) };
+        let start = if self.is_full {
+            0
+        } else {
+            cap_use.first_after(used_wh)
+        };
         let end = match self.energy_wh {
             0 => EPOCHS,
             _ => cap_use.first_after(used_wh + 1),
@@ -95,7 +99,13 @@ impl CapHistory {
     }
 
     /// Adds the epochs of a range whose cap is no longer the recorded one.
-    pub(crate) fn add_changed(&self, changed: &mut EpochSet, range: Range<u64>, total_wh: i128, cap_use: &CapUse) {
+    pub(crate) fn add_changed(
+        &self,
+        changed: &mut EpochSet,
+        range: Range<u64>,
+        total_wh: i128,
+        cap_use: &CapUse,
+    ) {
         let runs = self.0.range(..range.end).rev();
         for (start, run) in runs.take_while(|(_, run)| run.end > range.start) {
             let start = range.start.max(*start);
@@ -116,7 +126,9 @@ impl Canonical for CapHistory {
         let history = CapHistory(Canonical::decode(from)?);
         let edges = history.epochs().flat_map(|run| [run.start, run.end]);
         if !edges.chain([EPOCHS]).is_sorted() {
-            return Err(DecodeError::Invalid { what: "caps by epoch" });
+            return Err(DecodeError::Invalid {
+                what: "caps by epoch",
+            });
         }
         Ok(history)
     }

@@ -119,9 +119,9 @@ request! {
 }
 
 request! {
-    /// The first 64 ended epochs that need a seal because of a lifetime cap, ascending. These are the epochs
-    /// whose cap has changed since their seal, and those that await a seal on which a period's caps may depend.
-    /// Sealing one can add or remove later ones, so ask again with `after`.
+    /// The next ended epochs that need a seal because of a lifetime cap: up to 64 consecutive ones. Their cap
+    /// has changed since their seal, or they await a seal on which a period's caps may depend. Seal them, and
+    /// ask again with `after`, until none is left.
     DueForCaps = "balancing.dueForCaps" [ReadSealed] -> Vec<u64>;
     optional {
         asset_id: String = ("assetId", ID, "only the caps that can affect this asset"),

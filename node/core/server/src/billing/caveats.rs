@@ -98,14 +98,19 @@ pub(super) async fn find_others(
     }
 
     let caps = ledger.cap_dependencies(Some(&query.asset), query.period.range());
-    for &epoch in caps.doubtful.iter().filter(|epoch| !ledger.is_as_restored(**epoch)) {
+    for &epoch in caps
+        .doubtful
+        .iter()
+        .filter(|epoch| !ledger.is_as_restored(**epoch))
+    {
         let is_claimed = caps.dependent_on(epoch).all(|later| claimed.contains(later));
         if is_claimed || Instant::now() >= deadline {
             break;
         }
         let (run, revision) = archive.dry_run(epoch).await?;
         if !run.changed_after(query.entry)
-            && let Some(reason) = Reason::of_later_caps(&caps, archive.outstanding(epoch, run, revision).as_ref())
+            && let Some(reason) =
+                Reason::of_later_caps(&caps, archive.outstanding(epoch, run, revision).as_ref())
         {
             found.add_dependent(&caps, epoch, reason);
             break;

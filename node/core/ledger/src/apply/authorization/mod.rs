@@ -105,7 +105,9 @@ impl Ledger {
         let is_known_for_action = || match action {
             Action::KnowRules { node, .. } => self.membership.keys().get(node) == Some(signer),
             Action::SealEpoch { under: None, .. } => access.policy.is_some() && self.is_node(signer),
-            Action::SealEpochs { .. } => self.has_rules_6() && access.policy.is_some() && self.is_node(signer),
+            Action::SealEpochs { .. } => {
+                self.has_rules_6() && access.policy.is_some() && self.is_node(signer)
+            }
             Action::Endorse { .. } => self.is_node(signer),
             Action::Approve { asset, .. } => self.audits(signer, asset),
             _ => false,

@@ -100,7 +100,9 @@ impl Ledger {
                 self.require_ended(*epoch)
             }
             // An epoch is due no later than those after it.
-            Action::SealEpochs { range } if self.has_rules_6() && self.is_node(key) => self.require_due(range.last),
+            Action::SealEpochs { range } if self.has_rules_6() && self.is_node(key) => {
+                self.require_due(range.last)
+            }
             Action::SealEpochs { range } => {
                 self.require_on(key, Role::Operator, &Scope::All {})?;
                 self.require_ended(range.last)

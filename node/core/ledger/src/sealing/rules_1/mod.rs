@@ -151,7 +151,9 @@ impl Ledger {
                 // The delivery uses up part of any `energy_total`, which outdates other epochs' cached
                 // allocations.
                 self.allocations.spent(epoch);
-                self.contracts.get_mut(number).book(epoch, statement.energy.wide());
+                self.contracts
+                    .get_mut(number)
+                    .book(epoch, statement.energy.wide());
             }
         }
         booked

@@ -150,7 +150,9 @@ impl Ledger {
 
             let cap_use = CapUse::from_iter(bookings);
             let record = self.contracts.get_mut(ppa);
-            if !record.is_capped_in_sealing_order() || cap_use.before_number(EPOCHS) != record.contract.balanced {
+            if !record.is_capped_in_sealing_order()
+                || cap_use.before_number(EPOCHS) != record.contract.balanced
+            {
                 return Err(inconsistent("lifetime caps"));
             }
             record.cap_use = Some(Arc::new(cap_use));

@@ -168,7 +168,7 @@ impl Submitted {
                 if ids.is_empty() {
                     return None;
                 }
-                let note = notes::depends_on_sealing(action);
+                let note = notes::depends_on_sealing(action, &request.ledger());
                 Some(Submitted::New { ids, note })
             }
         }

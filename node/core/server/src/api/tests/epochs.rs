@@ -368,7 +368,10 @@ fn no_epoch_is_up_to_date_beside_a_cap_from_before_rules_6() {
 
     client.settle("a", 7, -5);
     client.done("balancing.sealEpoch", json!({ "epoch": 7 }));
-    assert_eq!(client.done("balancing.epochs", json!({}))[0].get("upToDate"), None);
+    assert_eq!(
+        client.done("balancing.epochs", json!({}))[0].get("upToDate"),
+        None
+    );
 }
 
 #[test]

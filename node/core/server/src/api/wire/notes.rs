@@ -44,7 +44,13 @@ pub(crate) fn regardless_of_need(terms: &Terms) -> Option<String> {
 /// Warns of the first of the requested contracts whose bills would depend on what is sealed, and in which
 /// order.
 pub(crate) fn depends_on_sealing(action: &Action, ledger: &Ledger) -> Option<String> {
-    let capped_pool = |terms: &Terms| if ledger.has_rules_6() { None } else { capped_pool(terms) };
+    let capped_pool = |terms: &Terms| {
+        if ledger.has_rules_6() {
+            None
+        } else {
+            capped_pool(terms)
+        }
+    };
     match action {
         Action::AddContract { terms, .. } => firm_without_start(terms).or_else(|| capped_pool(terms)),
         Action::AddContracts { contracts } => join([

@@ -86,8 +86,9 @@ async fn orders<'a>(
     let mut orders = BTreeMap::from_iter(active_ppas.iter().map(|ppa| (id(ppa), CapOrder::Unchecked)));
 
     // From rules 6 on, a cap's order is right once the bill is final.
-    let (active_ppas, newer): (Vec<_>, Vec<_>) =
-        active_ppas.into_iter().partition(|ppa| ppa.stored.is_capped_in_sealing_order());
+    let (active_ppas, newer): (Vec<_>, Vec<_>) = active_ppas
+        .into_iter()
+        .partition(|ppa| ppa.stored.is_capped_in_sealing_order());
     orders.extend(newer.into_iter().map(|ppa| (id(ppa), CapOrder::Right)));
     if active_ppas.is_empty() {
         return Ok(orders);

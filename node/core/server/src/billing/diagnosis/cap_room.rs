@@ -55,7 +55,9 @@ fn shares_pool_with_cap(case: &Case<'_>, sides: &Sides<'_>, ppa: &ActivePpa<'_>)
         .filter(|other| other.terms.id != ppa.terms.id);
     ppa.is_in_pool()
         && others.any(|other| {
-            other.is_in_pool() && other.terms.asset == ppa.terms.asset && other.stored.is_capped_in_sealing_order()
+            other.is_in_pool()
+                && other.terms.asset == ppa.terms.asset
+                && other.stored.is_capped_in_sealing_order()
         })
 }
 

@@ -98,8 +98,13 @@ async fn epochs(request: ApiRequest) -> Result<ApiResponse, ApiError> {
 async fn due_for_caps(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let params = &request.params;
     let asset = params.optional("assetId", parse::asset)?;
-    let start = params.optional("after", parse::epoch)?.map_or(0, |after| after.get() + 1);
-    let period = match (params.optional("first", parse::epoch)?, params.optional("last", parse::epoch)?) {
+    let start = params
+        .optional("after", parse::epoch)?
+        .map_or(0, |after| after.get() + 1);
+    let period = match (
+        params.optional("first", parse::epoch)?,
+        params.optional("last", parse::epoch)?,
+    ) {
         (None, None) => 0..0,
         _ => params.required("first", parse::epoch)?.get()..params.required("last", parse::epoch)?.get() + 1,
     };
@@ -115,8 +120,15 @@ async fn due_for_caps(request: ApiRequest) -> Result<ApiResponse, ApiError> {
         due.extend(ledger.cap_dependencies(asset.as_ref(), period).doubtful);
         due
     });
-    let due = due.into_iter().map(Epoch::get).filter(|epoch| ended.contains(epoch));
-    Ok(ApiResponse::json(Vec::from_iter(due.take(MAX_DUE_FOR_CAPS))))
+    let due = due
+        .into_iter()
+        .map(Epoch::get)
+        .filter(|epoch| ended.contains(epoch));
+    let due = Vec::from_iter(due.take(MAX_DUE_FOR_CAPS));
+
+    // Sealing the epochs before a gap can make one in the gap due, which the caller would then skip.
+    let consecutive = due.chunk_by(|epoch, next| epoch + 1 == *next).next();
+    Ok(ApiResponse::json(consecutive.unwrap_or_default().to_vec()))
 }
 
 /// What an asset got and gave in each epoch. A reader who may see only its meter values gets the epochs
