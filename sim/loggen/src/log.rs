@@ -336,6 +336,7 @@ pub(crate) fn later_rules(seed: u64) -> u32 {
     match seed % 6 {
         0 | 3 => 3,
         1 => 4,
-        _ => 5,
+        2 => 5,
+        _ => 6,
     }
 }

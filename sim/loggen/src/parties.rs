@@ -75,7 +75,7 @@ impl Log {
         };
         if joint {
             genesis.gateways.clear();
-            genesis = genesis.jointly(rng.pick(&[2, 3, 4, 4]));
+            genesis = genesis.jointly(rng.pick(&[2, 3, 4, 4, 6, 6]));
         }
         let assets = 5 + rng.below(8);
         let mut generator = ActionGenerator::community(assets);
@@ -100,6 +100,9 @@ impl Log {
             if !joint && entry == entries * 2 / 3 {
                 parties.log.cluster.adopt(5);
             }
+            if !joint && entry == entries * 5 / 6 {
+                parties.log.cluster.adopt(6);
+            }
             if parties.log.rng.chance(if parties.log.cluster.ledger.rules() > 2 {
                 25
             } else {
@@ -114,6 +117,7 @@ impl Log {
             parties.submit(record);
             parties.cosign();
         }
+        parties.seal_ranges_as_node();
         parties.under_tight_limits(entries / 3);
         parties.replace_contracts(entries / 12);
         if seed.is_multiple_of(16) {
@@ -552,6 +556,19 @@ impl Parties {
         let role = rng.pick(Role::ALL);
         Action::Grant {
             grant: Grant { key, role, scope },
+        }
+    }
+
+    /// A node seals ranges that end before and after the last due epoch. Only rules 6 allow the former.
+    fn seal_ranges_as_node(&mut self) {
+        let policy = self.policy();
+        self.by_admins(vec![policy]);
+
+        let current = self.log.cluster.ledger.epoch_now();
+        for last in (0..4).filter_map(|back| current.earlier(back)) {
+            let first = last.earlier(2).unwrap_or(last);
+            let range = ledger::EpochRange { first, last };
+            self.submit_by(&key(NODES[0]), Action::SealEpochs { range });
         }
     }
 

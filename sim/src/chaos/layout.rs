@@ -114,9 +114,9 @@ impl Layout {
     }
 
     /// Creates the cluster's keys and genesis with `gridseal keys init`.
-    pub(super) async fn init_keys(&self) -> io::Result<()> {
+    pub(super) async fn init_keys(&self, rules: u32) -> io::Result<()> {
         // Like a simulated cluster, it is in UTC on every machine. Earlier releases know no --zone.
-        let words = [
+        let mut words = [
             "env".as_ref(),
             "TZ=UTC".as_ref(),
             self.binaries[&1].as_os_str(),
@@ -127,7 +127,13 @@ impl Layout {
             "--data".as_ref(),
             self.data.as_os_str(),
         ]
-        .map(std::ffi::OsStr::to_owned);
+        .map(std::ffi::OsStr::to_owned)
+        .to_vec();
+
+        // By default an earlier release founds the cluster under the newest rules that it knows.
+        if rules != ledger::state::rules_version::NEWEST {
+            words.push(format!("--rules={rules}").into());
+        }
         command::run(&words).await.map(drop)
     }
 

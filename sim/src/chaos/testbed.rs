@@ -39,6 +39,7 @@ pub(super) struct Testbed {
     pub(super) proxied: Vec<u64>,
     pub(super) namespaces: Option<Namespaces>,
     clocks: Option<Clocks>,
+    rules: u32,
     cleanup: Cleanup,
 }
 
@@ -57,6 +58,7 @@ impl Testbed {
             proxied: Vec::new(),
             namespaces: None,
             clocks: None,
+            rules: case.rules,
             cleanup,
         };
 
@@ -138,7 +140,7 @@ impl Testbed {
             .addresses(&self.proxy, &self.proxied, self.namespaces.as_ref())
             .await?;
         layout.write_cluster(settings, &addresses)?;
-        layout.init_keys().await?;
+        layout.init_keys(self.rules).await?;
 
         if self.classes.contains(&FaultClass::Powercut) || self.classes.contains(&FaultClass::Fulldisk) {
             for id in layout.ids() {

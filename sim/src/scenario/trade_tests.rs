@@ -90,12 +90,7 @@ fn a_mistake_gets_its_line_and_a_suggestion() {
         ("buyer = \"laundry", "buyer = \"roof", 10, "two meters"),
         ("\"1kWh\"", "1", 10, "with a unit"),
         ("\"20ct\"", "0.2", 10, "such as \"20ct\""),
-        (
-            "\"20ct\"",
-            "'20ct', energy_total = 2",
-            10,
-            "`energy_total` is 2",
-        ),
+        ("\"20ct\"", "'20ct', energy_total = 2", 10, "`energy_total` is 2"),
         ("\"bake\"", "'wash@2'", 11, "marks the versions"),
         ("from_epoch = 5, ", "", 14, "expected 1 to 8"),
         ("from_epoch = 5", "from_epoch = 0", 14, "expected 1 to 8"),

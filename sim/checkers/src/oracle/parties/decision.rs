@@ -308,7 +308,9 @@ impl View<'_> {
             Action::Access(AccessChange::Revoke(_)) => Some("a grant revoked"),
             Action::Access(AccessChange::ReplaceKey(..)) => Some("a key replaced"),
             Action::Access(AccessChange::SetAdmins(_)) => Some("the admins replaced"),
-            Action::SealEpoch { .. } | Action::SealEpochs { .. } if self.is_node(author) => Some(super::SEALED_BY_NODE),
+            Action::SealEpoch { .. } | Action::SealEpochs { .. } if self.is_node(author) => {
+                Some(super::SEALED_BY_NODE)
+            }
             _ => None,
         }
     }
