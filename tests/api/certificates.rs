@@ -77,7 +77,7 @@ fn a_proof_holds_and_every_alteration_of_it_is_found() {
         let last = if text.ends_with('0') { '1' } else { '0' };
         json!(format!("{}{last}", &text[..text.len() - 1]))
     };
-    let cases: [(&str, Alter, &str); 15] = [
+    let cases: [(&str, Alter, &str); 16] = [
         ("energy", |proof| proof["seal"]["energy_in"] = json!(161), "path"),
         ("epoch", |proof| proof["seal"]["epoch"] = json!(2), "path"),
         ("asset", |proof| proof["seal"]["asset"] = json!("pv"), "path"),
@@ -99,6 +99,11 @@ fn a_proof_holds_and_every_alteration_of_it_is_found() {
         (
             "path left out",
             |proof| proof["path"]["hashes"] = json!([]),
+            "path",
+        ),
+        (
+            "salt",
+            |proof| proof["path"]["salt"] = json!("00".repeat(16)),
             "path",
         ),
         ("count", |proof| proof["header"]["count"] = json!(1), "path"),

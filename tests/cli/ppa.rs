@@ -92,8 +92,18 @@ fn what_would_undo_an_earlier_decision_needs_force() {
             "delivery": "shared"});
         cluster.ok(1, "contract.add", &terms);
     }
-    needs_force(cluster, "ppa order barn b --from 100", "split the pool");
-    says(cluster, "ppa order barn b", 0, "c keeps priority 1");
+    says(
+        cluster,
+        "ppa order barn b --from 100 --force",
+        1,
+        "split the pool",
+    );
+    cluster.ok(
+        1,
+        "contract.cancel",
+        &json!({"contractId": "a", "valid_from": 100}),
+    );
+    says(cluster, "ppa order barn b --from 100", 0, "c keeps priority 1");
     says(cluster, "ppa order barn c", 1, "its buyer owns it");
     cluster.ok(1, "asset.upsert", &json!({"assetId": "elm/community"}));
     says(

@@ -57,16 +57,60 @@ fn a_newcomer_joins_the_pool_and_no_advice_splits_it() {
         1,
         "Leave out --share",
     );
-
-    // After a forced order, there is no pool to join.
-    says(cluster, "ppa order roof dan --from 200 --force", 0, "");
-    says(cluster, &add("eve", shared), 1, "no single pool");
     says(
         cluster,
-        &add("eve", &format!("{shared} --until 199")),
-        0,
-        "in a pool with ann, ben, cyd.",
+        "ppa order roof dan --from 200 --force",
+        1,
+        "split the pool",
     );
+}
+
+#[test]
+fn a_pool_that_broke_under_rules_5_stops_its_bills_in_those_epochs() {
+    let cluster = &Plan::nodes(1).rules(5).start();
+    let share = |buyer, terms| add(buyer, &format!("--delivery shared --share {terms}"));
+    says(cluster, &share("ann", "60% --from 100"), 0, "");
+    says(cluster, &share("ben", "40% --from 100"), 0, "");
+    says(cluster, "ppa end ann --from 101", 0, "");
+    says(cluster, &share("cyd", "60% --from 101"), 0, "");
+    says(cluster, "ppa end ann --from 102 --force", 0, "");
+
+    says(cluster, "ppa order roof cyd --from 103", 1, "split the pool");
+    let order = json!({"assetId": "roof", "mol": ["cyd", "ben"], "valid_from": 103});
+    let ranked = cluster.ok(1, "meritorder.set", &order).to_string();
+    assert!(ranked.contains("splits the pool"), "{ranked}");
+    says(cluster, &share("eve", "1% --from 110"), 1, "add up to 101 %");
+
+    for epoch in 100..104 {
+        deliveries(cluster, epoch, ["ann", "ben", "cyd"]);
+    }
+    let check_bills = || {
+        says(cluster, "bill ben --at 100 --wait", 0, "0.24");
+        says(cluster, "bill ben --at 101 --wait", 1, "excess-shares");
+        says(cluster, "bill ben --at 102 --wait", 0, "0.24");
+        says(cluster, "bill ben --at 103 --wait", 1, "split-pool");
+    };
+    check_bills();
+    cluster.adopt_rules(6);
+    check_bills();
+
+    says(cluster, "ppa end ann --from 101", 0, "");
+    cluster.ok(1, "balancing.sealEpoch", &json!({"epoch": 101}));
+    says(cluster, "bill ben --at 101 --wait", 0, "0.24");
+}
+
+#[test]
+fn pools_that_were_ranked_on_purpose_are_billed_and_offer_no_place_to_join() {
+    let cluster = &Plan::nodes(1).start();
+    for (buyer, priority) in [("ann", 1), ("ben", 2)] {
+        let terms = json!({"contractId": buyer, "assetId": "roof", "partnerId": buyer, "direction": "to", "energy": 9000,
+            "price": 200_000, "delivery": "shared", "priority": priority, "valid_from": 100});
+        cluster.ok(1, "contract.add", &terms);
+    }
+
+    assert_eq!(deliveries(cluster, 100, ["ann", "ben"]), [1000, 2000]);
+    says(cluster, "bill ben --at 100 --wait", 0, "0.40");
+    says(cluster, &add("eve", "--delivery shared"), 1, "no single pool");
 }
 
 #[test]
@@ -99,4 +143,8 @@ fn fixed_shares_never_exceed_the_whole_in_any_epoch() {
 
     assert_eq!(deliveries(cluster, 100, ["ann", "ben", "cyd"]), [600, 1515, 885]);
     says(cluster, "ppa list", 0, "shared 50.5 %");
+
+    says(cluster, "ppa end dan --from 120", 0, "");
+    says(cluster, &share("eve", "60% --from 120"), 0, "");
+    says(cluster, "ppa end dan --from 121 --force", 1, "more than 100 %");
 }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::ops::Range;
 
-use ledger::Role;
+use ledger::{Action, Epoch, GramsCo2, Role, Settlement, Wh};
 use rand_xoshiro::SplitMix64;
 use rand_xoshiro::rand_core::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
@@ -234,7 +234,7 @@ fn gate_a_request_that_waits_counts_as_a_member_of_its_pool() {
     says(coop, &add("barn", " --share 41%"), 1, "add up to 101 %");
     says(coop, &add("hall", " --share 70% --force"), 0, "is withdrawn");
 
-    // The last place is now a worse one than that of the request.
+    // This takes effect first, so the pool gets the place after it.
     signed(
         coop,
         "ppa add shop --seller coop/roof --buyer coop/shop --energy 1kWh --price 9ct",
@@ -247,7 +247,85 @@ fn gate_a_request_that_waits_counts_as_a_member_of_its_pool() {
     let listed = json(coop, "ppa list --json --key own.key");
     let all = listed.as_array().expect("a list").iter();
     let shared = all.filter(|ppa| ppa["delivery"] == "shared");
-    assert_eq!(Vec::from_iter(shared.map(|ppa| &ppa["priority"])), [2, 2, 2]);
+    assert_eq!(Vec::from_iter(shared.map(|ppa| &ppa["priority"])), [3, 3, 3]);
+}
+
+#[test]
+fn a_counterparty_can_approve_withheld_values_but_not_guess_them() {
+    let street = Street::found();
+    let [coop, factory, _] = &street.parties.all;
+    street.sell("ann", "factory/flat", "--from 2021-07-01");
+    let total = |energy_wh| Action::SetTotals {
+        totals: vec![Settlement {
+            meter: "factory/flat".parse().expect("an id"),
+            epoch: Epoch::new(MONTH_STARTS[0]).expect("an epoch"),
+            consumption: Wh::new(energy_wh).expect("small"),
+            label: "meter".parse().expect("a label"),
+            co2eq: GramsCo2::ZERO,
+            autoseal: None,
+        }],
+    };
+    let sent = factory.submit(&factory.key("own.key"), total(737));
+    let alias = sent.body["pending"].as_str().expect("it waits");
+    let digest = total(737).digest().to_string();
+
+    let seller = &coop.key("own.key");
+    let find =
+        |name: &str| coop.read(seller, "access.pending", &json!({"digest": name})).body["actions"][0].clone();
+    let shown = find(alias);
+    assert_eq!([&shown["withheld"], &shown["salt"]], [&json!(true), &Value::Null]);
+    assert_eq!(find(&digest), Value::Null);
+    let guess = |energy_wh| coop.submit(seller, total(energy_wh)).body["error"].clone();
+    assert_eq!(guess(737)["code"], "missing_role");
+    assert_eq!(guess(737), guess(736));
+    assert_eq!(json(coop, "call cluster.status")["state"], "00".repeat(32));
+
+    // The meter's owner gets the salt, with which the command checks the alias.
+    says(
+        coop,
+        &format!("approve {alias} --key own.key"),
+        0,
+        "Signed by all",
+    );
+    says(
+        factory,
+        &format!("approve {alias} --key own.key"),
+        0,
+        "Signed, and in effect",
+    );
+}
+
+#[test]
+#[ignore = "long: run by `.ci/run`"]
+fn gate_pending_warns_of_an_order_that_would_split_a_pool_and_drops_a_lapsed_proposal() {
+    let street = Street::found();
+    let [coop, factory, grid] = &street.parties.all;
+    street.sell("shop", "factory/shed", "--from 2021-07-01");
+    street.sell("ann", "factory/flat", "--delivery shared --from 2021-07-01");
+    says(
+        coop,
+        "ppa order coop/roof ann --from 2021-07-01 --key own.key",
+        0,
+        "approve",
+    );
+
+    let add = "ppa add ben --seller coop/roof --buyer grid/flat --energy 9kWh --price 10ct --delivery shared --from 2021-07-01";
+    signed(coop, add);
+    says(factory, "pending --key own.key", 0, "would split the pool");
+    let order = json(factory, "pending --json --key own.key")["actions"][0]["digest"].clone();
+    let approve = format!("approve {} --key own.key", order.as_str().expect("a digest"));
+    says(factory, &approve, 1, "would split the pool");
+
+    // The confirmation waits for the others, and then its proposer loses the role.
+    says(grid, "approve ben --key own.key", 0, "It is");
+    let grant = ledger::Grant {
+        key: ledger::PublicKey(coop.key("own.key").verifying_key().to_bytes()),
+        role: Role::Operator,
+        scope: "coop/".parse().expect("a scope"),
+    };
+    street.parties.by_majority(&Action::Revoke { grant });
+    says(grid, "pending --key own.key", 0, "Nothing waits");
+    says(grid, "pending --signed --key own.key", 0, "has lapsed");
 }
 
 #[test]

@@ -474,6 +474,7 @@ impl RunResult {
             path: Path {
                 leaf_index: index as u64,
                 hashes: siblings.copied().collect(),
+                salt: None,
             },
             head: self.head.clone(),
             certificate: certificate.clone(),

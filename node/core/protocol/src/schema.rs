@@ -55,7 +55,7 @@ pub const DIRECTION: &str = r#"{"type":"string","enum":["to","from"]}"#;
 /// A contract's status.
 pub const STATUS: &str = r#"{"type":"string","enum":["proposed","active","suspended","cancelled"]}"#;
 /// The `priority` of `contract.add`.
-pub const PRIORITY: &str = r#"{"oneOf":[{"type":"number","minimum":-9007199254740991,"maximum":9007199254740991},{"type":"string","enum":["last"]}]}"#;
+pub const PRIORITY: &str = r#"{"oneOf":[{"type":"number","minimum":-9007199254740991,"maximum":9007199254740991},{"type":"string","enum":["last","pool"]}]}"#;
 /// The `delivery` of `contract.add`.
 pub const DELIVERY: &str = r#"{"type":"string","enum":["as_available","matched","firm","shared"]}"#;
 /// The `share` of `contract.add`.

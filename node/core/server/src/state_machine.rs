@@ -193,7 +193,7 @@ impl Machine {
             }
             Misbehaviour::Seals => {
                 let mut applied = ledger.apply(index, entry);
-                byzantine::seals(&mut applied);
+                byzantine::seals(ledger, &mut applied);
                 Some(applied)
             }
             _ => None,

@@ -340,7 +340,12 @@ impl Cluster {
             }
             let first = &all[0];
             if all.iter().all(|status| status.applied == first.applied) {
-                if all.iter().any(|status| status.state != first.state) {
+                // A private cluster hides its running digest, but the newest header has that of its entry.
+                let head = |status: &Status| status.newest_block.as_ref().map(|block| block.digest);
+                if all
+                    .iter()
+                    .any(|status| status.state != first.state || head(status) != head(first))
+                {
                     return Err(Failure::Broken(format!("the nodes' states differ: {all:?}")));
                 }
                 return Ok(first.state.to_string());

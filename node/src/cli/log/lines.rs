@@ -48,6 +48,8 @@ pub(super) struct Line {
 /// An action that awaits more signatures.
 #[derive(Clone, Copy)]
 struct Request {
+    /// What `Cosign` and `Withdraw` call it.
+    name: Digest,
     index: u64,
     expires: Timestamp,
     matches: bool,
@@ -123,7 +125,10 @@ impl<'a> Narrator<'a> {
     fn action(&mut self, key: PublicKey, effects: &Effects<'_>, wording: &Wording<'_>) -> Option<Line> {
         let Applied { index, now, .. } = *effects.applied;
         let digest = match effects.action {
-            Action::Cosign { action } | Action::Withdraw { action } => *action,
+            Action::Cosign { action } | Action::Withdraw { action } => {
+                let named = self.requests.iter().find(|(_, request)| request.name == *action);
+                named.map_or(*action, |(digest, _)| *digest)
+            }
             _ => effects.result.action,
         };
         let request = self
@@ -136,6 +141,7 @@ impl<'a> Narrator<'a> {
         if let Some(pending) = effects.ledger.access().pending(&digest, now) {
             self.requests.retain(|_, request| now <= request.expires);
             self.requests.entry(digest).or_insert(Request {
+                name: effects.ledger.pending_name(&digest),
                 index,
                 expires: pending.expires(),
                 matches,

@@ -109,12 +109,17 @@ impl Add {
         let harm = twin.map(|twin| describe_overlap(&session, twin, epochs.start));
         conflicts::resolve(&session, &request, &[], Effect::Write { harm }).await?;
 
-        let pool_priority = admission.as_ref().and_then(|admission| admission.priority);
+        let pool_priority = match &admission {
+            // The pool may change before this PPA takes effect, so let the ledger decide if it can.
+            Some(_) if session.keeps_pools().await? => Some(Priority::Pool),
+            Some(admission) => admission.priority.map(Priority::Number),
+            None => None,
+        };
         if acts_for_both {
-            let priority = pool_priority.unwrap_or(last_priority(&others));
+            let priority = pool_priority.unwrap_or(Priority::Number(last_priority(&others)));
             self.create(&session, priority, energy, epochs).await?;
         } else {
-            let priority = pool_priority.map_or(Priority::Last, Priority::Number);
+            let priority = pool_priority.unwrap_or(Priority::Last);
             self.propose(&session, priority, energy, epochs).await?;
         }
 
@@ -233,7 +238,7 @@ impl Add {
     async fn create(
         &self,
         session: &Session<'_>,
-        priority: i64,
+        priority: Priority,
         energy: i64,
         epochs: Range<u64>,
     ) -> Result<(), Failure> {
@@ -241,7 +246,7 @@ impl Add {
             .contract_id(&self.id)
             .price(self.price)
             .delivery(&self.delivery)
-            .priority(Priority::Number(priority));
+            .priority(priority);
         request.share = self.fraction();
         request.energy_total = self.total;
         request.valid_until = self.to.is_some().then(|| epochs.end - 1);

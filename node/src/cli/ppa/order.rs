@@ -73,12 +73,21 @@ impl Order {
             ));
             self.advise_backdating(&session, &wanted)?;
         } else {
+            let split = split_pool(&wanted, first).map(names);
+            if let Some(pool) = &split
+                && session.keeps_pools().await?
+            {
+                return Err(Failure::Refused(format!(
+                    "this would split the pool of {pool}, because an order gives each PPA its own place. To take a PPA out of the \
+                     pool, end it and add another"
+                )));
+            }
+
             // Nothing is lost if the later order is this one, which is being backdated or was deferred.
             let later = later_orders(&wanted, first).find(|epoch| !is_set(&wanted, *epoch));
             let later =
                 later.map(|epoch| format!("drop the later order of {seller}, from {}", calendar.show(epoch)));
-            let pool = split_pool(&wanted, first)
-                .map(|pool| format!("split the pool of {}, which then no longer share", names(pool)));
+            let pool = split.map(|pool| format!("split the pool of {pool}, which then no longer share"));
             let rank = changed_rank(&session, &wanted, first).await?;
             let harms: Vec<String> = [later, pool, rank].into_iter().flatten().collect();
             let harm = (!harms.is_empty()).then(|| format!("this would {}", harms.join(", and ")));
@@ -215,10 +224,13 @@ pub(super) fn later_orders(ppas: &[&Ppa], first: u64) -> impl Iterator<Item = u6
 
 /// Two PPAs that share in a pool, which any order splits.
 pub(super) fn split_pool<'a>(ppas: &[&'a Ppa], first: u64) -> Option<[&'a str; 2]> {
-    changes(ppas, first).into_iter().find_map(|epoch| {
+    let mut epochs = changes(ppas, first);
+    epochs.extend(ppas.iter().map(|ppa| ppa.lifetime().start.max(first)));
+
+    epochs.into_iter().find_map(|epoch| {
         let mut pools = BTreeMap::new();
         ppas.iter()
-            .filter(|ppa| ppa.overlaps(&(epoch..u64::MAX)))
+            .filter(|ppa| ppa.overlaps(&(epoch..epoch + 1)))
             .find_map(|ppa| {
                 let pool = (ppa.priority_in(epoch), ppa.current.fields.share?.is_some());
                 Some([pools.insert(pool, ppa.id())?, ppa.id()])

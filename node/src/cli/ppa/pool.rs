@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use formatting::short_decimal;
 use ledger::Action;
-use ledger::model::contract::{Delivery, Direction, WHOLE_SHARE};
+use ledger::model::contract::{Delivery, Direction, POOL_PRIORITY, WHOLE_SHARE};
 use protocol::response::books::ppa::{DatedPriority, Ppa};
 
 use super::calendar::Calendar;
@@ -59,7 +59,7 @@ struct Member {
     buyer: String,
     sharing: Sharing,
     lifetime: Range<u64>,
-    /// From epoch 0 on.
+    /// From epoch 0 on. Empty for a request that takes the pool's place, whichever that will be.
     priorities: Vec<DatedPriority>,
     /// Whether it is only a request, which `gridseal ppa end` doesn't know.
     is_waiting: bool,
@@ -95,15 +95,16 @@ impl Member {
         }
 
         let end = terms.valid_until.map_or(u64::MAX, |last| last.get() + 1);
+        let dated = (*priority != POOL_PRIORITY).then_some(DatedPriority {
+            valid_from: 0,
+            priority: *priority,
+        });
         Some(Member {
             id: terms.id.to_string(),
             buyer: terms.partner.to_string(),
             sharing: Sharing::new(share),
             lifetime: waiting.request.start(next_epoch, 0)..end,
-            priorities: vec![DatedPriority {
-                valid_from: 0,
-                priority: *priority,
-            }],
+            priorities: Vec::from_iter(dated),
             is_waiting: true,
         })
     }
@@ -150,8 +151,8 @@ pub(super) struct Admission<'a> {
 }
 
 impl<'a> Newcomer<'a> {
-    /// `known` includes all PPAs of its seller. The requests that are `waiting` count too, because nothing
-    /// checks the pool when they are approved.
+    /// `known` includes all PPAs of its seller. The requests that are `waiting` count too, because they
+    /// would otherwise be refused when they are approved, or before rules 6 break the pool.
     pub(super) fn admit(
         self,
         known: &[Ppa],

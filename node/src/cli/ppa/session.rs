@@ -75,6 +75,15 @@ impl<'a> Session<'a> {
         Ok(session)
     }
 
+    /// Whether the ledger itself keeps pools whole.
+    pub(super) async fn keeps_pools(&self) -> Result<bool, Failure> {
+        let status = self
+            .client
+            .fetch(0, &protocol::request::cluster::Status::new())
+            .await?;
+        Ok(status.rules.in_force >= 6)
+    }
+
     /// Warns of an option such as `--from 202702`, which is an epoch in 1975.
     pub(super) async fn warn_of_distant_number(
         &self,

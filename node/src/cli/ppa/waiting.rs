@@ -257,13 +257,13 @@ pub(super) async fn read(client: &Client, query: Pending, ppas: &[Ppa]) -> Resul
             // fetch.
             if item.action.is_none() && query.key.is_some() {
                 let mut single = client.fetch(0, &Pending::new().digest(digest)).await?;
-                item.action = single.actions.pop().and_then(|whole| whole.action);
+                item = single.actions.pop().unwrap_or(item);
             }
 
             let Some(encoded) = item.action else {
                 continue;
             };
-            let action = decode_action(&encoded, digest)?;
+            let action = decode_action(&encoded, digest, item.salt)?;
             if let Some(request) = Request::of(&action, ppas) {
                 found.push(Waiting {
                     request,

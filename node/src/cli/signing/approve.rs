@@ -110,7 +110,7 @@ impl Approve {
             );
             return Ok(Action::Cosign { action: digest });
         }
-        let action = shown::action(item.action.as_deref().unwrap_or_default(), digest)?;
+        let action = shown::action(item.action.as_deref().unwrap_or_default(), digest, item.salt)?;
         explain(&summary(&action), &summary_epochs(&action), &notes, calendar);
         let details = details(&action);
         if self.values || details.len() <= FEW_VALUES || !action.has_values() || item.values.is_none() {

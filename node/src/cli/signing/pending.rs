@@ -121,7 +121,7 @@ impl Pending {
         let action = shown
             .action
             .as_deref()
-            .map(|encoded| shown::action(encoded, digest))
+            .map(|encoded| shown::action(encoded, digest, shown.salt))
             .transpose()?;
         let epochs = action
             .as_ref()

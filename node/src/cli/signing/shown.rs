@@ -2,6 +2,7 @@
 
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url_decode;
+use ledger::crypto::salt::Salt;
 use ledger::model::contract::{Delivery, Direction, Terms, WHOLE_SHARE};
 use ledger::{Action, Digest, Epoch, MicroCurrency, Wh};
 use protocol::response::books::contract::{Contract, ContractFields, Offer};
@@ -82,14 +83,15 @@ fn terms(shown: &ContractFields) -> Option<Terms> {
 }
 
 /// Decodes the base64url bytes of a pending action, which must have this digest.
-pub(in crate::cli) fn action(encoded: &str, digest: Digest) -> Result<Action, Failure> {
+pub(in crate::cli) fn action(encoded: &str, digest: Digest, salt: Option<Salt>) -> Result<Action, Failure> {
     let bytes = base64url_decode(encoded);
     let action = Action::from_bytes(&bytes.unwrap_or_default()).map_err(|error| {
         Failure::Refused(format!(
             "the pending action {digest} can't be decoded ({error}); nothing was signed. It may need a newer gridseal"
         ))
     })?;
-    if action.digest() == digest {
+    let name = salt.map_or(action.digest(), |salt| salt.alias(&action.digest()));
+    if name == digest {
         Ok(action)
     } else {
         Err(mismatch(&format!("the bytes of the pending action {digest}")))
@@ -162,7 +164,7 @@ mod tests {
             .and_then(Digest::parse)
             .expect("a digest");
         let bytes = hex::decode(vector["action"].as_str().expect("bytes")).expect("hexadecimal");
-        let read = |bytes: &[u8]| action(&base64url(bytes), digest);
+        let read = |bytes: &[u8]| action(&base64url(bytes), digest, None);
         assert!(read(&bytes).is_ok());
         for place in 0..bytes.len() {
             let mut altered = bytes.clone();

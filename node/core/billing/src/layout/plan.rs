@@ -2,6 +2,7 @@
 //!
 //! A plan depends on nothing but these two states. So an interrupted one is continued by planning again.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::model::balancing_rule::Rule;
@@ -35,16 +36,25 @@ pub struct Plan {
     documents: Vec<Action>,
     /// By asset. Its rules go into one action, so that a meter is never below a member beyond its dates.
     rules: Vec<Vec<AssetUpsert>>,
-    /// Move the ends of existing contracts.
-    ends: Vec<Action>,
+    /// Bring the ends of existing contracts forward, which frees their shares.
+    earlier_ends: Vec<Action>,
+    later_ends: Vec<Action>,
+    rounds: Vec<Round>,
+}
+
+/// New contracts that are added together, and then ended. They have no end in between, so a fixed share must
+/// wait for the next round if it begins when another has ended: the ledger refuses shares above 100 %.
+#[derive(Clone, Debug, Default)]
+struct Round {
     contracts: Vec<NewContract>,
-    /// End the new contracts.
-    new_ends: Vec<Action>,
+    ends: Vec<Action>,
+    /// The earliest end of a fixed share.
+    first_share_end: Option<u64>,
 }
 
 /// A contract of a pool. Its age is its index among the observed contracts, followed by the new ones.
 struct Pooled {
-    /// The first epoch in which it is no longer served.
+    /// The first epoch in which it is no longer served, not even while the plan is carried out.
     end: u64,
     age: usize,
 }
@@ -171,6 +181,7 @@ impl Plan {
         // By priority: a pool's contracts so far. Ages break its ties, so a contract is kept only if it is
         // younger than those before it that are still served.
         let mut pools = BTreeMap::<i64, Vec<Pooled>>::new();
+        let mut added = 0;
         for contract in &wanted.contracts {
             let agreement = contract.agreement.as_deref();
             let pool = pools.entry(contract.priority).or_default();
@@ -188,40 +199,60 @@ impl Plan {
                 fits.then_some((place, &old.id, span.end))
             });
 
-            let age = if let Some((place, id, old_end)) = found {
-                if old_end != contract.span.end {
-                    self.ends.push(end(id, contract.span.end));
+            let pooled = if let Some((place, id, old_end)) = found {
+                match contract.span.end.cmp(&old_end) {
+                    Ordering::Less => self.earlier_ends.push(end(id, contract.span.end)),
+                    Ordering::Greater => self.later_ends.push(end(id, contract.span.end)),
+                    Ordering::Equal => {}
                 }
-                candidates.remove(place)
+                Pooled {
+                    end: contract.span.end,
+                    age: candidates.remove(place),
+                }
             } else {
-                let added = self.contracts.len();
                 let id = ids.contract(observed.last_serial + 1 + added as u64, agreement)?;
                 self.add_contract(id, contract);
-                observed.contracts.len() + added
+                let age = observed.contracts.len() + added;
+                added += 1;
+
+                // Until it is ended, a new fixed share leaves no room for existing ones that begin later.
+                let end = if contract.has_fixed_share() {
+                    NEVER
+                } else {
+                    contract.span.end
+                };
+                Pooled { end, age }
             };
             if agreement.is_none() {
-                pool.push(Pooled {
-                    end: contract.span.end,
-                    age,
-                });
+                pool.push(pooled);
             }
         }
 
         let obsolete = unmatched.into_values().flatten();
-        self.ends
+        self.earlier_ends
             .extend(obsolete.map(|age| end(&observed.contracts[age].id, 0)));
         Ok(())
     }
 
     fn add_contract(&mut self, id: ContractId, contract: &wanted::Contract) {
+        let is_fixed = contract.has_fixed_share();
+        let fits = |round: &mut Round| {
+            !is_fixed || round.first_share_end.is_none_or(|end| contract.span.start < end)
+        };
+        let mut round = self.rounds.pop_if(fits).unwrap_or_default();
+
         if contract.span.end != NEVER {
-            self.new_ends.push(end(&id, contract.span.end));
+            round.ends.push(end(&id, contract.span.end));
         }
-        self.contracts.push(NewContract {
+        if is_fixed {
+            round.first_share_end = Some(contract.span.end.min(round.first_share_end.unwrap_or(NEVER)));
+        }
+        round.contracts.push(NewContract {
             terms: contract.terms(id),
             status: Status::Active,
             priority: contract.priority,
         });
+        self.rounds.push(round);
     }
 
     /// The number of assets whose rules are set.
@@ -231,7 +262,8 @@ impl Plan {
 
     /// The number of contracts that are added or get another end.
     pub fn contracts(&self) -> usize {
-        self.contracts.len() + self.ends.len()
+        let added: usize = self.rounds.iter().map(|round| round.contracts.len()).sum();
+        added + self.earlier_ends.len() + self.later_ends.len()
     }
 
     /// Whether the ledger already matches.
@@ -254,13 +286,16 @@ impl Plan {
                 assets: assets.concat(),
             }]
         }));
-        stages.push(self.ends.clone());
-        stages.extend(self.contracts.chunks(BATCH).map(|contracts| {
-            vec![Action::AddContracts {
-                contracts: contracts.to_vec(),
-            }]
-        }));
-        stages.push(self.new_ends.clone());
+        stages.push(self.earlier_ends.clone());
+        stages.push(self.later_ends.clone());
+        for round in &self.rounds {
+            stages.extend(round.contracts.chunks(BATCH).map(|contracts| {
+                vec![Action::AddContracts {
+                    contracts: contracts.to_vec(),
+                }]
+            }));
+            stages.push(round.ends.clone());
+        }
         stages.retain(|stage| !stage.is_empty());
         stages
     }

@@ -50,6 +50,10 @@ pub(super) struct Contract {
 }
 
 impl Contract {
+    pub(super) fn has_fixed_share(&self) -> bool {
+        matches!(self.delivery, contract::Delivery::Shared { share: Some(_) })
+    }
+
     /// Its terms have no end, which could never move. A cancellation ends it instead.
     pub(super) fn terms(&self, id: ContractId) -> contract::Terms {
         contract::Terms {

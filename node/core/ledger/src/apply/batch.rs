@@ -45,9 +45,9 @@ impl Ledger {
         work: &mut ApplyContext,
         items: &[NewContract],
     ) -> Result<Outcome, Refusal> {
-        // Contracts depend on each other only through their ids.
+        // Contracts depend on each other only through their ids and their shares.
         let mut ids = BTreeSet::new();
-        for (item, position) in items.iter().zip(0..) {
+        for (item, position) in items.iter().zip(0u32..) {
             let is_repeated = !ids.insert(&item.terms.id);
             let refusal = match self.check_contract(&item.terms, item.priority) {
                 // The only refusal that takes precedence over a taken id.
@@ -58,11 +58,13 @@ impl Ledger {
                 Err(refusal) => refusal,
                 Ok(()) => continue,
             };
+            self.check_pools_of_batch(&items[..position as usize])?;
             return Err(refusal.of_item(position));
         }
+        self.check_pools_of_batch(items)?;
 
         for item in items {
-            self.add_contract(work, &item.terms, item.status, item.priority)?;
+            self.insert_contract(work, &item.terms, item.status, item.priority);
         }
         Ok(accepted(work, items.len()))
     }

@@ -24,11 +24,15 @@ impl Ledger {
     /// Creates the block for the seals of the entry at `index`.
     pub(crate) fn make_block(&mut self, index: u64, seals: Vec<Digest>) -> Header {
         let voters = Arc::clone(self.membership.voters());
+        if self.has_rules_6() {
+            self.salts.blocks.push(index, self.salts.secret.block_key(index));
+        }
+
         let header = Header {
             cluster: self.cluster,
             index,
             count: u32::try_from(seals.len()).unwrap_or(u32::MAX),
-            root: merkle::root(&seals),
+            root: merkle::block_root(&seals, self.salts.blocks.get(index)),
             previous: self.chain.head(),
             state: self.generations.commit(index, self.state),
             voters: voters.digest(),

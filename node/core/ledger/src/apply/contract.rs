@@ -59,13 +59,21 @@ impl Ledger {
         priority: i64,
     ) -> Result<Outcome, Refusal> {
         self.check_contract(terms, priority)?;
+        self.check_pool_of_new(terms, status, priority)?;
+        Ok(self.insert_contract(work, terms, status, priority))
+    }
 
+    /// Adds a contract that has passed all checks.
+    pub(super) fn insert_contract(
+        &mut self,
+        work: &mut ApplyContext,
+        terms: &Terms,
+        status: Status,
+        priority: i64,
+    ) -> Outcome {
         let owner = self.named(work, &terms.asset);
         let partner = self.named(work, &terms.partner);
-        let valid_from = self.valid_from(None, |ledger| {
-            let usual = || ledger.after_sealed(owner);
-            terms.valid_from.unwrap_or_else(usual)
-        });
+        let valid_from = self.valid_from(None, |ledger| ledger.first_epoch_of(terms));
 
         let contract = Contract {
             terms: Terms {
@@ -86,7 +94,7 @@ impl Ledger {
             self.seal_progress
                 .terms_changed(work.index, contract.terms.validity(), &[owner, partner]);
         }
-        Ok(self.contract_set(work, contract, valid_from))
+        self.contract_set(work, contract, valid_from)
     }
 
     /// Emits the event for a contract that was added or changed, from an epoch on or for all epochs.
@@ -131,13 +139,15 @@ impl Ledger {
             .known(&self.contracts.get(number).contract.terms.asset)?;
         let valid_from = self.valid_from(given, |ledger| ledger.after_booked(owner));
 
-        let record = self.contracts.get_mut(number);
+        let record = self.contracts.get(number);
         let status = valid_from.map_or(record.contract.status, |epoch| record.status_in(epoch));
         let next = change.from(status).ok_or_else(|| Refusal::ContractStatus {
             contract: id.clone(),
             status,
         })?;
+        self.check_pool_of_status(id, next, valid_from.unwrap_or_default())?;
 
+        let record = self.contracts.get_mut(number);
         let mut changed = record.valid_since(valid_from);
         // A later cancellation revives the epochs since the earlier one.
         if let Some(end) = record.history.as_ref().and_then(|history| history.end) {
@@ -170,6 +180,7 @@ impl Ledger {
         let owner = self.assets.known(asset)?;
         let valid_from = self.valid_from(given, |ledger| ledger.after_booked(owner));
         let numbers = self.check_merit_order(asset, listed)?;
+        self.check_pools_of_order(asset, listed, valid_from.unwrap_or_default())?;
 
         let mut contracts = Vec::with_capacity(numbers.len());
         for ((number, id), priority) in numbers.into_iter().zip(listed).zip(1..) {

@@ -31,6 +31,7 @@ mod envelope;
 mod market;
 mod metering;
 mod pending;
+mod pools;
 mod record;
 mod recovery;
 mod replacement;
@@ -62,6 +63,9 @@ use std::collections::BTreeSet;
 /// Marks the outcome of an entry without envelopes in its transcript. The tags of events are in
 /// [`ApplyContext::event`].
 const ENTRY_OUTCOME_TAG: u8 = 8;
+
+/// Marks the secret in the transcript of an entry of envelopes.
+const SECRET_TAG: u8 = 0x20;
 
 /// How consent for the future affects an execution.
 #[derive(Clone, Copy)]
@@ -139,6 +143,13 @@ impl Ledger {
         let digests = digest_each(envelopes, |envelope, out| envelope.action.write_preimage(out));
         for (envelope, digest) in envelopes.iter().zip(digests) {
             self.answer(work, envelope, digest);
+        }
+
+        if self.has_rules_6() {
+            let signatures = envelopes.iter().map(|envelope| &envelope.signature);
+            self.salts.secret = self.salts.secret.after(signatures);
+            // Every header has the running digest, and all else in a transcript may be predictable.
+            work.record(SECRET_TAG, |out| self.salts.secret.encode(out));
         }
         self.update_state_digest(work);
     }
@@ -269,7 +280,7 @@ impl Ledger {
             advances: self.deferred_until(&digest).is_some() && !self.access.is_unrestricted(&author),
         };
         let action = dated.as_deref().unwrap_or(&envelope.action);
-        let ranked = self.with_last_priority(action);
+        let ranked = self.with_priorities(action)?;
 
         // These describe the state before the action, but are used only if it succeeds.
         let lapsing = self.lapsing_proposals(&author, &envelope.action);
@@ -400,8 +411,12 @@ impl Ledger {
                 metadata,
                 Some(*valid_from),
             ),
-            Action::AddContract { terms, .. } if timing.advances => self.advance_contract(work, terms),
+            Action::AddContract { terms, .. } if timing.advances => {
+                self.check_pools_of_advanced([terms])?;
+                self.advance_contract(work, terms)
+            }
             Action::AddContracts { contracts } if timing.advances => {
+                self.check_pools_of_advanced(contracts.iter().map(|item| &item.terms))?;
                 for item in contracts {
                     self.advance_contract(work, &item.terms)?;
                 }

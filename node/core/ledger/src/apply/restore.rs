@@ -178,6 +178,8 @@ impl Ledger {
 
         if version > BEFORE_RULES_6 {
             self.compact_since.encode(out);
+            self.salts.encode(out);
+            self.ppas_before_rules_6.encode(out);
             self.encode_caps(out);
         } else if let Some(index) = self.compact_since {
             index.encode(out);
@@ -377,6 +379,8 @@ fn decode_tail(ledger: &mut Ledger, version: u8, from: &mut Decoder<'_>) -> Resu
 
     if version > BEFORE_RULES_6 {
         ledger.compact_since = Canonical::decode(from)?;
+        ledger.salts = Canonical::decode(from)?;
+        ledger.ppas_before_rules_6 = Canonical::decode(from)?;
         ledger.decode_caps(from)?;
     } else if version > BEFORE_COMPACT_ARCHIVE {
         ledger.compact_since = Some(Canonical::decode(from)?);

@@ -88,6 +88,9 @@ impl Ledger {
             self.carry_over_meters(sealed.last().copied());
         }
 
+        if !self.has_rules_6() && wanted >= Rules::Six {
+            self.ppas_before_rules_6 = u32::try_from(self.contracts.firsts().len()).unwrap_or(u32::MAX);
+        }
         self.in_force.adopt(wanted, sealed);
 
         if !had_safeguards && self.has_safeguards() {

@@ -2,6 +2,7 @@
 
 use crate::base::units::{EPOCHS, Epoch};
 use crate::model::asset::{Handle, ROOT_HANDLE};
+use crate::model::contract::Terms;
 use crate::state::journal::Book;
 use crate::state::ledger::Ledger;
 use crate::state::rules_version::Rules;
@@ -75,6 +76,14 @@ impl Ledger {
         } else {
             after(*newest)
         }
+    }
+
+    /// The first epoch of a contract that is added with these terms.
+    pub(crate) fn first_epoch_of(&self, terms: &Terms) -> Epoch {
+        terms.valid_from.unwrap_or_else(|| {
+            let owner = self.assets.handle(terms.asset.as_str());
+            owner.map_or(Epoch::default(), |owner| self.after_sealed(owner))
+        })
     }
 
     /// The default first epoch of an asset's new balancing rule.

@@ -72,6 +72,14 @@ impl<T: Clone> Chunks<T> {
         &mut Arc::make_mut(&mut self.pieces[place / PIECE])[place % PIECE]
     }
 
+    /// The element with this key, in a list that is sorted by it.
+    pub(crate) fn search<K: Ord>(&self, key: &K, key_of: impl Fn(&T) -> K) -> Option<&T> {
+        let is_before = |piece: &Arc<Vec<T>>| piece.last().is_some_and(|last| key_of(last) < *key);
+        let piece = self.pieces.get(self.pieces.partition_point(is_before))?;
+        let place = piece.binary_search_by_key(key, &key_of).ok()?;
+        piece.get(place)
+    }
+
     /// All elements, in order.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         self.pieces.iter().flat_map(|piece| piece.iter())

@@ -14,11 +14,13 @@ fn ensure(holds: bool, what: &'static str) -> Result<(), SnapshotError> {
     holds.then_some(()).ok_or(inconsistent(what))
 }
 
-fn are_leaves_of(leaves: &[Digest], block: &Block) -> bool {
-    leaves.len() == block.header.count as usize && merkle::root(leaves) == block.header.root
-}
-
 impl Ledger {
+    fn are_leaves_of(&self, leaves: &[Digest], block: &Block) -> bool {
+        let header = &block.header;
+        let key = self.salts.blocks.get(header.index);
+        leaves.len() == header.count as usize && merkle::block_root(leaves, key) == header.root
+    }
+
     /// Checks the contracts' energy by epoch, the blocks' leaves and the groups of a restored ledger.
     ///
     /// # Errors
@@ -60,7 +62,7 @@ impl Ledger {
             let fits = if self.archive.leaves.get(index) == Some(&block.header.count) {
                 block.seals.is_empty()
             } else {
-                are_leaves_of(&block.seals, block)
+                self.are_leaves_of(&block.seals, block)
             };
             ensure(fits, "leaves of a block")?;
         }
@@ -112,7 +114,7 @@ impl Ledger {
         archived.blocks.iter().try_for_each(|(index, (_, leaves))| {
             let block = self.chain.blocks.get(index);
             ensure(
-                block.is_some_and(|block| are_leaves_of(leaves, &block.peek())),
+                block.is_some_and(|block| self.are_leaves_of(leaves, &block.peek())),
                 "leaves of a block",
             )
         })

@@ -1,10 +1,12 @@
 //! Merkle trees as in RFC 6962: leaf `SHA-256(0x00 ‖ digest)`, node `SHA-256(0x01 ‖ left ‖ right)`.
+//! From rules 6 on, a block's leaf is `SHA-256(0x00 ‖ digest ‖ salt)`.
 //!
 //! A [`Frontier`] represents the tree of an append-only list in logarithmic space, so a journal's next root
 //! costs only the statements appended since the last.
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
-use crate::crypto::digest::{Digest, digest_each};
+use crate::crypto::digest::{Digest, digest_each, digest_one};
+use crate::crypto::salt::{BlockKey, Salt};
 use serde::{Deserialize, Serialize};
 use sha256::{LANES, Sha256};
 use smallvec::SmallVec;
@@ -34,6 +36,21 @@ pub fn leaf_hashes(data: &[Digest]) -> Vec<Digest> {
     })
 }
 
+/// The hashes of a block's leaves, which are salted if it has a key.
+pub fn block_leaf_hashes(data: &[Digest], key: Option<&BlockKey>) -> Vec<Digest> {
+    let Some(key) = key else {
+        return leaf_hashes(data);
+    };
+    let salted: Vec<(&Digest, Salt)> = data.iter().zip(key.salts(data.len())).collect();
+    digest_each(&salted, |(data, salt), out| write_salted_leaf(data, salt, out))
+}
+
+fn write_salted_leaf(data: &Digest, salt: &Salt, out: &mut Encoder) {
+    out.byte(0);
+    out.raw(&data.0);
+    out.raw(&salt.0);
+}
+
 /// The [`node`] hash of each pair.
 fn node_hashes(pairs: &[[Digest; 2]]) -> Vec<Digest> {
     digest_each(pairs, |[left, right], out| {
@@ -45,8 +62,16 @@ fn node_hashes(pairs: &[[Digest; 2]]) -> Vec<Digest> {
 
 /// The Merkle root of a list. The root of an empty list is the hash of the empty string.
 pub fn root(leaves: &[Digest]) -> Digest {
+    block_root(leaves, None)
+}
+
+/// The [`root`] of a block's leaves, which are salted if it has a key.
+pub fn block_root(leaves: &[Digest], key: Option<&BlockKey>) -> Digest {
+    root_of_hashes(block_leaf_hashes(leaves, key))
+}
+
+fn root_of_hashes(mut level: Vec<Digest>) -> Digest {
     // The wide levels are hashed as batches. A node without a sibling moves up unchanged.
-    let mut level = leaf_hashes(leaves);
     while level.len() >= LANES {
         let (pairs, single) = level.as_chunks::<2>();
         let mut parents = node_hashes(pairs);
@@ -220,11 +245,22 @@ pub struct Path {
     pub leaf_index: u64,
     /// The siblings, from the leaf upwards.
     pub hashes: Vec<Digest>,
+    /// The leaf's salt, in a block that was made under rules 6 or later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub salt: Option<Salt>,
 }
 
 /// The path of leaf `index`, if there is one.
 pub fn path(leaves: &[Digest], index: usize) -> Option<Path> {
+    block_path(leaves, index, None)
+}
+
+/// The [`path`] of a block's leaf, with its salt if the block has a key.
+pub fn block_path(leaves: &[Digest], index: usize, key: Option<&BlockKey>) -> Option<Path> {
     leaves.get(index)?;
+    let position = u32::try_from(index).ok()?;
+    let leaves = block_leaf_hashes(leaves, key);
+
     let mut hashes = Vec::new();
     let mut low = 0;
     let mut high = leaves.len();
@@ -232,17 +268,18 @@ pub fn path(leaves: &[Digest], index: usize) -> Option<Path> {
         // The left subtree is the largest perfect one that leaves something on the right.
         let split = low + (high - low).next_power_of_two() / 2;
         if index < split {
-            hashes.push(root(&leaves[split..high]));
+            hashes.push(root_of_hashes(leaves[split..high].to_vec()));
             high = split;
         } else {
-            hashes.push(root(&leaves[low..split]));
+            hashes.push(root_of_hashes(leaves[low..split].to_vec()));
             low = split;
         }
     }
     hashes.reverse();
     Some(Path {
-        leaf_index: u64::try_from(index).ok()?,
+        leaf_index: position.into(),
         hashes,
+        salt: key.map(|key| key.salt(position)),
     })
 }
 
@@ -255,7 +292,10 @@ impl Path {
         }
         let mut index = self.leaf_index;
         let mut last = count - 1;
-        let mut hash = leaf(data);
+        let mut hash = match &self.salt {
+            None => leaf(data),
+            Some(salt) => digest_one(|out| write_salted_leaf(data, salt, out)),
+        };
         for sibling in &self.hashes {
             if last == 0 {
                 return None;

@@ -7,3 +7,4 @@ pub mod jws;
 pub(crate) mod key;
 pub(crate) mod leaf_cache;
 pub mod merkle;
+pub mod salt;

@@ -41,11 +41,11 @@ impl InvariantChecker {
             }
         }
         leaves.extend(sealed.iter().map(|event| event.digest));
-        self.check_block(applied, &leaves)
+        self.check_block(ledger, applied, &leaves)
     }
 
     /// Checks that an entry's block has exactly these leaves, and follows the previous block.
-    fn check_block(&mut self, applied: &Applied, leaves: &[Digest]) -> Result<(), String> {
+    fn check_block(&mut self, ledger: &Ledger, applied: &Applied, leaves: &[Digest]) -> Result<(), String> {
         let Some(header) = &applied.block else {
             if leaves.is_empty() {
                 return Ok(());
@@ -53,8 +53,13 @@ impl InvariantChecker {
             return Err("seals without a block".to_owned());
         };
 
+        let key = ledger.block_keys().get(header.index);
+        if key.is_some() != ledger.has_rules_6() {
+            return Err("the block's salts don't fit the rules in force".to_owned());
+        }
+
         let is_count_right = usize::try_from(header.count) == Ok(leaves.len());
-        if !is_count_right || merkle::root(leaves) != header.root {
+        if !is_count_right || merkle::block_root(leaves, key) != header.root {
             return Err("the block's root is not that of its seals".to_owned());
         }
         if leaves.is_empty() && !(applied.answers.is_empty() && applied.attestations.is_empty()) {

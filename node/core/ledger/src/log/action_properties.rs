@@ -5,7 +5,7 @@ use crate::log::action::{
     ACCESS_VERSION, Action, BATCH_VERSION, EPOCH_RANGE_VERSION, LIMITS_VERSION, REPLACEMENT_VERSION,
     RULES_5_VERSION, SAFEGUARDS_VERSION,
 };
-use crate::model::contract::{Delivery, LAST_PRIORITY};
+use crate::model::contract::{Delivery, LAST_PRIORITY, POOL_PRIORITY};
 use crate::model::record::Record;
 
 /// One row of the table.
@@ -159,6 +159,15 @@ impl Action {
             Action::AddContracts { contracts } => contracts.iter().any(|item| item.priority == LAST_PRIORITY),
             _ => false,
         }
+    }
+
+    /// Whether the action creates one contract, with [`POOL_PRIORITY`].
+    pub fn joins_pool(&self) -> bool {
+        matches!(
+            self,
+            Action::AddContract { priority, .. } | Action::ProposeContract { priority, .. }
+                if *priority == POOL_PRIORITY
+        )
     }
 
     /// The oldest rules that accept this kind of action.

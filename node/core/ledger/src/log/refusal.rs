@@ -414,6 +414,21 @@ pub enum Refusal {
         "this would drop the version `{contract}`, which begins later, with epoch {epoch}; if that is meant, set `drop_later`"
     )]
     LaterChange { contract: ContractId, epoch: Epoch },
+    /// A merit order, or a later end, would put a shared contract at another place than its pool.
+    #[error(
+        "this would split the pool of `{contract}` from epoch {epoch} on, so that its contracts no longer share; to take one out of the pool, end it and add another"
+    )]
+    PoolSplit { contract: ContractId, epoch: Epoch },
+    /// A new contract asked for the place of its owner's pool, which has several, or the other kind of key.
+    #[error(
+        "`{contract}` has no single pool to join: while it runs, its owner's shared contracts must have one priority, and either all have a `share` or none, like it"
+    )]
+    NoSinglePool { contract: ContractId },
+    /// The fixed shares of a pool would add up to more than 100 %.
+    #[error(
+        "with `{contract}`, the shares of its pool would add up to more than 100 % in epoch {epoch}; end another contract of the pool by then"
+    )]
+    SharesExceeded { contract: ContractId, epoch: Epoch },
 }
 
 canonical_enum!(Refusal {
@@ -500,6 +515,9 @@ canonical_enum!(Refusal {
     80 => ContractChanged { contract, newest },
     81 => ContractEnded { contract, epoch },
     82 => LaterChange { contract, epoch },
+    83 => PoolSplit { contract, epoch },
+    84 => NoSinglePool { contract },
+    85 => SharesExceeded { contract, epoch },
 });
 
 impl Refusal {
@@ -518,6 +536,8 @@ impl Refusal {
             Refusal::ContractStatus { .. } | Refusal::ContractEnded { .. } => "contract_status",
             Refusal::ContractChanged { .. } => "contract_changed",
             Refusal::LaterChange { .. } => "later_change",
+            Refusal::PoolSplit { .. } | Refusal::NoSinglePool { .. } => "pool_split",
+            Refusal::SharesExceeded { .. } => "shares_exceeded",
             Refusal::ForeignContract { .. } => "foreign_contract",
             Refusal::RepeatedContract { .. } => "repeated_contract",
             Refusal::OutOfRange { .. } | Refusal::ContractTooLarge { .. } | Refusal::ExchangeTime { .. } => {

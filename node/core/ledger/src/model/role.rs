@@ -22,6 +22,9 @@ string_enum!(
 );
 
 impl Role {
+    /// The roles whose holders may read a meter's values.
+    pub const READING_VALUES: &[Role] = &[Role::Metering, Role::Operator, Role::Reader, Role::Auditor];
+
     /// Whether the operator of an asset may grant this role on it. The admins may grant every role.
     pub fn is_granted_by_operator(self) -> bool {
         matches!(self, Role::Member | Role::Reader)

@@ -10,7 +10,8 @@
 //! version, watermark, previous, root, upstream_from, upstream_to, residual, position, energy_in, energy_out,
 //! co2_in, co2_out, contracts, approvals`: digests and keys as their bytes, ids as strings, numbers as
 //! integers, `contracts` as a list of `contract, energy, reason?`, `approvals` as a list of keys. SHA-256
-//! over `gridseal/seal/v1\0` and these bytes is the leaf.
+//! over `gridseal/seal/v1\0` and these bytes is the leaf. It is hashed together with the path's `salt`, if
+//! there is one.
 //!
 //! # Which signatures count
 //!
@@ -422,7 +423,7 @@ impl Ledger {
     fn locate(&self, epoch: Epoch, index: u64, leaf: u32) -> Option<Location<'_>> {
         let block: &Block = self.chain.blocks.get(&index)?;
         let leaves = self.leaves(index, epoch)?;
-        let path = merkle::path(leaves, usize::try_from(leaf).ok()?)?;
+        let path = merkle::block_path(leaves, usize::try_from(leaf).ok()?, self.salts.blocks.get(index))?;
 
         // A block may be certified through a later one. Until it is certified, its own signatures are shown.
         let has_own_quorum = |block: &&Block| {

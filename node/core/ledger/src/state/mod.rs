@@ -17,6 +17,7 @@ pub(crate) mod replacements;
 pub(crate) mod resident;
 pub mod rules_version;
 pub(crate) mod safeguards;
+pub mod salts;
 pub(crate) mod seal_progress;
 pub mod snapshot;
 pub(crate) mod stored;

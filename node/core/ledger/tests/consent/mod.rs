@@ -6,6 +6,8 @@ mod market;
 mod meters;
 mod one_sided;
 mod orders;
+mod pools;
+mod salts;
 mod versions;
 
 use std::collections::BTreeMap;

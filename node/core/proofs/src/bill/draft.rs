@@ -6,11 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::crypto::merkle::{self, Path};
+use ledger::crypto::salt::BlockKey;
 use ledger::log::block::Block;
 use ledger::market::ClearingRecord;
 use ledger::model::statement::Kind;
 use ledger::state::archive::Row;
 use ledger::state::journal::SealRecord;
+use ledger::state::salts::BlockKeys;
 use ledger::{AssetId, ContractId, Digest, Epoch, Ledger, Statement};
 use serde::{Deserialize, Serialize};
 
@@ -152,23 +154,26 @@ pub struct Draft {
     statement_count: usize,
     /// By block index.
     trees: BTreeMap<u64, Tree>,
+    keys: BlockKeys,
 }
 
 impl Draft {
-    pub fn new(query: Query) -> Draft {
+    /// `keys` must be those of a ledger that has the query's block.
+    pub fn new(query: Query, keys: BlockKeys) -> Draft {
         Draft {
             query,
             epochs: Vec::new(),
             contracts: BTreeSet::new(),
             statement_count: 0,
             trees: BTreeMap::new(),
+            keys,
         }
     }
 
     /// The unconfirmed proof out of a ledger without an archive; `None` before the genesis.
     pub fn of_resident(ledger: &Ledger, query: Query) -> Result<Option<Proof>, TooLarge> {
         let caveats = Caveats::of_resident(ledger, &query.asset, &query.period);
-        let mut draft = Draft::new(query);
+        let mut draft = Draft::new(query, ledger.block_keys().clone());
         for epoch in draft.query.epochs(ledger) {
             draft.add(draft.copy(ledger, epoch))?;
         }
@@ -311,7 +316,7 @@ impl Draft {
         Some(Box::new(Cleared {
             clearing,
             block: record.index,
-            path: Tree::of(leaves).path(record.leaf),
+            path: Tree::of(leaves, self.keys.get(record.index)).path(record.leaf),
             fills,
         }))
     }
@@ -323,7 +328,9 @@ impl Draft {
         if is_full && !self.trees.contains_key(&block) {
             self.trees.clear();
         }
-        self.trees.entry(block).or_insert_with(|| Tree::of(leaves))
+        self.trees
+            .entry(block)
+            .or_insert_with(|| Tree::of(leaves, self.keys.get(block)))
     }
 
     /// Adds terms, headers and links. The proof has no confirmations yet. `None` before the genesis.
@@ -413,18 +420,22 @@ fn chains(ledger: &Ledger, mut needed: BTreeSet<u64>) -> Vec<Chain> {
 #[derive(Debug)]
 struct Tree {
     levels: Vec<Vec<Digest>>,
+    key: Option<BlockKey>,
 }
 
 impl Tree {
-    fn of(leaves: &[Digest]) -> Tree {
+    fn of(leaves: &[Digest], key: Option<&BlockKey>) -> Tree {
         let parent = |pair: &[Digest]| pair.get(1).map_or(pair[0], |right| merkle::node(&pair[0], right));
-        let mut levels: Vec<Vec<Digest>> = vec![leaves.iter().map(merkle::leaf).collect()];
+        let mut levels = vec![merkle::block_leaf_hashes(leaves, key)];
         while let Some(top) = levels.last()
             && top.len() > 1
         {
             levels.push(top.chunks(2).map(parent).collect());
         }
-        Tree { levels }
+        Tree {
+            levels,
+            key: key.copied(),
+        }
     }
 
     fn leaves(&self) -> usize {
@@ -438,12 +449,15 @@ impl Tree {
         Path {
             leaf_index: leaf.into(),
             hashes: siblings.copied().collect(),
+            salt: self.key.map(|key| key.salt(leaf)),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use ledger::crypto::salt::Secret;
+
     use super::*;
 
     #[test]
@@ -451,9 +465,14 @@ mod tests {
         let leaves: Vec<Digest> = (0..40).map(|byte| Digest([byte; 32])).collect();
         for count in 1..=40 {
             let leaves = &leaves[..count as usize];
-            let tree = Tree::of(leaves);
-            for leaf in 0..count {
-                assert_eq!(Some(tree.path(leaf)), merkle::path(leaves, leaf as usize));
+            for key in [None, Some(&Secret::default().block_key(7))] {
+                let tree = Tree::of(leaves, key);
+                for leaf in 0..count {
+                    assert_eq!(
+                        Some(tree.path(leaf)),
+                        merkle::block_path(leaves, leaf as usize, key)
+                    );
+                }
             }
         }
     }

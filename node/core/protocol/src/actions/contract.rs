@@ -4,7 +4,9 @@ use ledger::base::units::MAX_FIGURE;
 use ledger::crypto::digest::digest;
 use ledger::crypto::jws::base64url;
 use ledger::model::contract::ppa::Replacement;
-use ledger::model::contract::{Change, ContractId, Delivery, Direction, LAST_PRIORITY, Status, Terms};
+use ledger::model::contract::{
+    Change, ContractId, Delivery, Direction, LAST_PRIORITY, POOL_PRIORITY, Status, Terms,
+};
 use ledger::{Action, NewContract, Nonce, Wh};
 
 use crate::input::nonce::half;
@@ -44,12 +46,17 @@ fn read_contract(params: &Params, id_seed: impl FnOnce() -> Vec<u8>) -> Result<N
         valid_until,
         price: params.optional("price", parse::money)?.unwrap_or_default(),
     };
+    let is_shared = matches!(terms.delivery, Delivery::Shared { .. });
     Ok(NewContract {
         terms,
         status: params.optional("status", words)?.unwrap_or(Status::Active),
         priority: params
             .optional("priority", |json| match json.as_text() {
                 Some("last") => Ok(LAST_PRIORITY),
+                Some("pool") if is_shared => Ok(POOL_PRIORITY),
+                Some("pool") => Err(parse::ParseError::Expected(
+                    "a number or `last`, because only the delivery `shared` has pools".to_owned(),
+                )),
                 _ => whole(-MAX_FIGURE, MAX_FIGURE)(json),
             })?
             .unwrap_or(1),
@@ -69,7 +76,14 @@ pub fn add(input: &Input, nonce: IdNonce) -> Result<Action, InputError> {
 pub fn add_many(input: &Input, nonce: IdNonce) -> Result<Action, InputError> {
     let nonce = nonce();
     let contracts = input.items("contracts", |position, params| {
-        read_contract(params, || [&nonce[..], &(position as u64).to_be_bytes()].concat())
+        let contract = read_contract(params, || [&nonce[..], &(position as u64).to_be_bytes()].concat())?;
+        if contract.priority == POOL_PRIORITY {
+            return Err(params.invalid(
+                "priority",
+                "a number or `last`; for `pool`, add each contract with contract.add",
+            ));
+        }
+        Ok(contract)
     })?;
     Ok(Action::AddContracts { contracts })
 }

@@ -8,6 +8,7 @@
 //! headers that the quorum contradicts, which also raises its alarm.
 
 use ledger::crypto::merkle;
+use ledger::crypto::salt::BlockKey;
 use ledger::log::block::Header;
 use ledger::{ClusterId, Digest};
 
@@ -53,9 +54,14 @@ impl Attestation {
         self.head = head;
     }
 
-    /// Verifies the ledger's block header against the seals recomputed on this node. Returns `None` for a
-    /// block that this node neither signs nor reports.
-    pub(crate) fn verify(&mut self, header: Header, seals: &[Digest]) -> Option<Verdict> {
+    /// Verifies the ledger's block header against the seals and the key that this node has recomputed. Returns
+    /// `None` for a block that this node neither signs nor reports.
+    pub(crate) fn verify(
+        &mut self,
+        header: Header,
+        seals: &[Digest],
+        key: Option<&BlockKey>,
+    ) -> Option<Verdict> {
         if self.contradicted || header.index <= self.restored_index {
             return None;
         }
@@ -64,7 +70,7 @@ impl Attestation {
             cluster: self.cluster,
             index: header.index,
             count: u32::try_from(seals.len()).unwrap_or(u32::MAX),
-            root: merkle::root(seals),
+            root: merkle::block_root(seals, key),
             previous: self.head,
             state: header.state,
             voters: header.voters,
@@ -94,6 +100,8 @@ impl Attestation {
 
 #[cfg(test)]
 mod tests {
+    use ledger::crypto::salt::Secret;
+
     use super::*;
 
     fn seal(n: u8) -> Digest {
@@ -119,17 +127,33 @@ mod tests {
         let second = header(9, first.digest(), &[seal(3)]);
         for (header, seals) in [(&first, vec![seal(1), seal(2)]), (&second, vec![seal(3)])] {
             assert_eq!(
-                core.verify(header.clone(), &seals),
+                core.verify(header.clone(), &seals, None),
                 Some(Verdict::Verified(header.clone()))
             );
         }
         let mut later = Attestation::new(Digest([7; 32]));
         later.restart(6, first.digest());
-        assert_eq!(later.verify(first, &[]), None, "it is left to others");
+        assert_eq!(later.verify(first, &[], None), None, "it is left to others");
         assert_eq!(
-            later.verify(second.clone(), &[seal(3)]),
+            later.verify(second.clone(), &[seal(3)], None),
             Some(Verdict::Verified(second))
         );
+    }
+
+    #[test]
+    fn a_salted_block_is_verified_only_with_its_own_key() {
+        let secret = Secret::default();
+        let salted = Header {
+            root: merkle::block_root(&[seal(1)], Some(&secret.block_key(5))),
+            ..header(5, Digest::ZERO, &[seal(1)])
+        };
+        let is_verified = |key: Option<BlockKey>| {
+            let verdict = Attestation::new(Digest([7; 32])).verify(salted.clone(), &[seal(1)], key.as_ref());
+            matches!(verdict, Some(Verdict::Verified(_)))
+        };
+
+        let keys = [Some(secret.block_key(5)), Some(secret.block_key(6)), None];
+        assert_eq!(keys.map(is_verified), [true, false, false]);
     }
 
     #[test]
@@ -143,12 +167,12 @@ mod tests {
             vec![seal(1), seal(3)],
         ] {
             let mut core = Attestation::new(Digest([7; 32]));
-            let verdict = core.verify(wrong.clone(), &seals);
+            let verdict = core.verify(wrong.clone(), &seals, None);
             assert!(
                 matches!(verdict, Some(Verdict::Contradicted { index: 5, .. })),
                 "{verdict:?}"
             );
-            assert_eq!(core.verify(next.clone(), &[seal(3)]), None);
+            assert_eq!(core.verify(next.clone(), &[seal(3)], None), None);
             assert_eq!(core.contradict(9, "it goes on".to_owned()), None);
         }
     }
@@ -174,7 +198,7 @@ mod tests {
                 ..good
             },
         ] {
-            let verdict = Attestation::new(Digest([7; 32])).verify(bad, &[seal(1)]);
+            let verdict = Attestation::new(Digest([7; 32])).verify(bad, &[seal(1)], None);
             assert!(
                 matches!(verdict, Some(Verdict::Contradicted { .. })),
                 "{verdict:?}"

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use actix::{Actor, Context, Handler, Message};
+use ledger::crypto::salt::BlockKey;
 use ledger::log::block::Header;
 use ledger::{ClusterId, Digest};
 use parking_lot::Mutex;
@@ -18,6 +19,8 @@ use crate::runtime::feed::ActorResults;
 pub(crate) struct Recomputed {
     pub(crate) header: Header,
     pub(crate) leaves: Vec<Digest>,
+    /// The source of their salts, from rules 6 on.
+    pub(crate) key: Option<BlockKey>,
     /// The number of leaves that are clearings. The others are seals.
     pub(crate) clearings: usize,
 }
@@ -84,7 +87,7 @@ impl Handler<Recomputed> for Attestor {
     type Result = ();
 
     fn handle(&mut self, block: Recomputed, _ctx: &mut Self::Context) {
-        let verdict = self.core.verify(block.header, &block.leaves);
+        let verdict = self.core.verify(block.header, &block.leaves, block.key.as_ref());
         if matches!(verdict, Some(Verdict::Verified(_))) {
             let mut results = self.results.lock();
             results.seals += (block.leaves.len() - block.clearings) as u64;

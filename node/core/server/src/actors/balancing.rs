@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use actix::{Actor, ActorFutureExt as _, Addr, Context, Handler, Message, ResponseActFuture, fut};
+use ledger::crypto::salt::Secret;
 use ledger::query::export::Export;
 use ledger::{Applied, ClusterId, Entry, Epoch, Event};
 
@@ -22,6 +23,8 @@ pub(crate) enum Work {
     },
     /// A chunk of the events that rebuild the shadow ledger, or one epoch of it, as of this entry.
     Restored { index: u64, events: Vec<Event> },
+    /// The secret as of the entry from which the shadow ledger is rebuilt.
+    Secret(Secret),
     /// An epoch of a snapshot, to be rebuilt when an entry touches it.
     Defer { epoch: Epoch, export: Box<Export> },
     /// An epoch was archived.
@@ -74,6 +77,7 @@ impl Balancing {
         if let Some(header) = applied.block.clone() {
             tracing::debug!(index = header.index, results = leaves.len(), "recomputed");
             self.attestor.do_send(Recomputed {
+                key: self.shadow.block_key(header.index),
                 header,
                 leaves,
                 clearings: pending.clearings(),
@@ -107,6 +111,7 @@ impl Handler<Work> for Balancing {
                 let taken = events.into_iter().try_for_each(|event| self.shadow.take(event));
                 self.report(index, taken);
             }
+            Work::Secret(secret) => self.shadow.restore_secret(secret),
             Work::Defer { epoch, export } => self.shadow.defer(epoch, *export),
             Work::Forget { epoch } => self.shadow.forget(epoch),
         }

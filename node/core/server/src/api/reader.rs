@@ -32,7 +32,7 @@ impl Part {
     fn roles(self) -> &'static [Role] {
         match self {
             Part::Whole => &[Role::Operator, Role::Reader, Role::Auditor],
-            Part::Values => &[Role::Metering, Role::Operator, Role::Reader, Role::Auditor],
+            Part::Values => Role::READING_VALUES,
         }
     }
 }

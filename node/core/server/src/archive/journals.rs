@@ -59,14 +59,19 @@ impl Archive {
         &self,
         query: Query,
     ) -> Result<Result<Option<Proof>, TooLarge>, AttachmentError> {
-        let (epochs, number, bytes) = {
+        let (epochs, number, bytes, keys) = {
             let ledger = self.view.read();
             let epochs = query.epochs(&ledger);
             let bytes: u64 = epochs
                 .iter()
                 .filter_map(|epoch| ledger.archived_bytes(*epoch))
                 .sum();
-            (epochs, ledger.asset_number(&query.asset), bytes)
+            (
+                epochs,
+                ledger.asset_number(&query.asset),
+                bytes,
+                ledger.block_keys().clone(),
+            )
         };
         if bytes > MAX_BYTES {
             let max = MAX_BYTES >> 20;
@@ -75,7 +80,7 @@ impl Archive {
             return Ok(Err(TooLarge(why)));
         }
 
-        let mut draft = Draft::new(query);
+        let mut draft = Draft::new(query, keys);
         let mut group = GroupFiles::new();
         let mut slice = TimeSlice::start();
         for epoch in epochs {

@@ -180,7 +180,7 @@ pub(crate) fn entry(ledger: &Ledger, entry: &Entry, key: &SigningKey, cluster: C
 }
 
 /// Adds one watt-hour to the first seal or clearing in an entry's result.
-pub(crate) fn seals(applied: &mut Applied) {
+pub(crate) fn seals(ledger: &Ledger, applied: &mut Applied) {
     let mut digests = Vec::new();
     for event in &mut applied.events {
         if let Event::Cleared(cleared) = event {
@@ -204,7 +204,7 @@ pub(crate) fn seals(applied: &mut Applied) {
         log_misbehaviour();
     }
     if let Some(header) = &mut applied.block {
-        header.root = merkle::root(&digests);
+        header.root = merkle::block_root(&digests, ledger.block_keys().get(header.index));
     }
 }
 

@@ -50,9 +50,11 @@ const headerDigest = async header => hex(await digest('header', 1, utf8.encode(h
 /** The root to which a path leads (RFC 9162, 2.1.3.2); undefined if it has another length. */
 async function rootOf(leaf, path, count) {
   let [index, last] = [path.leaf_index, count - 1]
-  if (index > last) return undefined
+  // Blocks from before rules 6 have no salts.
+  const salt = unhex(path.salt ?? '')
+  if (index > last || ![0, 16].includes(salt.length)) return undefined
   const node = (left, right) => sha256(bytes(Uint8Array.of(1), left, right))
-  let hash = await sha256(bytes(Uint8Array.of(0), leaf))
+  let hash = await sha256(bytes(Uint8Array.of(0), leaf, salt))
   for (const sibling of path.hashes.map(unhex)) {
     if (last === 0) return undefined
     if (index % 2 === 1 || index === last) {

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use ledger::crypto::salt::Secret;
 use ledger::query::export::Export;
 use ledger::{Applied, Digest, Entry, Epoch, Ledger};
 use parking_lot::Mutex;
@@ -53,6 +54,8 @@ pub(crate) struct RestorePoint {
     pub(crate) head: Digest,
     /// The state from which the shadow ledger is rebuilt.
     pub(crate) export: Export,
+    /// The secret from which it continues to derive the salts.
+    pub(crate) secret: Secret,
 }
 
 impl ApplyEvent {
@@ -74,6 +77,7 @@ impl RestorePoint {
             index: ledger.applied().unwrap_or(0),
             head: ledger.head().map_or(Digest::ZERO, |block| block.digest),
             export: ledger.export(),
+            secret: ledger.secret(),
         }
     }
 }

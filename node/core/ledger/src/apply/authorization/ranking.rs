@@ -113,9 +113,9 @@ impl Ledger {
     }
 
     /// Replaces each [`LAST_PRIORITY`] with a priority after all contracts and proposals of the assets that
-    /// are connected to the new contract's parties by rules or contracts. Returns `None` if the action has
-    /// none.
-    pub(crate) fn with_last_priority(&self, action: &Action) -> Option<Action> {
+    /// are connected to the new contract's parties by rules or contracts, from the epoch `since` on. Returns
+    /// `None` if the action has none.
+    pub(crate) fn with_last_priority(&self, action: &Action, since: Epoch) -> Option<Action> {
         if !self.has_safeguards() || !action.ranks_last() {
             return None;
         }
@@ -134,16 +134,15 @@ impl Ledger {
 
         let sides = new.iter().flat_map(|(terms, _)| [&terms.asset, &terms.partner]);
         let start = around(sides.filter_map(|side| self.assets.handle(side.as_str())));
-        let next = self.epoch_after(0);
-        let reach = self.reach(start.collect(), next, |_| true);
+        let reach = self.reach(start.collect(), since, |_| true);
         let rivals = self.contracts.ppas().filter(|record| {
-            record.status_in(next) != Status::Cancelled
+            record.status_in(since) != Status::Cancelled
                 && record.sides().iter().any(|side| reach.contains(side))
         });
 
         let mut worst = 0;
         for record in rivals {
-            let (_, priority) = record.priorities_since(next);
+            let (_, priority) = record.priorities_since(since);
             worst = worst.max(priority);
         }
 

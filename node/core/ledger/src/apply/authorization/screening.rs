@@ -6,6 +6,7 @@ use crate::log::action::Action;
 use crate::log::envelope::Envelope;
 use crate::log::outcome::Outcome;
 use crate::log::refusal::Refusal;
+use crate::model::asset::AssetId;
 use crate::model::role::{Role, Scope};
 use crate::state::ledger::Ledger;
 
@@ -33,6 +34,37 @@ impl Ledger {
                 _ => Ok(()),
             },
         }
+    }
+
+    /// Where reads are private: refuses meter values from a key that may neither book nor read them, whether
+    /// or not they are pending. It would otherwise find withheld values by signing guesses, so it must consent
+    /// with `Cosign`.
+    pub fn check_consent_to_values(&self, key: &PublicKey, action: &Action) -> Result<(), Refusal> {
+        if !self.has_rules_6() || !action.has_values() {
+            return Ok(());
+        }
+        let Err(missing) = self.check_role(key, action) else {
+            return Ok(());
+        };
+
+        let reads = |meter: &AssetId| {
+            let holds = |role: &Role| self.access.holds(key, *role, meter);
+            Role::READING_VALUES.iter().any(holds) || self.audits(key, meter)
+        };
+        let reads_all = match action {
+            Action::Settle { settlements }
+            | Action::SetTotals { totals: settlements }
+            | Action::SetMarkedTotals {
+                totals: settlements, ..
+            } => settlements.iter().all(|settlement| reads(&settlement.meter)),
+            Action::SettleRoster { batch } | Action::SetRosterTotals { batch } => {
+                self.meters_of(batch).all(reads)
+            }
+            Action::UpdateReading { meter, .. } => reads(meter),
+            Action::AllowValues { allowances } => allowances.iter().all(|allowance| reads(&allowance.meter)),
+            _ => false,
+        };
+        if reads_all { Ok(()) } else { Err(missing) }
     }
 
     /// Checks the actions that pass the role check for any key, because they name no asset.
@@ -64,18 +96,20 @@ impl Ledger {
                 Some(registered) if registered != key => Err(Refusal::BadSignature {}),
                 Some(_) => Ok(()),
             },
-            Action::Cosign { action: digest } => match self.access.pending(digest, self.now) {
-                Some(pending) if pending.action.has_values() => self.check_permission(key, &pending.action),
-                _ => Err(Refusal::UnknownPending { action: *digest }),
+            Action::Cosign { action: name } => match self.pending_named(name) {
+                Some((_, pending)) if pending.action.has_values() => {
+                    self.check_permission(key, &pending.action)
+                }
+                _ => Err(Refusal::UnknownPending { action: *name }),
             },
-            Action::Withdraw { action: digest } => match self.access.pending(digest, self.now) {
-                Some(pending)
+            Action::Withdraw { action: name } => match self.pending_named(name) {
+                Some((_, pending))
                     if pending.signatures.contains_key(key)
                         || self.check_role(key, &pending.action).is_ok() =>
                 {
                     Ok(())
                 }
-                _ => Err(Refusal::UnknownPending { action: *digest }),
+                _ => Err(Refusal::UnknownPending { action: *name }),
             },
             _ => Ok(()),
         }

@@ -4,6 +4,7 @@
 //! [version](ppa).
 
 pub mod cap_use;
+pub mod pool;
 pub mod ppa;
 
 use self::cap_use::CapUse;
@@ -121,6 +122,9 @@ pub const WHOLE_SHARE: u32 = 1_000_000;
 /// Under rules 3: the sentinel priority that ranks a new contract after all contracts that it could compete
 /// with.
 pub const LAST_PRIORITY: i64 = i64::MAX;
+
+/// Under rules 6: the sentinel priority that gives a new shared contract the place of its owner's pool.
+pub const POOL_PRIORITY: i64 = i64::MAX - 1;
 
 /// The agreed terms of a contract.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -313,6 +317,26 @@ canonical_struct!(TermsHistory {
     priority
 });
 
+impl TermsHistory {
+    /// The same status and priority in all epochs.
+    fn constant(status: Status, priority: i64) -> TermsHistory {
+        let cancelled = status == Status::Cancelled;
+        TermsHistory {
+            // A cancelled contract is stored as suspended, so that moving its end doesn't activate it.
+            status: ByEpoch::always(if cancelled { Status::Suspended } else { status }),
+            end: cancelled.then(Epoch::default),
+            priority: ByEpoch::always(priority),
+        }
+    }
+
+    fn set_status(&mut self, status: Status, valid_from: Epoch) {
+        match status {
+            Status::Cancelled => self.end = Some(valid_from),
+            _ => self.status.set(valid_from, status),
+        }
+    }
+}
+
 impl Record {
     /// The contract's status in an epoch.
     pub fn status_in(&self, epoch: Epoch) -> Status {
@@ -459,24 +483,13 @@ impl Record {
 
     fn history(&mut self) -> &mut TermsHistory {
         let Contract { status, priority, .. } = self.contract;
-        self.history.get_or_insert_with(|| {
-            let cancelled = status == Status::Cancelled;
-            Box::new(TermsHistory {
-                // A cancelled contract is stored as suspended, so that moving its end doesn't activate it.
-                status: ByEpoch::always(if cancelled { Status::Suspended } else { status }),
-                end: cancelled.then(Epoch::default),
-                priority: ByEpoch::always(priority),
-            })
-        })
+        self.history
+            .get_or_insert_with(|| Box::new(TermsHistory::constant(status, priority)))
     }
 
     /// Sets the status from an epoch on.
     pub(crate) fn set_status(&mut self, status: Status, valid_from: Epoch) {
-        let history = self.history();
-        match status {
-            Status::Cancelled => history.end = Some(valid_from),
-            _ => history.status.set(valid_from, status),
-        }
+        self.history().set_status(status, valid_from);
         self.contract.status = self.status_in(last());
     }
 

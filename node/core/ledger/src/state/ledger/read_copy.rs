@@ -42,6 +42,8 @@ impl Ledger {
             contract_sides: self.contract_sides.clone(),
             records: self.records.clone(),
             chain: self.chain.clone(),
+            salts: self.salts.clone(),
+            ppas_before_rules_6: self.ppas_before_rules_6,
             generations: self.generations.clone(),
             in_force: self.in_force.clone(),
             readings: self.readings.clone(),

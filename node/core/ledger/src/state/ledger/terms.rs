@@ -34,6 +34,11 @@ impl Ledger {
         self.in_force.rules >= Rules::Six
     }
 
+    /// Whether a PPA was created under earlier rules.
+    pub fn predates_rules_6(&self, ppa: &Record) -> bool {
+        !self.has_rules_6() || ppa.age < self.ppas_before_rules_6
+    }
+
     /// The newest rules version that a node has announced support for; 1 if it has announced none.
     pub fn known_rules(&self, node: NodeId) -> u32 {
         self.in_force.known.get(&node).copied().unwrap_or(1)

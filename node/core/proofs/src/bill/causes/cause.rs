@@ -24,6 +24,8 @@ pub enum Kind {
     UnsealedFirmPpa,
     CapHasRoom,
     CapOutOfOrder,
+    ExcessShares,
+    SplitPool,
     Unchecked,
 }
 
@@ -42,6 +44,8 @@ impl Kind {
             Kind::UnsealedFirmPpa => "unsealed-firm-ppa",
             Kind::CapHasRoom => "cap-has-room",
             Kind::CapOutOfOrder => "cap-out-of-order",
+            Kind::ExcessShares => "excess-shares",
+            Kind::SplitPool => "split-pool",
             Kind::Unchecked => "unchecked",
         }
     }
@@ -149,6 +153,8 @@ impl causes::Cause for Cause {
         Kind::UnsealedFirmPpa.name(),
         Kind::CapHasRoom.name(),
         Kind::CapOutOfOrder.name(),
+        Kind::ExcessShares.name(),
+        Kind::SplitPool.name(),
         Kind::Unchecked.name(),
     ];
 

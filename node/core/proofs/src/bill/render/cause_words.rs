@@ -39,6 +39,12 @@ impl Cause {
             Kind::CapOutOfOrder => {
                 format!("{ppa} has a lifetime cap, and later epochs got energy that was due to earlier ones")
             }
+            Kind::ExcessShares => {
+                format!("the shares in the pool of {ppa} add up to more than 100 %{during}, so each was cut")
+            }
+            Kind::SplitPool => format!(
+                "{ppa} is shared, but has another place in the merit order than the rest of its pool{during}, so they didn't share"
+            ),
             Kind::Unchecked if self.contract.is_some() => format!("the lifetime cap of {ppa} wasn't checked"),
             Kind::Unchecked => "not all meters and PPAs were checked".to_owned(),
         };

@@ -24,7 +24,8 @@ pub struct Diagnosis {
 #[doc(hidden)]
 pub struct Cause {
     /// `missing_values`, `estimated_values`, `cleared_values`, `values_unchecked`, `awaits_approval`,
-    /// `proposed`, `cap_has_room`, `cap_unchecked`, `cap_out_of_order`, `firm_unsealed`, `cap_used_up`,
+    /// `proposed`, `cap_has_room`, `cap_unchecked`, `cap_out_of_order`, `excess_shares`, `split_pool`,
+    /// `firm_unsealed`, `cap_used_up`,
     /// `only_zeros` or `dates`. More may be added.
     pub code: String,
     /// Whether it needs a remedy. Otherwise it may be intended.

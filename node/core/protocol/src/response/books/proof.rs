@@ -66,7 +66,7 @@ impl EncodedLinks {
 struct ProofSchema {
     /// The seal's content: everything that its digest covers.
     seal: Object,
-    /// The Merkle path: `leaf_index`, `hashes`.
+    /// The Merkle path: `leaf_index`, `hashes`, and from rules 6 on the leaf's `salt`.
     path: Object,
     header: HeaderSchema,
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -27,7 +27,7 @@ pub struct Approved {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Pending {
     pub index: u64,
-    /// The action's digest.
+    /// The action's name: its digest, or from rules 6 on an alias if it has meter values.
     pub pending: Hex,
     pub missing: Missing,
     /// If the change was deferred: the epoch from which it applies even without the missing signatures.

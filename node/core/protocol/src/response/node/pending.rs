@@ -25,12 +25,16 @@ pub struct Waiting {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(inline)]
 pub struct WaitingAction {
-    /// The action's digest.
+    /// The action's name: its digest, or from rules 6 on an alias if it has meter values.
     pub digest: Hex,
     /// The action's canonical bytes in base64url; null if they exceed 4 KiB and `digest` was not given, or if
     /// they are `withheld`.
     #[serde(deserialize_with = "Option::deserialize")]
     pub action: Option<String>,
+    /// With `action`, if `digest` is an alias: the salt that leads to it from the action's digest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    pub salt: Option<ledger::crypto::salt::Salt>,
     /// A one-sentence description of the action.
     pub summary: String,
     /// The epochs that `summary` names, if `action` is null.
@@ -42,7 +46,7 @@ pub struct WaitingAction {
     pub missing: Missing,
     /// The time at which the pending action expires, in Unix milliseconds.
     pub expires: u64,
-    /// Whether the action contains values that the reader may not read. It can be signed by its digest with
+    /// Whether the action contains values that the reader may not read. It can be signed by its name with
     /// `Cosign`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub withheld: bool,
@@ -54,7 +58,8 @@ pub struct WaitingAction {
     #[serde(rename = "deferredUntil", skip_serializing_if = "Option::is_none")]
     pub deferred_until: Option<u64>,
     /// For a change of a contract: what a third party needs to know of that contract, which excludes its
-    /// price. For an admin action: a warning if it is already in force.
+    /// price. For an admin action: a warning if it is already in force. For a merit order: a warning if
+    /// it would be refused because of a pool.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub about: Option<String>,
 }

@@ -34,7 +34,7 @@ pub struct Status {
     pub voters: Vec<NodeId>,
     /// The members that replicate the log without voting.
     pub learners: Vec<NodeId>,
-    /// The ledger's running digest at `applied`.
+    /// The ledger's running digest at `applied`; zeros where reads are private.
     pub state: Hex,
     /// The reasons why this node's results can't be trusted.
     pub alarms: Vec<String>,

@@ -71,6 +71,7 @@ impl ShadowLedger {
             self.apply_action(&mut cursor, action, envelope)?;
             self.recompute_seals(&mut cursor, action, outcome)?;
         }
+        self.advance_secret(&entry.body);
 
         match cursor.claimed.next() {
             None => Ok(cursor.seals),
@@ -321,6 +322,10 @@ impl ShadowLedger {
             Event::ContractSetFrom { contract, valid_from } => {
                 if matches!(action, Action::AddContract { .. }) {
                     self.terms.advance(&contract.terms.id, *valid_from);
+                }
+                if action.joins_pool() {
+                    let owner = self.names.number(&contract.terms.asset);
+                    self.terms.check_pool_place(contract, owner, *valid_from)?;
                 }
                 let aspect = match action {
                     Action::SetMeritOrder { .. } | Action::SetMeritOrderFrom { .. } => Aspect::Priority,

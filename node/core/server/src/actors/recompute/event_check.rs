@@ -163,7 +163,7 @@ pub(super) fn describes(action: &Action, place: usize, signer: &PublicKey, event
             };
             terms == contract.terms
                 && *status == contract.status
-                && (*priority == contract.priority || action.ranks_last())
+                && (*priority == contract.priority || action.ranks_last() || action.joins_pool())
         }
         (
             Action::ChangeContract { contract: id, change },

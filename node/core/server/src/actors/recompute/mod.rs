@@ -31,6 +31,7 @@ mod preparation;
 mod readings;
 mod rules_1;
 mod rules_version;
+mod secret;
 mod settlements;
 mod shadow_ledger;
 mod statements;

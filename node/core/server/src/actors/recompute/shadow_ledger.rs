@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use allocation::flows::EnergyCo2;
 use ledger::base::epoch_map::EpochMap;
+use ledger::crypto::salt::Secret;
 use ledger::log::event::{JournalImage, Sealed};
 use ledger::market::Cleared;
 use ledger::model::balance::Balance;
@@ -42,6 +43,7 @@ pub(crate) struct ShadowLedger {
     pub(super) names: AssetNumbers,
     pub(super) terms: Terms,
     pub(super) markets: Markets,
+    pub(super) secret: Secret,
     pub(super) books: EpochMap<Box<EpochBook>>,
     /// Epochs of the snapshot that no entry has touched yet.
     pub(super) deferred: BTreeMap<Epoch, Export>,
@@ -90,6 +92,7 @@ impl ShadowLedger {
             names: AssetNumbers::default(),
             terms: Terms::default(),
             markets: Markets::default(),
+            secret: Secret::default(),
             books: EpochMap::default(),
             deferred: BTreeMap::new(),
             allocations: AllocationCache::default(),

@@ -260,6 +260,38 @@ impl Terms {
         }
     }
 
+    /// Checks that a contract that asked for the place of its owner's pool got that of every member that is
+    /// served in its first epoch.
+    pub(crate) fn check_pool_place(
+        &self,
+        new: &Contract,
+        owner: AssetNum,
+        first: Epoch,
+    ) -> Result<(), String> {
+        // A contract that never runs overlaps no member.
+        if !new.terms.valid_in(first) {
+            return Ok(());
+        }
+
+        for age in self.own.get(owner).into_iter().flatten() {
+            let state = &self.contracts[*age as usize];
+            let terms = &state.contract.terms;
+            let is_member = matches!(terms.delivery, contract::Delivery::Shared { .. })
+                && terms.direction == new.terms.direction
+                && terms.id != new.terms.id;
+            let is_served = terms.valid_in(first)
+                && *state.status.at(first) == Status::Active
+                && state.end.is_none_or(|end| first < end);
+            if is_member && is_served && *state.priority.at(first) != new.priority {
+                return Err(format!(
+                    "contract {} has another priority than {}, whose pool it joins",
+                    new.terms.id, terms.id
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Replaces an audit rule.
     pub(crate) fn audit(&mut self, asset: AssetNum, rule: AuditRule) {
         self.audits.insert(asset, rule);

@@ -107,6 +107,7 @@ impl Router {
             index: origin.index,
             head: origin.head,
         });
+        self.give(Work::Secret(origin.secret)).await?;
         for (epoch, export) in origin.export.split_off_sealed() {
             let export = Box::new(export);
             self.give(Work::Defer { epoch, export }).await?;

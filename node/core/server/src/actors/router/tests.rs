@@ -122,7 +122,7 @@ async fn seal_large_epochs(rules: u32, actors: usize) {
         });
         let mut applied = ledger.write().apply(index, &entry);
         if index == 5 {
-            crate::fault_injection::byzantine::seals(&mut applied);
+            crate::fault_injection::byzantine::seals(&ledger.read(), &mut applied);
         }
         let (header, applied) = (applied.block.clone(), Arc::new(applied));
         send(ApplyEvent::Applied {

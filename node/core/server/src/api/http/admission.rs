@@ -43,6 +43,9 @@ fn check_applied_rules(backend: &dyn Backend, action: &Action) -> Result<(), Ref
     if action.ranks_last() && !ledger.has_safeguards() {
         return Err(Refusal::RulesTooOld { needed: 3 });
     }
+    if action.joins_pool() && !ledger.has_rules_6() {
+        return Err(Refusal::RulesTooOld { needed: 6 });
+    }
     ledger.check_rules(action)
 }
 

@@ -88,6 +88,7 @@ pub(super) fn refusal_data(refusal: &Refusal) -> Value {
         | Refusal::ContractExists { contract }
         | Refusal::TermsDiffer { contract }
         | Refusal::ProposalLapsed { contract }
+        | Refusal::NoSinglePool { contract }
         | Refusal::ContractTooLarge { contract }
         | Refusal::ForeignId { contract, .. }
         | Refusal::RepeatedContract { contract } => json!({ "contractId": contract }),
@@ -113,7 +114,10 @@ pub(super) fn refusal_data(refusal: &Refusal) -> Value {
         Refusal::RuleCycle { asset, through } => json!({ "assetId": asset, "through": through }),
         Refusal::ContractStatus { contract, status } => json!({ "contractId": contract, "status": status }),
         Refusal::ContractChanged { contract, newest } => json!({ "contractId": contract, "newest": newest }),
-        Refusal::ContractEnded { contract, epoch } | Refusal::LaterChange { contract, epoch } => {
+        Refusal::ContractEnded { contract, epoch }
+        | Refusal::LaterChange { contract, epoch }
+        | Refusal::PoolSplit { contract, epoch }
+        | Refusal::SharesExceeded { contract, epoch } => {
             json!({ "contractId": contract, "epoch": epoch })
         }
         Refusal::ForeignContract { contract, asset } => json!({ "contractId": contract, "assetId": asset }),
@@ -159,6 +163,7 @@ fn item_path(item: u32, refusal: &Refusal) -> String {
         Refusal::RuleCycle { .. } | Refusal::RootHasNoRule {} => Some("balancerule"),
         Refusal::ContractExists { .. } => Some("contractId"),
         Refusal::SameParty { .. } => Some("partnerId"),
+        Refusal::SharesExceeded { .. } => Some("share"),
         Refusal::OutOfRange { figure } => Some(figure.as_str()),
         Refusal::Market { refusal } => market_field(refusal),
         _ => None,

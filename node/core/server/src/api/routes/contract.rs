@@ -25,10 +25,18 @@ const ADD_REFUSALS: &[&str] = &[
     "contract_exists",
     "same_party",
     "root_is_no_party",
+    "pool_split",
+    "shares_exceeded",
     "rules_too_old",
 ];
 
-const CHANGE_REFUSALS: &[&str] = &["unknown_contract", "contract_status", "rules_too_old"];
+const CHANGE_REFUSALS: &[&str] = &[
+    "unknown_contract",
+    "contract_status",
+    "pool_split",
+    "shares_exceeded",
+    "rules_too_old",
+];
 
 pub(crate) const ROUTES: &[Route] = &[
     Route::new::<request::contract::Add>(|request| Box::pin(create(request, add))).refusals(ADD_REFUSALS),
@@ -36,6 +44,7 @@ pub(crate) const ROUTES: &[Route] = &[
         "contract_exists",
         "same_party",
         "root_is_no_party",
+        "pool_split",
         "rules_too_old",
         "member_too_old",
         "member_version_unknown",
@@ -53,6 +62,7 @@ pub(crate) const ROUTES: &[Route] = &[
         "terms_differ",
         "proposal_lapsed",
         "undisclosed_supply",
+        "shares_exceeded",
         "member_too_old",
         "member_version_unknown",
     ]),

@@ -25,6 +25,8 @@ pub(crate) const ROUTES: &[Route] = &[
         "unknown_contract",
         "foreign_contract",
         "repeated_contract",
+        "pool_split",
+        "shares_exceeded",
         "rules_too_old",
     ]),
 ];

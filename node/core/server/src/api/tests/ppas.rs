@@ -155,7 +155,7 @@ fn an_undated_update_notes_a_surprising_date() {
 
 #[test]
 fn a_merit_order_answers_with_all_contracts_and_notes_edited_terms() {
-    let client = trading(&json!({ "delivery": "shared" }));
+    let client = trading(&Value::Null);
     let read = || client.done("meritorder.get", json!({ "assetId": "roof" }))[0].clone();
     let set = |mol| {
         client.post(
@@ -181,9 +181,28 @@ fn a_merit_order_answers_with_all_contracts_and_notes_edited_terms() {
         assert_notes(&set(json!([edited])).body[0], "contract.replace");
         assert_eq!((&read()["price"], &read()["energy"]), (&json!(22), &json!(7)));
     }
-    let split = set(json!(["rest", { "contractId": "sun", "status": "cancelled" }])).body;
-    assert_notes(&split[0], "splits the pool");
-    assert_notes(&split[1], "contract.cancel contractId=sun");
+    let cancelled = set(json!(["rest", { "contractId": "sun", "status": "cancelled" }])).body;
+    assert_notes(&cancelled[1], "contract.cancel contractId=sun");
+}
+
+#[test]
+fn the_place_of_a_pool_is_for_one_shared_contract() {
+    let client = trading(&json!({ "delivery": "shared", "priority": 4 }));
+    let joining = sale("new", "cat", &json!({ "delivery": "shared", "priority": "pool" }));
+    let matched = sale("new", "cat", &json!({ "priority": "pool" }));
+
+    let refused = client.post("contract.add", &matched);
+    assert_eq!(refused.body["error"]["field"], "priority");
+    let refused = client.post("contract.addMany", &json!([joining]));
+    assert_eq!(refused.body["error"]["field"], "[0].priority");
+    assert_eq!(client.done("contract.add", joining)["priority"], 4);
+
+    let order = json!({ "assetId": "roof", "mol": ["rest"], "valid_from": NOW });
+    let error = &client.post("meritorder.set", &order).body["error"];
+    assert_eq!(
+        [&error["code"], &error["contractId"], &error["epoch"]],
+        [&json!("pool_split"), &json!("rest"), &json!(NOW)]
+    );
 }
 
 #[test]

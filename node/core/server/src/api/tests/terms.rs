@@ -125,7 +125,10 @@ fn only_a_shared_contract_has_a_share() {
         (json!(1e-5), json!(0.00001)),
         (Value::Null, Value::Null),
     ] {
-        let made = client.done("contract.add", body("shared", share));
+        // Each has a pool of its own.
+        let mut contract = body("shared", share);
+        contract["priority"] = json!("last");
+        let made = client.done("contract.add", contract);
         assert_eq!((&made["share"], &made["delivery"]), (&shown, &json!("shared")));
     }
     for (delivery, share, code) in [

@@ -7,7 +7,7 @@ use ledger::crypto::jws::base64url;
 use ledger::model::allowance::Allowance;
 use ledger::model::balancing_rule::Rule;
 use ledger::model::contract::ppa::Replacement;
-use ledger::model::contract::{Delivery, Direction, LAST_PRIORITY, Terms};
+use ledger::model::contract::{Delivery, Direction, LAST_PRIORITY, POOL_PRIORITY, Terms};
 use ledger::model::record::Record;
 use ledger::{Action, AssetId, Epoch, PublicKey, ROOT, RosterBatch, Settlement};
 
@@ -424,6 +424,7 @@ fn replacement_in_words(new: &Replacement) -> String {
 fn rank(priority: i64) -> String {
     match priority {
         LAST_PRIORITY => "`last`".to_owned(),
+        POOL_PRIORITY => "`pool`".to_owned(),
         number => number.to_string(),
     }
 }

@@ -75,6 +75,10 @@ pub(crate) enum Finding {
         contract: ContractId,
         cap: Cap,
     },
+    /// The fixed shares of the PPA's pool add up to more than 100 % in these epochs.
+    ExcessShares(EpochSet),
+    /// In these epochs, the PPA has another priority than one with which it should share.
+    SplitPool(EpochSet),
     SwappedParties,
     /// A side of the PPA has energy only in the direction that the PPA can't use.
     WrongDirection {

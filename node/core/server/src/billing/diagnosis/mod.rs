@@ -23,6 +23,7 @@ mod flaws;
 mod found;
 mod gaps;
 mod idle;
+mod pools;
 mod sides;
 mod sight;
 mod source;
@@ -58,6 +59,9 @@ pub(crate) async fn of(
     if is_for_payment && (!case.active_ppas.is_empty() || !case.traded.is_empty()) {
         sides = raft::block_in_place(|| Sides::of(&case));
         found = investigate(source, &case, &sides).await?;
+    }
+    if is_for_payment {
+        found.extend(raft::block_in_place(|| pools::of(&case)));
     }
     found.extend(raft::block_in_place(|| waiting::of(&case, &sides)));
 

@@ -217,6 +217,8 @@ fn cause_of(found: &Found, sight: &dyn Sight) -> Option<Cause> {
         }
         Finding::BeforeFirstPpa(epochs) => about_ppa(Kind::BeforeFirstPpa, Some(epochs)),
         Finding::UnsealedFirm(epochs) => about_ppa(Kind::UnsealedFirmPpa, Some(epochs)),
+        Finding::ExcessShares(epochs) => about_ppa(Kind::ExcessShares, Some(epochs)),
+        Finding::SplitPool(epochs) => about_ppa(Kind::SplitPool, Some(epochs)),
         Finding::SwappedParties => about_ppa(Kind::SwappedParties, None),
         Finding::WrongDirection { side, epochs, .. } => Cause {
             meter: Some(side.clone()),

@@ -116,7 +116,13 @@ impl Gateway {
                 .rates
                 .admit(*key, rate, envelope.to_bytes().len(), ledger.now())
         };
-        let permitted = ledger.check_permission(key, &envelope.action);
+        let mut permitted = ledger.check_permission(key, &envelope.action);
+        if self.inner.is_private {
+            // This refusal takes precedence, because it doesn't depend on whether the values are pending.
+            permitted = ledger
+                .check_consent_to_values(key, &envelope.action)
+                .and(permitted);
+        }
 
         // Look for a retry before refusing anything: it gets the first outcome, even if the key has lost its
         // role or budget since.

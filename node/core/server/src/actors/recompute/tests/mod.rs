@@ -246,8 +246,11 @@ impl Both {
         let applied = self.ledger.apply(self.index, entry);
         let seals = self.shadow.entry(entry, &applied)?;
         self.shadow.prepare();
+        let key = self.shadow.block_key(self.index);
         match applied.block {
-            Some(header) if header.root != merkle::root(&seals) => Err(format!("{header:?} of {seals:?}")),
+            Some(header) if header.root != merkle::block_root(&seals, key.as_ref()) => {
+                Err(format!("{header:?} of {seals:?}"))
+            }
             None if !seals.is_empty() => Err(format!("no block of {seals:?}")),
             _ => Ok(()),
         }
@@ -256,6 +259,7 @@ impl Both {
     /// Rebuilds the shadow ledger.
     fn restore(&mut self) -> Result<(), String> {
         self.shadow = ShadowLedger::new(self.ledger.cluster());
+        self.shadow.restore_secret(self.ledger.secret());
         let mut export = self.ledger.export();
         for (epoch, sealed) in export.split_off_sealed() {
             self.shadow.defer(epoch, sealed);

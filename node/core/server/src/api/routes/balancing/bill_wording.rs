@@ -138,6 +138,20 @@ impl<'a> Wording<'a> {
             Kind::UnsealedFirmPpa => {
                 Vec::from_iter(cause.epochs.map(|epochs| self.seal(epochs.first, epochs.last)))
             }
+            Kind::ExcessShares => vec![
+                Remedy::new(
+                    "Have the seller end one of the pool's PPAs where they begin to overlap, and then seal the period. \
+                     The seller sees the shares with",
+                )
+                .run(Command::new("ppa list")),
+            ],
+            Kind::SplitPool => vec![
+                Remedy::new(
+                    "If they should share, have the seller void the PPAs outside the pool, add them again under new ids, \
+                     and seal the period. If their order is meant, accept this cause. The seller sees the order with",
+                )
+                .run(Command::new("ppa list")),
+            ],
             Kind::CapHasRoom => vec![self.use_room(cause, found)],
             Kind::CapOutOfOrder => vec![void(REPLACE, cause)],
             Kind::Unchecked if cause.contract.is_some() => {
@@ -286,6 +300,8 @@ fn listed(finding: &Finding, kind: Kind, message: String) -> Option<Listed> {
         Kind::AwaitsApproval => "awaits_approval",
         Kind::BeforeFirstPpa => return Some(Listed::note("dates", message)),
         Kind::UnsealedFirmPpa => "firm_unsealed",
+        Kind::ExcessShares => "excess_shares",
+        Kind::SplitPool => "split_pool",
         Kind::CapHasRoom => "cap_has_room",
         Kind::CapOutOfOrder => "cap_out_of_order",
         Kind::Unchecked if matches!(finding, Finding::Cap { .. }) => "cap_unchecked",

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use ledger::crypto::jws::base64url;
 use ledger::state::rules_version::NEWEST;
-use ledger::{NodeId, PublicKey};
+use ledger::{Digest, NodeId, PublicKey};
 use protocol::response::Hex;
 use protocol::response::node::status::{
     Actors, Checkpoints, Generation, Host, KeyStatus, Member, PresentedKey, RulesStatus, SealSettings,
@@ -42,6 +42,13 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         backend.founding_rules()
     };
 
+    // Anybody may ask, and before rules 6 the digest confirms a guess of the newest request.
+    let state = if backend.is_private() {
+        Digest::ZERO
+    } else {
+        ledger.state
+    };
+
     Status {
         cluster: Hex(ledger.cluster),
         generation: Generation {
@@ -57,7 +64,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         committed: status.committed,
         voters: status.voters.clone(),
         learners: status.learners.clone(),
-        state: Hex(ledger.state),
+        state: Hex(state),
         alarms: status.alarms.clone(),
         missing: health::missing(&status, &ledger, &health),
         newest_block: ledger.newest.as_ref().map(wire::block),

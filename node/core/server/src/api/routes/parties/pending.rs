@@ -6,7 +6,7 @@ use ledger::log::outcome::Missing;
 use ledger::model::contract::ppa::Replacement;
 use ledger::model::contract::{Contract, Status};
 use ledger::state::access::Pending;
-use ledger::{Action, Digest, Ledger, PublicKey, Role};
+use ledger::{Action, Digest, Ledger, PublicKey, Refusal, Role};
 use protocol::request;
 use protocol::response::Hex;
 use protocol::response::node::pending::{PendingValues, Waiting, WaitingAction, WaitingSeal};
@@ -96,19 +96,43 @@ struct Selection {
     key: Option<PublicKey>,
     /// List what the key has signed instead.
     signed: bool,
-    /// List only the action with this digest.
-    digest: Option<Digest>,
+    /// List only the action with this name.
+    name: Option<Digest>,
 }
 
 impl Selection {
-    fn includes(&self, ledger: &Ledger, digest: &Digest, pending: &Pending, missing: &Missing) -> bool {
-        match (self.digest, self.key) {
-            (Some(wanted), _) => *digest == wanted,
+    fn includes(&self, ledger: &Ledger, name: &Digest, pending: &Pending, missing: &Missing) -> bool {
+        match (self.name, self.key) {
+            (Some(wanted), _) => *name == wanted,
             (None, Some(key)) if self.signed => pending.signers().any(|signer| *signer == key),
+            _ if confirms_lapsed(ledger, pending.action()) => false,
             (None, Some(key)) => awaits(ledger, &key, pending, missing),
             (None, None) => true,
         }
     }
+}
+
+/// Whether the action confirms a proposal that has lapsed, so that no signature can complete it.
+fn confirms_lapsed(ledger: &Ledger, action: &Action) -> bool {
+    matches!(action, Action::ConfirmContract { contract, .. } if ledger.has_lapsed(contract))
+}
+
+/// Why the ledger would refuse an action that was fine when it began to wait.
+fn obstacle(ledger: &Ledger, action: &Action) -> Option<String> {
+    let refusal = match action {
+        Action::ConfirmContract { contract, .. } if ledger.has_lapsed(contract) => Refusal::ProposalLapsed {
+            contract: contract.clone(),
+        },
+        Action::SetMeritOrderFrom {
+            asset,
+            contracts,
+            valid_from,
+        } => ledger.check_pools_of_order(asset, contracts, *valid_from).err()?,
+        _ => return None,
+    };
+    Some(format!(
+        "It can't take effect, so its signers should withdraw it: {refusal}."
+    ))
 }
 
 /// The open proposals that were offered to the key, or that it has `signed`.
@@ -134,9 +158,10 @@ async fn selected_values(
     request: &ApiRequest,
     selection: &Selection,
 ) -> Result<Option<Vec<PendingValues>>, ApiError> {
-    let action = selection.digest.and_then(|digest| {
+    let action = selection.name.and_then(|name| {
         let ledger = request.ledger();
-        let action = ledger.access().pending(&digest, ledger.now())?.action();
+        let (_, pending) = ledger.pending_named(&name)?;
+        let action = pending.action();
         action.has_values().then(|| action.clone())
     });
     match action {
@@ -158,7 +183,7 @@ fn describe(
     let bytes = action.to_bytes();
     let withheld = pending_values::withheld(ledger, reader, action);
     let is_withheld = withheld.is_some();
-    let is_sent = !is_withheld && (selection.digest.is_some() || bytes.len() <= MAX_LISTED_BYTES);
+    let is_sent = !is_withheld && (selection.name.is_some() || bytes.len() <= MAX_LISTED_BYTES);
     let Summary { sentence, epochs } = withheld.unwrap_or_else(|| Summary {
         sentence: summary(action),
         epochs: summary_epochs(action),
@@ -172,14 +197,19 @@ fn describe(
     };
 
     WaitingAction {
-        digest: Hex(*digest),
+        digest: Hex(ledger.pending_name(digest)),
         action: is_sent.then(|| base64url(&bytes)),
+        salt: if is_sent {
+            ledger.pending_salt(digest)
+        } else {
+            None
+        },
         withheld: is_withheld,
         summary: sentence,
         epochs: if is_sent { Vec::new() } else { epochs },
         values: None,
         deferred_until: ledger.deferred_until(digest).map(ledger::Epoch::get),
-        about,
+        about: obstacle(ledger, action).or(about),
         signers: pending.signers().map(key_x).collect(),
         missing: missing.into(),
         expires: pending.expires().get(),
@@ -192,22 +222,26 @@ async fn pending(request: ApiRequest) -> Result<ApiResponse, ApiError> {
     let selection = Selection {
         key: params.optional("key", parse::public_key)?.or(reader.key()),
         signed: params.optional("signed", parse::flag)?.unwrap_or(false),
-        digest: params.optional("digest", parse::digest)?,
+        name: params.optional("digest", parse::digest)?,
     };
     let page = Page::within(params, 100, 1000)?;
     let values = selected_values(&request, &selection).await?;
 
     let ledger = request.ledger();
-    let (actions, more_actions) = page.take(ledger.pending_actions().filter(|(digest, pending, missing)| {
-        may_see(&ledger, reader, pending, missing) && selection.includes(&ledger, digest, pending, missing)
+    let mut actions = Vec::from_iter(ledger.pending_actions().filter(|(digest, pending, missing)| {
+        may_see(&ledger, reader, pending, missing)
+            && selection.includes(&ledger, &ledger.pending_name(digest), pending, missing)
     }));
-    let (proposals, more_proposals) = if selection.digest.is_none() {
+    // In the order of their digests, the neighbours of an action with an alias would narrow its digest down.
+    actions.sort_by_cached_key(|(digest, ..)| ledger.pending_name(digest));
+    let (actions, more_actions) = page.take(actions.into_iter());
+    let (proposals, more_proposals) = if selection.name.is_none() {
         let all = proposals(&ledger, selection.key, selection.signed);
         page.take(all.filter(|contract| reader.reads_contract(&ledger, &contract.terms)))
     } else {
         (Vec::new(), None)
     };
-    let (approvals, more_approvals) = if selection.digest.is_none() && !selection.signed {
+    let (approvals, more_approvals) = if selection.name.is_none() && !selection.signed {
         let all = ledger.awaiting_approval(selection.key);
         page.take(all.filter(|(asset, _)| reader.reads(&ledger, Part::Whole, asset)))
     } else {
