@@ -16,6 +16,7 @@ mod log;
 mod marked;
 mod market;
 mod parties;
+mod pools;
 mod records;
 mod rng;
 mod versions;

@@ -29,14 +29,15 @@ pub struct Log {
 
 impl Log {
     /// The logs that one simulator run checks, each with its own seed: six general logs, two market logs, two
-    /// multi-party logs and an auction log.
+    /// multi-party logs, an auction log and a log of pools.
     pub fn of_run(seed: u64) -> impl Iterator<Item = (u64, Log)> {
         let mut seeds = Rng(seed);
-        (0..11).map(move |index| match (index, seeds.roll()) {
+        (0..12).map(move |index| match (index, seeds.roll()) {
             (0..6, seed) => (seed, Log::draw(seed, 60)),
             (6..8, seed) => (seed, Log::market(seed, 40)),
             (8..10, seed) => (seed, Log::parties(seed, 120)),
-            (_, seed) => (seed, Log::auctions(seed, 60)),
+            (10, seed) => (seed, Log::auctions(seed, 60)),
+            (_, seed) => (seed, Log::pools(seed, 90)),
         })
     }
 

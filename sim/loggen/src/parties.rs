@@ -277,9 +277,9 @@ impl Parties {
         self.submit(action);
     }
 
-    /// Requests an allowance or sends old totals, co-signs that action by its digest, and then sends the
+    /// Requests an allowance or sends old totals, co-signs that action by its name, and then sends the
     /// totals twice.
-    fn import_old_totals(&mut self) {
+    pub(crate) fn import_old_totals(&mut self) {
         let (Action::Settle {
             settlements: mut totals,
         }
@@ -309,12 +309,8 @@ impl Parties {
         self.submit(request.clone());
         for _ in 0..3 {
             let signer = self.signer(&request);
-            self.submit_by(
-                &signer,
-                Action::Cosign {
-                    action: request.digest(),
-                },
-            );
+            let action = self.log.cluster.ledger.pending_name(&request.digest());
+            self.submit_by(&signer, Action::Cosign { action });
         }
         for _ in 0..2 {
             self.submit_by(&key(METERING), totals.clone());
@@ -323,7 +319,7 @@ impl Parties {
 
     /// Advances time to the last millisecond before the end of the epoch or, rarely, the expiry of a pending
     /// action, or to the one after it.
-    fn tick(&mut self) {
+    pub(crate) fn tick(&mut self) {
         let cluster = &mut self.log.cluster;
         let rng = &mut self.log.rng;
         let expiry = cluster
@@ -436,7 +432,7 @@ impl Parties {
         let signer =
             one_of(rng, &signers).and_then(|signer| self.keys.iter().find(|key| public(key) == signer));
         let withdrawal = Action::Withdraw {
-            action: action.digest(),
+            action: ledger.pending_name(&action.digest()),
         };
         match signer.filter(|_| rng.chance(80)).cloned() {
             Some(signer) => self.submit_by(&signer, withdrawal),

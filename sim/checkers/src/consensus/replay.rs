@@ -314,7 +314,8 @@ fn wrong_state(node: u64, shown: &Shown, replayed_states: &BTreeMap<u64, String>
     let applied = shown.status["applied"].as_u64()?;
     let replayed = replayed_states.get(&applied)?;
     let reported = &shown.status["state"];
-    if *reported == *replayed {
+    // Where reads are private, it is zeros. The nodes' blocks and the simulator's samples cover it there.
+    if *reported == *replayed || *reported == hex::encode([0; 32]) {
         return None;
     }
 

@@ -41,16 +41,21 @@ pub(super) fn digest_of_version(kind: &str, version: u8, bytes: &[u8]) -> Hash {
 }
 
 /// The RFC 6962 Merkle root. The root of an empty list is the hash of the empty string.
-pub(crate) fn root(leaves: &[Hash]) -> Hash {
+pub(crate) fn root(leaves: &[impl AsRef<[u8]>]) -> Hash {
     match leaves {
         [] => sha256(&[]),
-        [leaf] => sha256(&[&[0], leaf]),
+        [leaf] => sha256(&[&[0], leaf.as_ref()]),
         _ => {
             // The left subtree has the largest power of two below the number of leaves.
             let (left, right) = leaves.split_at(leaves.len().next_power_of_two() / 2);
             node(&root(left), &root(right))
         }
     }
+}
+
+/// The first 16 bytes of a digest.
+pub(crate) fn salt(kind: &str, bytes: &[u8]) -> Vec<u8> {
+    digest(kind, bytes)[..16].to_vec()
 }
 
 /// The RFC 6962 root over two subtrees.
@@ -274,7 +279,7 @@ mod tests {
     #[test]
     fn known_values() {
         assert_eq!(
-            hex::encode(root(&[])),
+            hex::encode(root(&[[0; 32]; 0])),
             "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
         );
         // Our leaves are digests, so the root of one all-zero leaf is the hash of the 0x00 prefix and 32 zero

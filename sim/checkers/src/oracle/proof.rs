@@ -172,14 +172,19 @@ fn path_root(leaf: &Hash, path: &Value, count: Option<u64>) -> Option<Hash> {
     if index >= count {
         return None;
     }
-    subtree_root(leaf, index, count, &hashes?)
+
+    let mut content = leaf.to_vec();
+    if !path["salt"].is_null() {
+        content.extend(from_hex::<16>(&path["salt"])?);
+    }
+    subtree_root(&content, index, count, &hashes?)
 }
 
 /// Computes the root recursively. The last hash is the root of the sibling subtree; the others are the path
 /// within the leaf's subtree.
-fn subtree_root(leaf: &Hash, index: u64, count: u64, hashes: &[Hash]) -> Option<Hash> {
+fn subtree_root(leaf: &[u8], index: u64, count: u64, hashes: &[Hash]) -> Option<Hash> {
     if count == 1 {
-        return hashes.is_empty().then(|| digest::root(&[*leaf]));
+        return hashes.is_empty().then(|| digest::root(&[leaf]));
     }
 
     let (sibling, inner) = hashes.split_last()?;

@@ -25,6 +25,7 @@ mod metrics;
 mod monitor;
 mod oracle;
 mod parties;
+mod pools;
 #[path = "../../../src/harness/product.rs"]
 mod product;
 mod programs;

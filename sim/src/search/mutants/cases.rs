@@ -8,6 +8,7 @@ pub(super) const CASES: &[(&str, &[&str])] = &[
         "snapshot-without-nonces", "signer-counted-twice", "sealed-twice", "digest-without-cluster", "retry-applied-twice",
         "nonce-forgotten-early", "envelope-for-ever", "watt-hour-lost", "own-metered-in-residual", "upstream-before-downstream",
         "counter-outside-watermark", "restored-never-archived", "thawed-files-swept", "fields-replaced", "moved-asset-stays",
+        "pool-not-joined", "order-splits-pool", "shares-unchecked", "one-salt-for-a-block", "digest-for-alias",
         "refusals-forgotten", "value-truncated", "remainders-ignored", "minority-of-admins", "metering-unchecked",
         "revoked-key-accepted", "snapshot-without-revoked", "both-versions-deliver", "cap-in-sealing-order",
         "node-seals-ahead",

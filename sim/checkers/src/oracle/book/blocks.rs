@@ -91,7 +91,7 @@ impl Book {
             hex::encode(self.cluster.unwrap_or_default()),
             leaves.len(),
             hex::encode(previous),
-            hex::encode(digest::root(leaves)),
+            hex::encode(self.block_root(index, leaves)),
             hex::encode(state),
             hex::encode(digest::voters(&voters)),
         );

@@ -6,13 +6,15 @@ use crate::oracle::answer::Answer;
 use crate::oracle::digest::{self, Hash};
 use crate::oracle::entry::{Action, Envelope};
 use crate::oracle::model::{Refused, Rules, refuse_if};
-use crate::oracle::parties::{Allowed, Decision, Deferral, Past};
+use crate::oracle::parties::{Allowed, Decision, Deferral, Past, has_values};
 
 /// How far ahead `not_after` may be.
 const MAX_LIFETIME_MS: u64 = 15 * 60 * 1_000;
 
 impl Book {
     pub(super) fn apply_envelopes(&mut self, index: u64, envelopes: Vec<Envelope>, applied: &mut Applied) {
+        let signatures: Vec<u8> = envelopes.iter().flat_map(|envelope| envelope.signature).collect();
+
         for envelope in envelopes {
             let answered = self.apply_envelope(index, &envelope, applied);
 
@@ -26,6 +28,7 @@ impl Book {
             applied.answers.push(answered);
             applied.asked.push(action);
         }
+        self.advance_secret(&signatures);
     }
 
     fn apply_envelope(&mut self, index: u64, envelope: &Envelope, applied: &mut Applied) -> Answered {
@@ -145,6 +148,7 @@ impl Book {
             // A deferred action also stays pending, so check on a copy that there is room for it.
             self.parties.clone().sign(envelope, digest, &self.oracle)?;
         }
+        let allowed = &self.view().resolve_pool_priority(allowed)?;
         let lapsing = self.view().lapsing(&allowed.author, action);
         let rules_before = self.oracle.in_force;
 
@@ -191,16 +195,11 @@ impl Book {
         }
     }
 
-    /// Signs the pending values, reading or allowances with this digest ("Pending actions").
-    fn cosign(&mut self, envelope: &Envelope, digest: &Hash) -> Result<Answer, Refused> {
+    /// Signs the pending values, reading or allowances with this name ("Pending actions").
+    fn cosign(&mut self, envelope: &Envelope, name: &Hash) -> Result<Answer, Refused> {
+        let digest = &self.parties.digest_of(name, self.now).ok_or("unknown_pending")?;
         let action = match self.parties.pending_action(digest, self.now) {
-            Some(
-                action @ (Action::Settle { .. }
-                | Action::SetTotals { .. }
-                | Action::SettleRoster { .. }
-                | Action::UpdateReading { .. }
-                | Action::Allow(_)),
-            ) => action.clone(),
+            Some(action) if has_values(action) => action.clone(),
             _ => return Err("unknown_pending".into()),
         };
 

@@ -4,7 +4,7 @@ use super::{Applied, Book, RuleChange};
 use crate::oracle::answer::{self, Answer};
 use crate::oracle::entry::{Action, Key};
 use crate::oracle::grant::{AccessChange, Grant};
-use crate::oracle::model::{Refused, refuse_if};
+use crate::oracle::model::{Refused, Rules, refuse_if};
 use crate::oracle::parties::Allowed;
 
 /// The maximum size of an asset's metadata and type.
@@ -30,10 +30,10 @@ impl Book {
         let adds_contracts = matches!(action.items(), [Action::AddContract { .. }, ..]);
         match action {
             // A confirmation has no `valid_from` that could carry the later date.
-            Action::Confirm { contract, .. } if deferred_to.is_some() => {
-                let valid_from = self.oracle.change_contract(contract, "confirm", deferred_to)?;
+            Action::Confirm { contract, .. } if deferred_to.is_some() => self.keeping_pools(action, |book| {
+                let valid_from = book.oracle.change_contract(contract, "confirm", deferred_to)?;
                 Ok(Answer::From(valid_from))
-            }
+            }),
             Action::Access(AccessChange::Revoke(grant)) => {
                 // A revocation takes the grant away at once. Only the end of its links is deferred.
                 if !allowed.brought_forward {
@@ -42,9 +42,53 @@ impl Book {
                 self.end_links(grant, deferred_to, applied);
                 Ok(Answer::Done)
             }
-            _ if adds_contracts && allowed.brought_forward => Ok(self.bring_contracts_forward(action)),
-            _ => self.execute(index, action, &allowed.author, applied),
+            _ if adds_contracts && allowed.brought_forward => {
+                self.keeping_pools(action, |book| Ok(book.bring_contracts_forward(action)))
+            }
+            // Each item is checked at its turn.
+            Action::Batch { .. } => self.execute(index, action, &allowed.author, applied),
+            _ => self.keeping_pools(action, |book| {
+                book.execute(index, action, &allowed.author, applied)
+            }),
         }
+    }
+
+    /// Makes the action's change, and takes it back if that breaks a pool ("Whole pools").
+    fn keeping_pools(
+        &mut self,
+        action: &Action,
+        change: impl FnOnce(&mut Book) -> Result<Answer, Refused>,
+    ) -> Result<Answer, Refused> {
+        let is_shared = |id: &String| {
+            let contract = self.oracle.contracts.get(&self.oracle.ppa_id(id));
+            contract.is_some_and(|contract| contract.terms.is_shared())
+        };
+        let mut ids = Vec::new();
+        for item in action.items() {
+            match item {
+                Action::AddContract { terms, .. } if terms.is_shared() => ids.push(terms.id.clone()),
+                Action::Confirm { contract, .. } | Action::ChangeContract { contract, .. }
+                    if is_shared(contract) =>
+                {
+                    ids.push(contract.clone());
+                }
+                Action::SetMeritOrder { contracts, .. } => {
+                    ids.extend(contracts.iter().filter(|id| is_shared(id)).cloned());
+                }
+                _ => {}
+            }
+        }
+        if self.oracle.in_force < Rules::Six || ids.is_empty() {
+            return change(self);
+        }
+
+        let before = self.oracle.clone();
+        let answer = change(self)?;
+        if let Err(code) = self.view().check_pools(&before, &ids) {
+            self.oracle = before;
+            return Err(code);
+        }
+        Ok(answer)
     }
 
     /// Ends the links that depended on a revoked grant.
@@ -170,7 +214,7 @@ impl Book {
     ) -> Result<Answer, Refused> {
         let mut draft = self.clone();
         for (position, item) in items.iter().enumerate() {
-            if let Err(code) = draft.execute(index, item, signer, applied) {
+            if let Err(code) = draft.keeping_pools(item, |book| book.execute(index, item, signer, applied)) {
                 return Err(format!("{code} in item {position}"));
             }
         }

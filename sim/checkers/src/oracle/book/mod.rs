@@ -8,6 +8,7 @@ mod blocks;
 mod envelopes;
 mod execution;
 mod nodes;
+mod salts;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,6 +35,8 @@ pub struct Book {
     pub unconsented: Vec<String>,
     genesis: Option<Genesis>,
     nonces: BTreeMap<(Key, Nonce), NonceEntry>,
+    /// The source of the blocks' salts. It is zeros before rules 6.
+    secret: Hash,
     fields: AssetFields,
     /// The digests of each journal's statements, by asset and epoch.
     journals: BTreeMap<(String, u64), Vec<Hash>>,

@@ -261,6 +261,20 @@ impl Contract {
         self.status(epoch) == "active" && self.terms.covers(epoch)
     }
 
+    /// Whether its terms cover an epoch, and it isn't cancelled in it.
+    pub(super) fn runs_in(&self, epoch: u64) -> bool {
+        self.status(epoch) != "cancelled" && self.terms.covers(epoch)
+    }
+
+    /// The epochs with which its validity, status or priority may change.
+    pub(super) fn turning_points(&self) -> impl Iterator<Item = u64> {
+        let statuses = self.status.values().map(|(from, _)| from);
+        let priorities = self.priority.values().map(|(from, _)| from);
+        let expiry = self.terms.valid_until.map(|last| last + 1);
+        let bounds = [self.terms.valid_from, expiry, self.end].into_iter().flatten();
+        statuses.chain(priorities).chain(bounds)
+    }
+
     /// Whether it is valid in this epoch or a later one.
     pub(super) fn is_valid_since(&self, epoch: u64) -> bool {
         // It can only become valid where its status changes or its terms begin.

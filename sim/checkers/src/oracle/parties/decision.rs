@@ -24,6 +24,7 @@ pub(in crate::oracle) enum Decision {
 }
 
 /// An action that has all the signatures that it needs.
+#[derive(Clone)]
 pub(in crate::oracle) struct Allowed {
     /// The action, with the `valid_from` that applies.
     pub(in crate::oracle) action: Action,
@@ -37,6 +38,7 @@ pub(in crate::oracle) struct Allowed {
 }
 
 /// The later date of a change that lacks only the consent for the future ("The future").
+#[derive(Clone)]
 pub(in crate::oracle) struct Deferral {
     /// The assets whose operators can bring it forward.
     pub(in crate::oracle) parties: Vec<String>,
@@ -277,7 +279,7 @@ impl View<'_> {
         }
 
         Box::new(Allowed {
-            action: self.resolve_last_priority(action),
+            action: self.resolve_last_priority(action, self.oracle.next_epoch()),
             author: *author,
             reached,
             signers: request.signers.clone(),

@@ -4,6 +4,7 @@
 //! `consent` who else must sign, and `decision` combines both. `past` compares allocations to check that the
 //! consent rules are sufficient. `future`, `new_contracts`, `allowances` and `records` implement the
 //! additions of rules 3, `budgets` and `usage` those of rules 4, and `exposure` that of rules 5.
+//! `pools` keeps pools whole under rules 6.
 
 mod allowances;
 mod budgets;
@@ -13,6 +14,7 @@ mod exposure;
 mod future;
 mod new_contracts;
 mod past;
+mod pools;
 mod records;
 mod roles;
 mod state;
@@ -23,6 +25,7 @@ pub(super) use decision::{Allowed, Decision, Deferral};
 pub(super) use past::Past;
 pub(super) use roles::View;
 pub use state::Parties;
+pub(super) use state::has_values;
 
 /// The coverage counter of the nodes' automatic seals.
 pub(super) const SEALED_BY_NODE: &str = "an epoch sealed by a node's key";

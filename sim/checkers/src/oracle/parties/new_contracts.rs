@@ -17,7 +17,7 @@ const MAX_VALUE: i128 = 1 << 52;
 const MAX_FIRM_WH: i128 = 1 << 40;
 const MAX_AS_AVAILABLE_WH: i128 = 1 << 50;
 /// The priority that the API calls `last`.
-const LAST_PRIORITY: i64 = i64::MAX;
+pub(super) const LAST_PRIORITY: i64 = i64::MAX;
 
 /// The most that a contract can deliver in an epoch.
 fn size_wh(terms: &Terms) -> i128 {
@@ -154,8 +154,8 @@ impl View<'_> {
     }
 
     /// Replaces each priority of 2^63 − 1 (`last` in the API) with one more than the worst among the
-    /// connected contracts.
-    pub(super) fn resolve_last_priority(&self, mut action: Action) -> Action {
+    /// connected contracts, from the epoch `since` on.
+    pub(super) fn resolve_last_priority(&self, mut action: Action, since: u64) -> Action {
         let mut start = BTreeSet::new();
         let mut requested = Vec::new();
         for item in action.items_mut() {
@@ -172,15 +172,14 @@ impl View<'_> {
         }
 
         // Every asset counts as an own one here, so that all rules and valid contracts connect.
-        let next = self.oracle.next_epoch();
-        let connected = self.reach(start.clone(), start, next, |_| true);
+        let connected = self.reach(start.clone(), start, since, |_| true);
         let uncancelled = self
             .oracle
             .contracts
             .values()
-            .filter(|old| old.status(next) != "cancelled");
+            .filter(|old| old.status(since) != "cancelled");
         let near = uncancelled.filter(|old| old.terms.sides().iter().any(|side| connected.contains(*side)));
-        let mut worst = near.map(|old| Priorities::of(old, next).worst).fold(0, i64::max);
+        let mut worst = near.map(|old| Priorities::of(old, since).worst).fold(0, i64::max);
 
         for priority in requested {
             if *priority == LAST_PRIORITY {

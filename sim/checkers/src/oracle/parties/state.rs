@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::allowances::Allowances;
 use super::records::Records;
 use super::usage::Usage;
-use crate::oracle::digest::{Hash, Key};
+use crate::oracle::digest::{self, Hash, Key};
 use crate::oracle::entry::{Action, Envelope, Genesis};
 use crate::oracle::grant::{AccessChange, Grant, Policy, Scope};
 use crate::oracle::model::{DAY_MS, HOUR_MS, MAX_EPOCH, Oracle, Refused, Rules, Terms, refuse_if};
@@ -66,6 +66,8 @@ impl Proposal {
 /// An action that lacks signatures ("Pending actions").
 #[derive(Clone, Debug)]
 struct Pending {
+    /// Its alias, or else its digest.
+    name: Hash,
     action: Action,
     expires_ms: u64,
     /// Whether it was executed with a later date, which the missing signatures can bring forward.
@@ -78,6 +80,27 @@ impl Pending {
     fn is_open(&self, now_ms: u64) -> bool {
         now_ms <= self.expires_ms && !self.signers.is_empty()
     }
+}
+
+/// Whether an action has values, a reading or allowances.
+pub(in crate::oracle) fn has_values(action: &Action) -> bool {
+    matches!(
+        action,
+        Action::Settle { .. }
+            | Action::SetTotals { .. }
+            | Action::SettleRoster { .. }
+            | Action::UpdateReading { .. }
+            | Action::Allow(_)
+    )
+}
+
+/// The name of the action with this digest, if this envelope makes it pending.
+fn pending_name(envelope: &Envelope, action: &Hash, rules: Rules) -> Hash {
+    if rules < Rules::Six || !has_values(&envelope.action) {
+        return *action;
+    }
+    let salt = digest::salt("action-salt", &envelope.signature);
+    digest::digest("alias", &[&action[..], &salt].concat())
 }
 
 /// The size with which an action counts towards a key's pending ones ("Limits").
@@ -216,6 +239,7 @@ impl Parties {
         }
 
         let pending = self.pending.entry(*action).or_insert(Pending {
+            name: pending_name(envelope, action, oracle.in_force),
             action: envelope.action.clone(),
             expires_ms: now_ms + PENDING_LIFETIME_MS,
             deferred: false,
@@ -236,6 +260,13 @@ impl Parties {
         if let Some(proposal) = self.proposals.get_mut(contract) {
             proposal.confirmed_by = Some(key);
         }
+    }
+
+    /// The digest of the pending action with this name.
+    pub(in crate::oracle) fn digest_of(&self, name: &Hash, now_ms: u64) -> Option<Hash> {
+        let mut open = self.pending.iter().filter(|(_, pending)| pending.is_open(now_ms));
+        open.find(|(_, pending)| pending.name == *name)
+            .map(|(digest, _)| *digest)
     }
 
     /// The pending action with this digest.
@@ -341,10 +372,11 @@ impl Parties {
                 self.check_limits(*key, values)?;
                 self.usage.limits = self.usage.limits_after(*key, *reset, values);
             }
-            AccessChange::Withdraw(action) => {
-                let pending = self.pending.get_mut(action);
-                let open = pending
-                    .filter(|pending| pending.is_open(now_ms))
+            AccessChange::Withdraw(name) => {
+                let open = self
+                    .pending
+                    .values_mut()
+                    .find(|pending| pending.is_open(now_ms) && pending.name == *name)
                     .ok_or("unknown_pending")?;
                 let had_signed = open.signers.remove(signer);
                 refuse_if(!had_signed, "unknown_pending")?;

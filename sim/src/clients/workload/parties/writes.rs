@@ -136,10 +136,21 @@ impl Client {
             return;
         };
 
-        let holders = self.draw_cosigners(&body["missing"], signer.holder);
-        if !holders.is_empty() {
-            self.directory.borrow_mut().waiting.push((action, holders));
+        let mut holders = self.draw_cosigners(&body["missing"], signer.holder);
+        if holders.is_empty() {
+            return;
         }
+
+        // Those who may not read the values consent by their alias, and the signer then sends them again.
+        let waiting = &mut self.directory.borrow_mut().waiting;
+        if let Some(name) = body["pending"].as_str().and_then(ledger::Digest::parse)
+            && action.has_values()
+            && name != action.digest()
+        {
+            waiting.push((Action::Cosign { action: name }, holders.clone()));
+            holders.push(signer.holder);
+        }
+        waiting.push((action, holders));
     }
 
     /// Those who are asked for the signatures that are `missing` after that of `signer`: either the operators
