@@ -280,10 +280,6 @@ pub const REPLACEMENT_VERSION: u8 = 8;
 /// The entry version of [`Action::SealEpochs`]. The switch to compact archive tables has it too.
 pub(crate) const EPOCH_RANGE_VERSION: u8 = 9;
 
-/// The entry version of the actions of rules 6. Every build that supports those rules reads it, which is how
-/// a leader knows that the learners support them.
-pub const RULES_6_VERSION: u8 = 10;
-
 impl From<AssetUpsert> for Action {
     fn from(item: AssetUpsert) -> Action {
         let asset = item.asset;

@@ -13,6 +13,9 @@ use crate::log::genesis::Genesis;
 pub const VERSION: u8 = 1;
 /// The newest entry version that this build supports. Every supported release reads version 9. A later
 /// one may be written only to found a cluster, or once all members support it.
+///
+/// No entry has version 10. Builds with rules 6 announce it, so that a leader can tell whether the learners
+/// support those rules.
 pub const NEWEST: u8 = 10;
 /// The entry version of [`Body::Jump`].
 pub const JUMP_VERSION: u8 = 3;

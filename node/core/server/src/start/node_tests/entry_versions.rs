@@ -7,8 +7,8 @@ use ledger::{Action, AssetId, MicroCurrency, Wh};
 use super::three_nodes::{Three, act, key, on_local_set, settle, stop, within};
 use crate::gateway::{Backend as _, sign_envelope};
 
-/// An action of each entry version, oldest first.
-fn actions() -> [Action; NEWEST as usize] {
+/// An action of each entry version, oldest first. The newest version has none.
+fn actions() -> [Action; NEWEST as usize - 1] {
     let roof: AssetId = "roof".parse().expect("an id");
     let replacement = Replacement {
         contract: "sun".parse().expect("an id"),
