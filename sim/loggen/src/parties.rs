@@ -75,7 +75,7 @@ impl Log {
         };
         if joint {
             genesis.gateways.clear();
-            genesis = genesis.jointly(rng.pick(&[2, 3, 4, 4]));
+            genesis = genesis.jointly(rng.pick(&[2, 3, 4, 4, 6, 6]));
         }
         let assets = 5 + rng.below(8);
         let mut generator = ActionGenerator::community(assets);
@@ -100,6 +100,9 @@ impl Log {
             if !joint && entry == entries * 2 / 3 {
                 parties.log.cluster.adopt(5);
             }
+            if !joint && entry == entries * 5 / 6 {
+                parties.log.cluster.adopt(6);
+            }
             if parties.log.rng.chance(if parties.log.cluster.ledger.rules() > 2 {
                 25
             } else {
@@ -114,6 +117,7 @@ impl Log {
             parties.submit(record);
             parties.cosign();
         }
+        parties.seal_ranges_as_node();
         parties.under_tight_limits(entries / 3);
         parties.replace_contracts(entries / 12);
         if seed.is_multiple_of(16) {
@@ -273,9 +277,9 @@ impl Parties {
         self.submit(action);
     }
 
-    /// Requests an allowance or sends old totals, co-signs that action by its digest, and then sends the
+    /// Requests an allowance or sends old totals, co-signs that action by its name, and then sends the
     /// totals twice.
-    fn import_old_totals(&mut self) {
+    pub(crate) fn import_old_totals(&mut self) {
         let (Action::Settle {
             settlements: mut totals,
         }
@@ -305,12 +309,8 @@ impl Parties {
         self.submit(request.clone());
         for _ in 0..3 {
             let signer = self.signer(&request);
-            self.submit_by(
-                &signer,
-                Action::Cosign {
-                    action: request.digest(),
-                },
-            );
+            let action = self.log.cluster.ledger.pending_name(&request.digest());
+            self.submit_by(&signer, Action::Cosign { action });
         }
         for _ in 0..2 {
             self.submit_by(&key(METERING), totals.clone());
@@ -319,7 +319,7 @@ impl Parties {
 
     /// Advances time to the last millisecond before the end of the epoch or, rarely, the expiry of a pending
     /// action, or to the one after it.
-    fn tick(&mut self) {
+    pub(crate) fn tick(&mut self) {
         let cluster = &mut self.log.cluster;
         let rng = &mut self.log.rng;
         let expiry = cluster
@@ -432,7 +432,7 @@ impl Parties {
         let signer =
             one_of(rng, &signers).and_then(|signer| self.keys.iter().find(|key| public(key) == signer));
         let withdrawal = Action::Withdraw {
-            action: action.digest(),
+            action: ledger.pending_name(&action.digest()),
         };
         match signer.filter(|_| rng.chance(80)).cloned() {
             Some(signer) => self.submit_by(&signer, withdrawal),
@@ -552,6 +552,19 @@ impl Parties {
         let role = rng.pick(Role::ALL);
         Action::Grant {
             grant: Grant { key, role, scope },
+        }
+    }
+
+    /// A node seals ranges that end before and after the last due epoch. Only rules 6 allow the former.
+    fn seal_ranges_as_node(&mut self) {
+        let policy = self.policy();
+        self.by_admins(vec![policy]);
+
+        let current = self.log.cluster.ledger.epoch_now();
+        for last in (0..4).filter_map(|back| current.earlier(back)) {
+            let first = last.earlier(2).unwrap_or(last);
+            let range = ledger::EpochRange { first, last };
+            self.submit_by(&key(NODES[0]), Action::SealEpochs { range });
         }
     }
 

@@ -145,8 +145,12 @@ pub(crate) const MUTANTS: &[Mutant] = &[
     mutant(6, "due-asset-omitted", &[Alarm], "sealing an epoch skips every third asset, which is neither sealed nor held"),
     mutant(6, "alarmed-by-one", &[Alarm], "a node raises the alarm as soon as one peer signs a different block"),
     mutant(7, "both-versions-deliver", &[Oracle], "a backdated version of a contract delivers without reversing the one that it replaces"),
+    mutant(7, "cap-in-sealing-order", &[Oracle], "under rules 6, the bookings of later epochs count against a lifetime cap"),
     mutant(7, "ppas-in-another-order", &[Agreement], "one node serves a seller's PPAs in reverse merit order"),
     mutant(7, "value-truncated", &[Oracle], "a delivery's value is truncated to whole millionths instead of rounded"),
+    mutant(7, "pool-not-joined", &[Oracle], "a contract that asks for the place of its owner's pool is served last"),
+    mutant(7, "order-splits-pool", &[Oracle], "a merit order may take a contract out of its pool"),
+    mutant(7, "shares-unchecked", &[Oracle], "the fixed shares of a pool may exceed 100 %"),
     mutant(7, "remainders-ignored", &[Oracle], "a pool's leftover watt-hours are handed out in turn, not to the largest remainders"),
     mutant(4, "bill-of-first-seals", &[Bills], "a bill has the first version of each seal instead of the newest"),
     mutant(4, "resumed-one-entry-late", &[Events], "a resumed event stream skips the entry after the client's id"),
@@ -158,7 +162,10 @@ pub(crate) const MUTANTS: &[Mutant] = &[
     mutant(5, "gate-with-grace", &[Market], "orders are accepted for a second after the gate"),
     mutant(8, "read-without-scope", &[Rights], "any known key reads the balances of any asset"),
     mutant(8, "peers-in-plain-text", &[Encryption], "the peers of a jointly founded cluster don't use TLS"),
+    mutant(8, "one-salt-for-a-block", &[Oracle, CertificateSoundness], "all leaves of a block have the same salt, which every proof reveals"),
+    mutant(8, "digest-for-alias", &[Oracle, Authority], "pending meter values go by their digest under rules 6"),
     mutant(8, "metering-unchecked", &[Authority], "any known key books values for any meter"),
+    mutant(8, "node-seals-ahead", &[Authority], "a node's key seals a range of epochs that aren't due"),
     mutant(8, "minority-of-admins", &[Authority], "half of the admins, rounded down, are enough"),
 ];
 

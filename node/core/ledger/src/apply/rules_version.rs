@@ -88,6 +88,9 @@ impl Ledger {
             self.carry_over_meters(sealed.last().copied());
         }
 
+        if !self.has_rules_6() && wanted >= Rules::Six {
+            self.ppas_before_rules_6 = u32::try_from(self.contracts.firsts().len()).unwrap_or(u32::MAX);
+        }
         self.in_force.adopt(wanted, sealed);
 
         if !had_safeguards && self.has_safeguards() {
@@ -163,12 +166,12 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         let seal = match self.rules_of(epoch) {
             Rules::One => self.seal_under_rules_1(work, handle, epoch)?,
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 self.seal_under_current_rules(work, handle, epoch)?
             }
         };
 
-        self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
+        self.note_single_seal(asset, handle, epoch);
         Ok(seal)
     }
 
@@ -182,13 +185,18 @@ impl Ledger {
         let handle = self.sealable(asset)?;
         let seal = match self.rules_of(epoch) {
             Rules::One => self.correct_under_rules_1(work, handle, epoch)?,
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 self.correct_under_current_rules(work, handle, epoch)?
             }
         };
 
-        self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
+        self.note_single_seal(asset, handle, epoch);
         Ok(seal)
+    }
+
+    fn note_single_seal(&mut self, asset: &AssetId, handle: Handle, epoch: Epoch) {
+        self.seal_progress.sealed_part(epoch, |held| held == asset, &[]);
+        self.record_sealed_caps(epoch, |owner| owner == handle);
     }
 
     /// Seals all open journals of `epoch`, or only those `under` an asset.
@@ -264,11 +272,12 @@ impl Ledger {
     ) -> Result<(Vec<SealRef>, Vec<Held>), Refusal> {
         let (seals, held) = match self.rules_of(epoch) {
             Rules::One => self.seal_epoch_under_rules_1(work, epoch, scope),
-            Rules::Two | Rules::Three | Rules::Four | Rules::Five => {
+            Rules::Two | Rules::Three | Rules::Four | Rules::Five | Rules::Six => {
                 self.seal_epoch_under_current_rules(work, epoch, scope)?
             }
         };
 
+        self.record_sealed_caps(epoch, |owner| scope.is_none_or(|scope| scope.contains(&owner)));
         match scope {
             None => self.seal_progress.sealed_whole(epoch, &held),
             Some(scope) => {

@@ -119,6 +119,19 @@ request! {
 }
 
 request! {
+    /// The next ended epochs that need a seal because of a lifetime cap: up to 64 consecutive ones. Their cap
+    /// has changed since their seal, or they await a seal on which a period's caps may depend. Seal them, and
+    /// ask again with `after`, until none is left.
+    DueForCaps = "balancing.dueForCaps" [ReadSealed] -> Vec<u64>;
+    optional {
+        asset_id: String = ("assetId", ID, "only the caps that can affect this asset"),
+        after: u64 = ("after", EPOCH in Epoch, "only epochs after this one"),
+        first: u64 = ("first", EPOCH in Epoch, "the first epoch of a period; needs `last`"),
+        last: u64 = ("last", EPOCH in Epoch, "the last epoch of that period; needs `first`"),
+    }
+}
+
+request! {
     /// An epoch's energy flows among an asset and those directly below it, each including its own downstream;
     /// the contracts' deliveries; and the open assets, with the reason. The largest parties are named and the
     /// rest combined.

@@ -3,8 +3,11 @@
 //! The [`Terms`] are immutable. Status, priority and the booked energy change. A new price or energy is a new
 //! [version](ppa).
 
+pub mod cap_use;
+pub mod pool;
 pub mod ppa;
 
+use self::cap_use::CapUse;
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder, canonical_struct, string_enum};
 use crate::base::id::name;
 use crate::base::units::{EPOCHS, Epoch, MicroCurrency, Wh};
@@ -120,6 +123,9 @@ pub const WHOLE_SHARE: u32 = 1_000_000;
 /// with.
 pub const LAST_PRIORITY: i64 = i64::MAX;
 
+/// Under rules 6: the sentinel priority that gives a new shared contract the place of its owner's pool.
+pub const POOL_PRIORITY: i64 = i64::MAX - 1;
+
 /// The agreed terms of a contract.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Terms {
@@ -174,6 +180,11 @@ impl Terms {
     /// The epochs of `valid_from..=valid_until`.
     pub(crate) fn validity(&self) -> Range<u64> {
         self.valid_from.unwrap_or_default().get()..self.valid_until.map_or(EPOCHS, |last| last.get() + 1)
+    }
+
+    /// The lesser of `energy` and `load_max`.
+    pub(crate) fn limit_per_epoch(&self) -> Wh {
+        self.load_max.map_or(self.energy, |max| max.min(self.energy))
     }
 
     /// The digest that a confirmation refers to. It covers these terms and their notice period in epochs.
@@ -268,6 +279,8 @@ pub struct Record {
     pub(crate) partner: Handle,
     /// The energy booked in each epoch, in watt-hours.
     pub(crate) booked: Booked,
+    /// Present if it has a lifetime cap that goes to the earliest epochs, as from rules 6 on.
+    pub(crate) cap_use: Option<Arc<CapUse>>,
     /// The status and priority by epoch, if they differ between epochs.
     pub(crate) history: Option<Box<TermsHistory>>,
     /// The PPA's number in creation order, which later versions don't advance.
@@ -303,6 +316,26 @@ canonical_struct!(TermsHistory {
     end,
     priority
 });
+
+impl TermsHistory {
+    /// The same status and priority in all epochs.
+    fn constant(status: Status, priority: i64) -> TermsHistory {
+        let cancelled = status == Status::Cancelled;
+        TermsHistory {
+            // A cancelled contract is stored as suspended, so that moving its end doesn't activate it.
+            status: ByEpoch::always(if cancelled { Status::Suspended } else { status }),
+            end: cancelled.then(Epoch::default),
+            priority: ByEpoch::always(priority),
+        }
+    }
+
+    fn set_status(&mut self, status: Status, valid_from: Epoch) {
+        match status {
+            Status::Cancelled => self.end = Some(valid_from),
+            _ => self.status.set(valid_from, status),
+        }
+    }
+}
 
 impl Record {
     /// The contract's status in an epoch.
@@ -395,6 +428,30 @@ impl Record {
         })
     }
 
+    /// Whether it has a lifetime cap that goes to the epochs that are sealed first, as before rules 6.
+    pub fn is_capped_in_sealing_order(&self) -> bool {
+        self.contract.terms.energy_total.is_some() && self.cap_use.is_none()
+    }
+
+    /// The energy that counts against the lifetime cap in an epoch that is in memory, from rules 2 on. The
+    /// epoch's own bookings don't, because its allocation is computed from scratch.
+    pub(crate) fn used_of_cap(&self, epoch: Epoch) -> i128 {
+        match &self.cap_use {
+            Some(cap_use) => cap_use.before(epoch),
+            None if self.contract.terms.energy_total.is_none() => 0,
+            None => self.contract.balanced - self.booked.get(epoch).unwrap_or(0),
+        }
+    }
+
+    /// Records a delivery, which is negative for a reversal.
+    pub(crate) fn book(&mut self, epoch: Epoch, energy_wh: i128) {
+        self.contract.balanced += energy_wh;
+        *self.booked.entry(epoch) += energy_wh;
+        if let Some(cap_use) = &mut self.cap_use {
+            Arc::make_mut(cap_use).add(epoch, energy_wh);
+        }
+    }
+
     /// The seller and the buyer.
     pub(crate) fn roles(&self) -> [Handle; 2] {
         match self.contract.terms.direction {
@@ -426,24 +483,13 @@ impl Record {
 
     fn history(&mut self) -> &mut TermsHistory {
         let Contract { status, priority, .. } = self.contract;
-        self.history.get_or_insert_with(|| {
-            let cancelled = status == Status::Cancelled;
-            Box::new(TermsHistory {
-                // A cancelled contract is stored as suspended, so that moving its end doesn't activate it.
-                status: ByEpoch::always(if cancelled { Status::Suspended } else { status }),
-                end: cancelled.then(Epoch::default),
-                priority: ByEpoch::always(priority),
-            })
-        })
+        self.history
+            .get_or_insert_with(|| Box::new(TermsHistory::constant(status, priority)))
     }
 
     /// Sets the status from an epoch on.
     pub(crate) fn set_status(&mut self, status: Status, valid_from: Epoch) {
-        let history = self.history();
-        match status {
-            Status::Cancelled => history.end = Some(valid_from),
-            _ => history.status.set(valid_from, status),
-        }
+        self.history().set_status(status, valid_from);
         self.contract.status = self.status_in(last());
     }
 

@@ -34,7 +34,7 @@ pub struct Status {
     pub voters: Vec<NodeId>,
     /// The members that replicate the log without voting.
     pub learners: Vec<NodeId>,
-    /// The ledger's running digest at `applied`.
+    /// The ledger's running digest at `applied`; zeros where reads are private.
     pub state: Hex,
     /// The reasons why this node's results can't be trusted.
     pub alarms: Vec<String>,
@@ -172,6 +172,9 @@ pub struct RulesStatus {
     pub newest: u32,
     /// The voters that haven't announced support for `newest`.
     pub unknown_to: Vec<NodeId>,
+    /// Present in a private cluster whose rules let a key guess values that it may not read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guessable_values: bool,
 }
 
 /// A node's signing key.

@@ -71,6 +71,7 @@ impl ShadowLedger {
             self.apply_action(&mut cursor, action, envelope)?;
             self.recompute_seals(&mut cursor, action, outcome)?;
         }
+        self.advance_secret(&entry.body);
 
         match cursor.claimed.next() {
             None => Ok(cursor.seals),
@@ -322,12 +323,16 @@ impl ShadowLedger {
                 if matches!(action, Action::AddContract { .. }) {
                     self.terms.advance(&contract.terms.id, *valid_from);
                 }
+                if action.joins_pool() {
+                    let owner = self.names.number(&contract.terms.asset);
+                    self.terms.check_pool_place(contract, owner, *valid_from)?;
+                }
                 let aspect = match action {
                     Action::SetMeritOrder { .. } | Action::SetMeritOrderFrom { .. } => Aspect::Priority,
                     _ => Aspect::Status,
                 };
                 self.terms
-                    .set_from(contract, aspect, *valid_from, &mut self.names)
+                    .set_from(contract, aspect, *valid_from, self.in_force, &mut self.names)
             }
             event => self.take(event.clone()),
         }
@@ -345,7 +350,9 @@ impl ShadowLedger {
 
         let result = match self.load_epoch(epoch)? {
             Rules::One => self.seal_under_rules_1(cursor, number, claim),
-            Rules::Two | Rules::Three | Rules::Five => self.seal_under_current_rules(cursor, number, claim),
+            Rules::Two | Rules::Three | Rules::Five | Rules::Six => {
+                self.seal_under_current_rules(cursor, number, claim)
+            }
         };
         result.map_err(|what| format!("seal of {asset}/{epoch}: {what}"))?;
         Ok(number)

@@ -24,6 +24,7 @@ mod found;
 mod gaps;
 mod groups;
 mod idle;
+mod pools;
 mod sides;
 mod sight;
 mod source;
@@ -60,6 +61,9 @@ pub(crate) async fn of(
     if is_for_payment && case.has_trades() {
         sides = raft::block_in_place(|| Sides::of(&case));
         found = investigate(source, &case, &sides).await?;
+    }
+    if is_for_payment {
+        found.extend(raft::block_in_place(|| pools::of(&case)));
     }
     found.extend(raft::block_in_place(|| waiting::of(&case, &sides)));
 

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use ledger::crypto::jws::base64url;
 use ledger::state::rules_version::NEWEST;
-use ledger::{NodeId, PublicKey};
+use ledger::{Digest, NodeId, PublicKey};
 use protocol::response::Hex;
 use protocol::response::node::status::{
     Actors, Checkpoints, Generation, Host, KeyStatus, Member, PresentedKey, RulesStatus, SealSettings,
@@ -48,6 +48,13 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         backend.founding_rules()
     };
 
+    // Anybody may ask, and before rules 6 the digest confirms a guess of the newest request.
+    let state = if backend.is_private() {
+        Digest::ZERO
+    } else {
+        ledger.state
+    };
+
     Status {
         cluster: Hex(ledger.cluster),
         generation: Generation {
@@ -63,7 +70,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
         committed: status.committed,
         voters: status.voters.clone(),
         learners: status.learners.clone(),
-        state: Hex(ledger.state),
+        state: Hex(state),
         alarms: status.alarms.clone(),
         missing: health::missing(&status, &ledger, &health),
         newest_block: ledger.newest.as_ref().map(wire::block),
@@ -71,6 +78,7 @@ pub(super) fn node_status(backend: &dyn Backend) -> Status {
             in_force: rules_in_force,
             newest: NEWEST,
             unknown_to: ledger.unaware.clone(),
+            guessable_values: backend.is_private() && rules_in_force < 6,
         },
         removed: health.removed,
         key: KeyStatus {
