@@ -38,11 +38,20 @@ pub enum Rules {
     Four,
     /// Energy that a contract delivered backs a fill.
     Five,
+    /// Lifetime caps go to the earliest epochs, leaves are salted, and pools stay whole.
+    Six,
 }
 
 impl Rules {
     pub(super) fn from_number(number: u64) -> Option<Rules> {
-        let all = [Rules::One, Rules::Two, Rules::Three, Rules::Four, Rules::Five];
+        let all = [
+            Rules::One,
+            Rules::Two,
+            Rules::Three,
+            Rules::Four,
+            Rules::Five,
+            Rules::Six,
+        ];
         all.into_iter().find(|rules| rules.number() == number)
     }
 
@@ -53,6 +62,7 @@ impl Rules {
             Rules::Three => 3,
             Rules::Four => 4,
             Rules::Five => 5,
+            Rules::Six => 6,
         }
     }
 }
@@ -222,6 +232,8 @@ pub struct Contract {
     pub(super) later: Vec<Terms>,
     /// Its sequence number in order of creation.
     pub age: u64,
+    /// Whether only earlier epochs count against its `energy_total`, because it was added under rules 6.
+    pub(super) caps_in_order_of_time: bool,
     /// Its priority in the merit order.
     pub priority: ByEpoch<i64>,
     /// Its status apart from any cancellation, which is kept in `end` because it can be moved.
@@ -247,6 +259,20 @@ impl Contract {
     /// Whether it is valid in an epoch.
     pub(crate) fn is_valid(&self, epoch: u64) -> bool {
         self.status(epoch) == "active" && self.terms.covers(epoch)
+    }
+
+    /// Whether its terms cover an epoch, and it isn't cancelled in it.
+    pub(super) fn runs_in(&self, epoch: u64) -> bool {
+        self.status(epoch) != "cancelled" && self.terms.covers(epoch)
+    }
+
+    /// The epochs with which its validity, status or priority may change.
+    pub(super) fn turning_points(&self) -> impl Iterator<Item = u64> {
+        let statuses = self.status.values().map(|(from, _)| from);
+        let priorities = self.priority.values().map(|(from, _)| from);
+        let expiry = self.terms.valid_until.map(|last| last + 1);
+        let bounds = [self.terms.valid_from, expiry, self.end].into_iter().flatten();
+        statuses.chain(priorities).chain(bounds)
     }
 
     /// Whether it is valid in this epoch or a later one.

@@ -26,6 +26,8 @@ pub enum Kind {
     CountedTwice,
     CapHasRoom,
     CapOutOfOrder,
+    ExcessShares,
+    SplitPool,
     Unchecked,
 }
 
@@ -46,6 +48,8 @@ impl Kind {
             Kind::CountedTwice => "counted-twice",
             Kind::CapHasRoom => "cap-has-room",
             Kind::CapOutOfOrder => "cap-out-of-order",
+            Kind::ExcessShares => "excess-shares",
+            Kind::SplitPool => "split-pool",
             Kind::Unchecked => "unchecked",
         }
     }
@@ -155,6 +159,8 @@ impl causes::Cause for Cause {
         Kind::CountedTwice.name(),
         Kind::CapHasRoom.name(),
         Kind::CapOutOfOrder.name(),
+        Kind::ExcessShares.name(),
+        Kind::SplitPool.name(),
         Kind::Unchecked.name(),
     ];
 

@@ -289,10 +289,7 @@ impl AllocationCache {
             let agreed = terms.terms_of(state.version_in(epoch));
             input.contracts.push(columns.contract(*age, state, agreed, epoch));
 
-            // The epoch is allocated from scratch, so only the bookings of other epochs count against a
-            // contract's cap.
-            let booked_elsewhere = state.contract.balanced - terms.booked_in(*age, epoch);
-            let cap = cap(agreed, 0, booked_elsewhere);
+            let cap = cap(agreed, 0, terms.used_of_cap(*age, epoch));
             values.caps.push(i64::try_from(cap).unwrap_or(i64::MAX));
         }
 
@@ -315,7 +312,7 @@ impl AllocationCache {
 
         let procedure = match rules {
             Rules::One | Rules::Two => allocation::Rules::Two,
-            Rules::Three | Rules::Five => allocation::Rules::Three,
+            Rules::Three | Rules::Five | Rules::Six => allocation::Rules::Three,
         };
         let mut parts = IncrementalAllocation::cached(&mut self.components, procedure, input, &values)
             .and_then(|parts| parts.with_fills(fills, rules >= Rules::Five))

@@ -221,6 +221,8 @@ fn cause_of(found: &Found, sight: &dyn Sight) -> Option<Cause> {
         // Its epochs would tell when a stranger resells.
         Finding::CountedTwice(_) if found.way.len() <= 1 => about_ppa(Kind::CountedTwice, None),
         Finding::CountedTwice(_) => about_hidden_ppa(Kind::CountedTwice),
+        Finding::ExcessShares(epochs) => about_ppa(Kind::ExcessShares, Some(epochs)),
+        Finding::SplitPool(epochs) => about_ppa(Kind::SplitPool, Some(epochs)),
         Finding::SwappedParties => about_ppa(Kind::SwappedParties, None),
         Finding::WrongDirection { side, epochs, .. } => Cause {
             meter: Some(side.clone()),
