@@ -110,7 +110,7 @@ impl Case {
                 .collect(),
             rng,
             folder: tempfile::tempdir().expect("a folder"),
-            cluster: Cluster::with_rules(3),
+            cluster: Cluster::with_rules(ledger::state::rules_version::NEWEST),
             ids: Ids::new("street").expect("an id"),
             epochs,
             values: BTreeMap::new(),
