@@ -85,6 +85,14 @@ fn external_the_page_follows_pools_corrections_and_the_loss_of_its_own_node() {
 
 #[test]
 #[ignore = "needs Chromium: run by `.ci/run`"]
+fn external_the_page_verifies_proofs_with_and_without_salts() {
+    let cluster = Plan::nodes(1).rules(5).start();
+    cluster.wait_until_rules_are_known();
+    walk("browser_proofs.py", &[&format!("http://{}", cluster.api(1))]);
+}
+
+#[test]
+#[ignore = "needs Chromium: run by `.ci/run`"]
 fn external_the_page_warns_of_a_bill_that_is_not_final() {
     let cluster = Plan::nodes(1).start();
     walk("browser_bill.py", &[&format!("http://{}", cluster.api(1))]);
