@@ -168,6 +168,7 @@ mod tests {
         ] {
             let rights = Rights {
                 joint: threshold > 1,
+                filtered: false,
                 admins: vec!["admin".to_owned()],
                 threshold,
                 gateways: vec!["gateway".to_owned()],
