@@ -388,7 +388,8 @@ mod tests {
         assert!(case.steps.len() > 8);
         let crash = Fault::crash(2, None);
         let mut steps = case.steps.clone();
-        steps.insert(0, (3_123, crash.clone()));
+        steps.push((3_123, crash.clone()));
+        steps.sort_by_key(|(at_ms, _)| *at_ms);
         let mut runs = 0;
         // The failure needs a crash of node 2, at least three nodes, two clients, seal operations, 3.5 s, and
         // operation c2-7.
