@@ -38,10 +38,11 @@ use serde_json::{Value, json};
 use shell::Shell;
 
 /// The pages whose examples run the simulator.
-const SIMULATOR_PAGES: [&str; 3] = [
+const SIMULATOR_PAGES: [&str; 4] = [
     "docs/simulator.md",
     "docs/guides/latency.md",
     "docs/guides/outages.md",
+    "docs/guides/searching.md",
 ];
 
 /// The step of `docs/start.md` at which the reader stops the README's cluster, and starts a larger one.
@@ -65,6 +66,7 @@ fn external_every_example_runs_and_prints_what_the_page_shows() {
         "guides/nodes",
         "guides/latency",
         "guides/outages",
+        "guides/searching",
     ] {
         shell.run(&Page::read(&format!("docs/{name}.md")));
     }
