@@ -250,7 +250,6 @@ fn a_merit_order_takes_every_object_that_added_a_contract() {
 #[test]
 fn a_contract_whose_bills_depend_on_the_sealing_has_a_note() {
     for (terms, note) in [
-        (
         (json!({ "delivery": "shared", "energy_total": 90 }), None),
         (json!({ "delivery": "firm", "energy_total": 90 }), None),
         (json!({ "delivery": "shared", "valid_from": null }), None),
