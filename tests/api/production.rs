@@ -162,7 +162,14 @@ fn the_operators_keys_read_everything_a_reader_its_assets_and_a_stranger_nothing
     let listed = run("reader", "ppa list");
     assert!(listed.contains("Your key may read no PPA"), "{listed}");
 
-    // Revoking the gateway key ends its reading too.
+    // Revoking a role or the gateway key ends the reading too.
+    run(
+        "admin",
+        &format!("role revoke reader --from={} --on shop", reader.trim()),
+    );
+    let former = journal("shop").header("authorization", cluster.bearer("reader"));
+    assert_eq!(former.outcome().code(), "reader_unknown");
+
     let gateway = gridseal(&["keys", "new", &key_file("gateway")]).stdout;
     run("admin", &format!("call access.replaceKey old={}", gateway.trim()));
     let revoked = journal("roof").header("authorization", cluster.bearer("gateway"));

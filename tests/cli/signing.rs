@@ -271,7 +271,7 @@ fn a_contract_is_confirmed_and_old_values_wait_for_the_buyer() {
             && stderr.contains("`shop`"),
         "{stdout}{stderr}"
     );
-    let waiting = call(&cluster, "meter", "access.pending");
+    let waiting = call(&cluster, "meter", "access.pending signed=true");
     let approve = format!(
         "approve {}",
         waiting["actions"][0]["digest"].as_str().expect("a digest")
@@ -279,10 +279,14 @@ fn a_contract_is_confirmed_and_old_values_wait_for_the_buyer() {
     assert!(stderr.contains(&approve) && ok(&cluster, "buyer", "pending").contains(&approve));
     let first = ok(&cluster, "buyer", &approve);
     assert!(
-        first.contains("250 Wh") && first.contains("not in effect"),
+        first.contains("You may not read") && !first.contains("250 Wh") && first.contains("not in effect"),
         "{first}"
     );
-    assert!(ok(&cluster, "seller", &approve).contains("Signed, and in effect"));
+    let second = ok(&cluster, "seller", &approve);
+    assert!(
+        second.contains("250 Wh") && second.contains("Signed, and in effect"),
+        "{second}"
+    );
     assert_eq!(run(&cluster, "seller", &approve).code, 1);
     let sealed = ok(&cluster, "gateway", &format!("{import} --seal"));
     assert!(
