@@ -8,7 +8,15 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
-from hosts import Host, address, enter_namespace, files_for, guides_cluster_file, name, site
+from hosts import (
+    Host,
+    address,
+    enter_namespace,
+    files_for,
+    guides_cluster_file,
+    name,
+    site,
+)
 from use import grant_roles, readable_on_the_wire
 
 NODES = (1, 2, 3)

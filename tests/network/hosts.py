@@ -117,10 +117,10 @@ class Host:
             target.with_name("arriving").replace(target)
 
     def send_node_keys(self, other: "Host", node: int) -> None:
-        """Copies the shared files of a founding, and the folder of one node."""
-        shared = ["cluster.toml", "data/genesis.json", "data/time-zone", "data/peers.key", "data/gateway.key"]
-        own = [f"data/node-{node}/{file.name}" for file in (self.folder / f"data/node-{node}").iterdir()]
-        self.send(other, *shared, *own)
+        """Copies the files that all nodes share, and the folder of one node."""
+        shared = [file for file in (self.folder / "data").iterdir() if file.is_file() and file.name != "admin.key"]
+        own = (self.folder / f"data/node-{node}").iterdir()
+        self.send(other, "cluster.toml", *(str(file.relative_to(self.folder)) for file in (*shared, *own)))
 
 
 def files_for(printed: str, node: int | None) -> list[str]:

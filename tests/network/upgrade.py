@@ -15,7 +15,15 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from hosts import Host, enter_namespace, files_for, guides_cluster_file, name, site, wait_until
+from hosts import (
+    Host,
+    enter_namespace,
+    files_for,
+    guides_cluster_file,
+    name,
+    site,
+    wait_until,
+)
 from use import grant_roles, node_urls, readable_on_the_wire
 
 PREFERRED = 'peers = "preferred"\n'
@@ -108,7 +116,7 @@ def add_node(admin: Host, hosts: dict[int, Host], client: Host, new_host: Host) 
     distribute(admin, admin.run("keys certificates"), hosts, client)
 
     admin.run(f"member add --id 4 --peer {name(4)}:4000 --key {key}")
-    admin.send(new_host, "data/genesis.json", "data/time-zone", "data/peers.key", "data/gateway.key")
+    admin.send(new_host, "data/genesis.json", "data/peers.key", "data/gateway.key")
     new_host.start()
     admin.run("status --wait")
     admin.run("member promote --id 4")
