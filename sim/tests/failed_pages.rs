@@ -56,9 +56,27 @@ fn each_unmet_expectation_is_named_with_its_reason_its_moment_and_its_faults() {
 
     assert_contains(
         &page.picture,
-        &[">wait too long: “writes resume within 120ms” is not met</text>"],
+        &[">“writes resume within 120ms” is not met</text>"],
     );
     assert_contains(&page.rest, &["\"firstFailureMs\":1720"]);
+}
+
+#[test]
+fn a_late_final_seal_names_the_meter_that_it_waited_for() {
+    let page = page(
+        "fault = [{ at = '900ms', do = 'transfer', node = 2 }, { at = '1700ms', do = 'partition', node = 1, for = '1200ms' }]
+        expect = ['final seals within 300ms']",
+        1,
+    );
+
+    assert_contains(
+        &page.top,
+        &[
+            "the limit ran out at 2.800 s",
+            "The meter values of pv for epoch 2 were due at n1 at 2.000 s, but were confirmed only at ",
+        ],
+    );
+    assert!(!page.top.contains("values of ann"), "{}", page.top);
 }
 
 #[test]

@@ -134,7 +134,12 @@ impl Client {
                 let count = request.values.len();
                 self.sleep_until(due_ms).await;
                 self.confirm(request).await?;
-                timeline::note(EventKind::ValuesConfirmed { epoch, due_ms, count });
+                timeline::note(EventKind::ValuesConfirmed {
+                    node,
+                    epoch,
+                    due_ms,
+                    count,
+                });
             }
             self.sleep_until(trade.seal_ms(epoch)).await;
             self.confirm(Request::seal(epoch)).await?;

@@ -117,7 +117,13 @@ pub(crate) enum EventKind {
     /// not sampled.
     FirstCertified(u64),
     /// A node confirms a trade's meter values of one epoch.
-    ValuesConfirmed { epoch: u64, due_ms: u64, count: usize },
+    ValuesConfirmed {
+        /// The meters' own node. Another one may have confirmed the values in its place.
+        node: u64,
+        epoch: u64,
+        due_ms: u64,
+        count: usize,
+    },
     /// Faults leave too few `sound` voters for a certificate, or there are enough again.
     SoundVoters { sound: usize, voters: usize },
     /// The first event of a run with a `day` or a community: how reports give its moments.

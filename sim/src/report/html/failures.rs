@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 use checkers::wording::counted;
 use checkers::{Checker, Violation};
 
-use super::escaped;
 use super::named_faults::NamedFault;
+use super::{escaped, late_values};
 use crate::faults::moments::Moments;
 use crate::outcome::trade::NO_BILLS;
 use crate::report::assessment::Assessment;
@@ -32,7 +32,7 @@ pub(crate) struct Failure {
     pub(super) when: When,
     /// The guarantee, if it is one that failed.
     pub(super) violated: Option<Checker>,
-    /// Sentences about the faults that were in force.
+    /// Sentences about the faults that were in force, and what they held up.
     pub(super) circumstances: Vec<String>,
 }
 
@@ -82,7 +82,8 @@ pub(super) fn find(case: &RunSpec, assessment: &Assessment, faults: &[NamedFault
     // A violation ends the run, and so comes before all that the early end has left unchecked.
     failures.sort_by_key(|failure| (matches!(failure.when, When::End(_)), failure.when.at_ms()));
     for failure in &mut failures {
-        failure.circumstances = circumstances(failure.when, faults, assessment);
+        let of_faults = circumstances(failure.when, faults, assessment);
+        failure.circumstances.splice(..0, of_faults);
     }
     failures
 }
@@ -150,7 +151,16 @@ fn unmet(expect: &Expect, verdict: &Verdict, case: &RunSpec, assessment: &Assess
         }
         _ => at_end,
     };
-    Some(Failure::new(format!("“{expect}” is not met"), reason, when))
+
+    let mut failure = Failure::new(format!("“{expect}” is not met"), reason, when);
+    if let Expect::FinalSealsWithin(_) = expect.in_virtual_time()
+        && let When::Overdue { wait, .. } = when
+        && let Some(trade) = &case.trade
+    {
+        failure.circumstances =
+            late_values::describe(&report.timeline.events, trade, wait.from_ms, when.at_ms());
+    }
+    Some(failure)
 }
 
 fn missing_bills(case: &RunSpec, assessment: &Assessment) -> Failure {

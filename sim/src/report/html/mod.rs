@@ -6,6 +6,7 @@
 
 mod failures;
 mod findings;
+mod late_values;
 pub(crate) mod logs;
 mod named_faults;
 mod overview;

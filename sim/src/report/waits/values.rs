@@ -16,6 +16,7 @@ pub(in crate::report) fn value_waits(events: &[Event], trade: &Trade) -> Vec<Wai
             epoch: 2..,
             due_ms,
             count,
+            ..
         } = event.what
         {
             let wait = Wait::between(due_ms, event.at_ms.max(due_ms), false);

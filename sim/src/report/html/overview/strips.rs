@@ -203,12 +203,10 @@ fn names(fault: &NamedFault, count: usize) -> Vec<String> {
 
 /// A failure that has no moment of its own gets no strip.
 fn failure_name(failure: &Failure) -> Option<String> {
-    let name = match failure.when {
-        When::End(_) => return None,
-        When::At(_) => failure.what.clone(),
-        When::Overdue { .. } => format!("wait too long: {}", failure.what),
-    };
-    Some(shortened(&name, MAX_FAILURE_CHARS))
+    match failure.when {
+        When::End(_) => None,
+        When::At(_) | When::Overdue { .. } => Some(shortened(&failure.what, MAX_FAILURE_CHARS)),
+    }
 }
 
 #[cfg(test)]
