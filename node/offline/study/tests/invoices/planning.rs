@@ -178,6 +178,8 @@ fn agreements_are_served_in_order_and_a_firm_shortfall_comes_from_the_grid() {
 #[test]
 fn edits_by_hand_stop_billing_until_they_are_undone() {
     let mut case = Case::new(0);
+    // Later rules refuse the order that splits the pool.
+    case.cluster = Cluster::with_rules(5);
     case.read_blocks(&(member("a", "") + &member("b", "")));
     case.execute();
     let change = |id: &str, change, from| Action::ChangeContractFrom {
