@@ -50,7 +50,7 @@ impl Node {
 fn an_import_that_seals_a_correction_moves_the_cap_in_archived_epochs() {
     let node = Node(Plan::nodes(1).options("[archive]\nafter_epochs = 0\n").start());
     node.sell_with_a_cap();
-    node.await_archived(3);
+    node.await_archived(2);
 
     for (kwh, due) in [("4", "2.200000"), ("1", "2.800000")] {
         node.import(
@@ -158,7 +158,12 @@ fn gate_every_final_bill_is_that_of_sealing_in_order_of_time() {
         let mut random = SplitMix64::seed_from_u64(seed);
         let mut below = |bound: u64| random.next_u64() % bound;
         let street = Street::new(&node, seed * (ROUNDS + 1));
-        let mut values = BTreeMap::new();
+
+        // The roof reports first, and its epochs are archived before any buyer's value comes.
+        let mut values = BTreeMap::from_iter((0..EPOCHS).map(|at| (("roof", at), -100)));
+        street.book(&values);
+        (0..EPOCHS).for_each(|at| street.seal(at));
+        node.await_archived(street.epoch(EPOCHS - 2));
 
         for round in 1..=ROUNDS {
             // Values come late, are corrected, and are sealed in any order.

@@ -103,31 +103,34 @@ fn every_backdated_change_makes_its_epochs_due_until_they_are_sealed() {
 
 #[test]
 fn ordinary_changes_leave_sealed_epochs_alone() {
-    let mut cluster = sealed(NEWEST, SALES);
-    run(
-        &mut cluster,
-        &[
-            "rule new from=ann",
-            "rule new from=ann",
-            "cancel b",
-            "contract c x->y 5 firm status=proposed",
-        ],
-    );
-    restart(&mut cluster);
-    assert_eq!(unchecked(&cluster), NONE);
-    run(
-        &mut cluster,
-        &[
-            "contract e x->y 5 firm total=5 from=1",
-            "epoch 4",
-            "contract d shop->ann 5 firm",
-        ],
-    );
-    assert_eq!(
-        due(&cluster),
-        NONE,
-        "a firm contract without a start isn't billed for the past"
-    );
+    // From rules 6 on, a capped firm contract would be due in the earlier epochs of its term.
+    for (rules, first_capped) in [(5, 1), (NEWEST, 4)] {
+        let mut cluster = sealed(rules, SALES);
+        run(
+            &mut cluster,
+            &[
+                "rule new from=ann",
+                "rule new from=ann",
+                "cancel b",
+                "contract c x->y 5 firm status=proposed",
+            ],
+        );
+        restart(&mut cluster);
+        assert_eq!(unchecked(&cluster), NONE);
+        run(
+            &mut cluster,
+            &[
+                &format!("contract e x->y 5 firm total=5 from={first_capped}"),
+                "epoch 4",
+                "contract d shop->ann 5 firm",
+            ],
+        );
+        assert_eq!(
+            due(&cluster),
+            NONE,
+            "a firm contract without a start isn't billed for the past"
+        );
+    }
 }
 
 #[test]
