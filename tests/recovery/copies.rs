@@ -150,11 +150,11 @@ fn gate_a_survivor_stops_rather_than_give_up_entries_that_a_restored_majority_ha
 
     kill_all(&mut cluster);
     let survivor = format!("{}/node-1", cluster.data());
-    assert_says(
-        run(&cluster, &["recover", "--from", &survivor, "--yes"]),
-        0,
-        &["Generation 1"],
-    );
+    // Each branch has confirmed values that the other lacks, so the admin must choose one.
+    let recover = ["recover", "--from", &survivor, "--yes"];
+    assert_stderr_says(run(&cluster, &recover), 1, &["node-2/disk", "0.5 kWh"]);
+    let on_purpose = [&recover[..], &["--accept", "lost-actions"]].concat();
+    assert_says(run(&cluster, &on_purpose), 0, &["Generation 1"]);
     start(&mut cluster, &[1, 2, 3]);
     assert_eq!(proof(&cluster, 3, 2)["seal"], certified["seal"]);
 }
