@@ -74,7 +74,10 @@ impl Outcome {
             repetition,
             counts: case.outcome.counts,
             costs: serde_json::from_value(costs)?,
-            new_leader_ms: case.availability.longest_new_leader_wait.map(|wait| wait.ms),
+            new_leader_ms: case
+                .availability
+                .longest_new_leader_wait
+                .map_or(0, |wait| wait.ms),
         })))
     }
 }

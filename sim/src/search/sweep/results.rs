@@ -33,8 +33,8 @@ pub(super) struct Run {
     pub(super) repetition: Repetition,
     pub(super) counts: BTreeMap<String, u64>,
     pub(super) costs: Costs,
-    /// In virtual time. `None` if no leader was lost.
-    pub(super) new_leader_ms: Option<u64>,
+    /// In virtual time. It is 0 if no leader was lost.
+    pub(super) new_leader_ms: u64,
 }
 
 impl Run {
@@ -159,7 +159,7 @@ impl Sample<'_> {
             ),
             cell("final_seal_s", or_empty(run.counts.get(FINAL_SEAL_WAIT))),
             cell("corrected_wh", corrected_wh(&run.costs.quarters)),
-            cell("new_leader_ms", or_empty(run.new_leader_ms)),
+            cell("new_leader_ms", run.new_leader_ms),
         ]);
         row
     }
