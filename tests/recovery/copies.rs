@@ -58,6 +58,19 @@ fn gate_a_restored_copy_is_noticed_by_nodes_listeners_and_verifiers() {
 }
 
 #[test]
+fn the_only_voter_of_a_production_cluster_leads_from_a_copy_once_its_mark_is_deleted() {
+    let mut cluster = Plan::nodes(1).in_production().start();
+    cluster.kill9(1);
+    copy(&cluster.path("data"), &cluster.path("copy"));
+    restore(&cluster, "copy", "data");
+    cluster.spawn(1);
+    cluster.status_shows(3, &["stopped for good", "node-1/disk/copy", "gridseal recover"]);
+
+    remove(&cluster, "data/node-1/disk/copy");
+    cluster.wait_ready(1);
+}
+
+#[test]
 fn one_old_copy_and_a_lagging_node_do_not_outvote_the_newest_entries() {
     let mut cluster = Plan::nodes(3).start();
     seal(&cluster, &[1, 2, 3], 1, 7);
@@ -137,11 +150,11 @@ fn gate_a_survivor_stops_rather_than_give_up_entries_that_a_restored_majority_ha
 
     kill_all(&mut cluster);
     let survivor = format!("{}/node-1", cluster.data());
-    assert_says(
-        run(&cluster, &["recover", "--from", &survivor, "--yes"]),
-        0,
-        &["Generation 1"],
-    );
+    // Each branch has confirmed values that the other lacks, so the admin must choose one.
+    let recover = ["recover", "--from", &survivor, "--yes"];
+    assert_stderr_says(run(&cluster, &recover), 1, &["node-2/disk", "0.5 kWh"]);
+    let on_purpose = [&recover[..], &["--accept", "lost-actions"]].concat();
+    assert_says(run(&cluster, &on_purpose), 0, &["Generation 1"]);
     start(&mut cluster, &[1, 2, 3]);
     assert_eq!(proof(&cluster, 3, 2)["seal"], certified["seal"]);
 }
