@@ -92,7 +92,7 @@ fn is_accepted(shape: Shape, down: Option<u64>, change: Change) -> bool {
         faults.join(", ")
     );
     let result = Folder::with(&[("s.toml", &scenario)]).json("scenario s.toml", 0);
-    let count = |counter: &str| result["report"]["reached"][counter].as_u64().unwrap_or(0);
+    let count = |counter: &str| result["report"]["counts"][counter].as_u64().unwrap_or(0);
 
     let accepted = count("a node was removed") + count("a learner was promoted");
     let refused = count("a change was refused that would have stopped the cluster");

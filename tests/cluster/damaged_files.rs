@@ -9,16 +9,18 @@ use super::archive::{archived, files, metric, settle_and_seal, write};
 use crate::common::cluster::SOON;
 use crate::common::{Cluster, Output, Plan, eventually, program};
 
-/// An epoch of the first group of files, and one of the second.
-const FIRST_DAY: u64 = 14;
-const SECOND_DAY: u64 = 17;
+/// An epoch in 2024 at which a group of files begins.
+const START: u64 = 1_900_008;
+/// An epoch of that group, and one of the next.
+const FIRST_DAY: u64 = START + 6;
+const SECOND_DAY: u64 = START + 9;
 
-/// Three nodes that have archived the epochs from 8 to 23, in two groups.
+/// Three nodes that have archived two groups of eight epochs.
 fn with_two_archived_days() -> Cluster {
     let cluster = Plan::nodes(3).options("[archive]\nafter_epochs = 8\n").start();
     let body = json!({"assetId": "pv", "balancerule": {"to": "seller"}});
     write(&cluster, "asset.upsert", &body, "rule");
-    settle_and_seal(&cluster, 8..=32);
+    settle_and_seal(&cluster, START..=START + 24);
     archived(&cluster, &[1, 2, 3], 16);
     cluster.drop_log(&[1, 2, 3]);
     cluster
@@ -83,7 +85,7 @@ fn gate_a_node_repairs_a_file_that_nobody_reads_and_an_audit_finds_one_in_a_back
     eventually("the pass has ended", SOON, || {
         cluster.ok(1, "cluster.status", &json!({}))["storage_checked_at"].as_u64()
     });
-    cluster.status_shows(0, &["files checked", " UTC"]);
+    cluster.status_shows(0, &["checked", " ago"]);
 
     let backup = cluster.path("backup").display().to_string();
     let data = cluster.data();
@@ -94,9 +96,10 @@ fn gate_a_node_repairs_a_file_that_nobody_reads_and_an_audit_finds_one_in_a_back
         0
     );
     let audit = || cluster.cli(&["audit", "--from", &backup, "--data", &data]);
+    // The exit code says that this cluster has no log to audit.
     let Output { code, stdout, stderr } = audit();
     assert!(
-        code == 0 && stdout.contains("file(s) are intact"),
+        code == 2 && stdout.contains("All 4 archive file(s) are intact"),
         "{stdout}{stderr}"
     );
 

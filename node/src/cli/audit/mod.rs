@@ -29,13 +29,20 @@ pub(super) struct Audit {
 
 impl Audit {
     pub(super) async fn run(mut self) -> Result<(), Failure> {
+        // The files come first, because a cluster that doesn't keep its log has them too.
+        let intact_files = self.source.check_files().await?;
+        if let Some(count @ 1..) = intact_files
+            && !self.json
+        {
+            outln!("All {count} archive file(s) are intact.");
+        }
+
         let mut run = self.source.open()?;
         let claimed = self.source.read(&mut run, &mut |_| Ok(())).await?;
 
         let billing_runs = run.replay.billing_runs();
         let clearings = run.replay.clearings();
         let report = run.replay.finish(&claimed)?;
-        let intact_files = self.source.check_files(&run.genesis).await?;
         if self.json {
             let mut all = json!(report);
             all["cluster"] = json!(run.genesis.cluster());
@@ -56,9 +63,6 @@ impl Audit {
         }
         if billing_runs > 0 {
             outln!("All {billing_runs} billing run(s) were computed again, and match.");
-        }
-        if let Some(count @ 1..) = intact_files {
-            outln!("All {count} archive file(s) are intact.");
         }
         if let Some(index) = run.withheld_from {
             outln!(

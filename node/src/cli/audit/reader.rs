@@ -52,10 +52,8 @@ pub(in crate::cli) struct Source {
 }
 
 impl Source {
-    /// Starts a replay at the trusted genesis.
-    pub(in crate::cli) fn open(&mut self) -> Result<Reader, Failure> {
-        refusals::needs(Role::Auditor, Some("*"));
-
+    /// Reads the trusted genesis, and checks that `--from` isn't too large to be opened.
+    fn prepare(&mut self) -> Result<(PathBuf, Genesis), Failure> {
         let path = self.choose_genesis();
         if !path.exists() {
             return Err(at(&path)(
@@ -63,14 +61,22 @@ impl Source {
             ));
         }
         let genesis = identity::read_genesis(&path)?;
-        if !genesis.keeps_log() {
-            return Err(at(&path)(NOT_KEPT));
-        }
 
         for disk in self.from.iter().flat_map(|from| disk_source::candidates(from)) {
             let manifest = server::keys::identity::backup_manifest_path(&disk);
             let checked = self.limit.get().check_disk(&disk, manifest);
             checked.map_err(|error| text::printable_failure(error.into()))?;
+        }
+        Ok((path, genesis))
+    }
+
+    /// Starts a replay at the trusted genesis.
+    pub(in crate::cli) fn open(&mut self) -> Result<Reader, Failure> {
+        refusals::needs(Role::Auditor, Some("*"));
+
+        let (path, genesis) = self.prepare()?;
+        if !genesis.keeps_log() {
+            return Err(at(&path)(NOT_KEPT));
         }
         Ok(Reader {
             replay: Replay::new(genesis.clone(), scratch_file()?, Archiving::default().policy()),
@@ -129,11 +135,12 @@ impl Source {
 
     /// Checks the files that the snapshot of `--from` refers to, and returns their number. A recovery needs
     /// all of them, although the replay reads only those of the log.
-    pub(super) async fn check_files(&self, genesis: &Genesis) -> Result<Option<usize>, Failure> {
-        let Some(from) = &self.from else {
+    pub(super) async fn check_files(&mut self) -> Result<Option<usize>, Failure> {
+        let Some(from) = self.from.clone() else {
             return Ok(None);
         };
-        let (path, image) = disk_source::open(from, genesis).await?;
+        let (_, genesis) = self.prepare()?;
+        let (path, image) = disk_source::open(&from, &genesis).await?;
         let files = image.attachments();
 
         let mut damaged = String::new();

@@ -2,8 +2,10 @@
 
 use admin::status::causes::Causes;
 use admin::status::links;
+use admin::status::problems::span;
 use formatting::{counted, decimal};
 use protocol::response::node::status::{Actors, Status};
+use server::base::seams::{Clock as _, SystemClock};
 
 use crate::cli::table;
 
@@ -23,7 +25,7 @@ const COLUMNS: [(&str, bool); 15] = [
     ("alarms", false),
     ("free disk", true),
     ("last entry", true),
-    ("files checked", false),
+    ("checked", true),
     ("round trips", false),
     ("actors recomputed", false),
 ];
@@ -97,15 +99,15 @@ pub(super) fn row(address: &str, status: &Status, causes: &Causes) -> Vec<String
         alarms,
         or_dash(status.host.disk_free_bytes.map(gigabytes)),
         format!("{} (term {})", status.last_entry.index, status.last_entry.term),
-        or_dash(status.storage_checked_at.and_then(utc_minute)),
+        or_dash(status.storage_checked_at.map(age)),
         links::round_trips(status, causes),
         actors(status.actors),
     ]
 }
 
-fn utc_minute(unix_ms: u64) -> Option<String> {
-    let time = jiff::Timestamp::from_millisecond(i64::try_from(unix_ms).ok()?).ok()?;
-    Some(time.strftime("%F %H:%M UTC").to_string())
+fn age(unix_ms: u64) -> String {
+    let age_ms = SystemClock.now().get().saturating_sub(unix_ms);
+    format!("{} ago", span(i64::try_from(age_ms).unwrap_or(i64::MAX)))
 }
 
 /// Summarizes the work of a node's actors.

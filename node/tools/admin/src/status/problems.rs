@@ -378,7 +378,7 @@ fn offset(ms: i64) -> String {
 }
 
 /// The magnitude of a duration, to a tenth of its unit.
-fn span(ms: i64) -> String {
+pub fn span(ms: i64) -> String {
     let ms = ms.unsigned_abs();
     let units = [(86_400_000, "days"), (3_600_000, "h"), (60_000, "min")];
     let (unit, name) = units
