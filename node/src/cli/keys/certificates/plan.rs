@@ -102,7 +102,7 @@ impl Plan {
             .iter()
             .filter(|node| !own_certificates.contains_key(&node.id))
         {
-            let trusted = files.stored_certificate(node.id);
+            let trusted = files.trusted_certificate(node.id);
             if trusted.is_none() && !needs_certificate(&cluster, node) {
                 continue;
             }
@@ -328,6 +328,7 @@ mod tests {
         fs::write(admin.file(), section(1, "a.example")).expect("written");
         assert_eq!(admin.run(0, &[]), [1]);
         assert_eq!(key(), before);
+        assert!(Tls::read(&admin.file()).expect("valid").ca.is_some());
         assert_eq!(admin.trusted(), ["1"]);
     }
 

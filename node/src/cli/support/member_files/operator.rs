@@ -47,6 +47,14 @@ impl MemberFiles {
         Ok(certificate_blocks(&bundle).any(|(label, _)| is_node_label(label)))
     }
 
+    /// The node's current certificate. A bundle that the cluster file doesn't name yet has none, because an
+    /// interrupted command may have left it behind.
+    pub(in crate::cli) fn trusted_certificate(&self, id: NodeId) -> Option<HostCertificate> {
+        let (_, bundle) = self.read_bundle().ok()?;
+        let stored = self.stored_certificate(id)?;
+        bundle.contains(&stored.pem()).then_some(stored)
+    }
+
     /// Gives the node an `https://` address, and makes clients trust this certificate for it. They go on
     /// trusting the one before, so that they can get the bundle before the node gets its new key.
     pub(in crate::cli) fn serve_https(
@@ -56,7 +64,7 @@ impl MemberFiles {
         now: Timestamp,
     ) -> Result<(), Failure> {
         self.set_option(node.id, "api", &https_api(node))?;
-        let previous = self.stored_certificate(node.id);
+        let previous = self.trusted_certificate(node.id);
         if previous.as_ref() == Some(certificate) {
             return Ok(());
         }
