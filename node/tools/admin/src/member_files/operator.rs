@@ -49,7 +49,7 @@ impl MemberFiles {
 
     /// The node's current certificate. A bundle that the cluster file doesn't name yet has none, because an
     /// interrupted command may have left it behind.
-    pub(in crate::cli) fn trusted_certificate(&self, id: NodeId) -> Option<HostCertificate> {
+    pub fn trusted_certificate(&self, id: NodeId) -> Option<HostCertificate> {
         let (_, bundle) = self.read_bundle().ok()?;
         let stored = self.stored_certificate(id)?;
         bundle.contains(&stored.pem()).then_some(stored)
