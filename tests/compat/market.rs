@@ -129,10 +129,11 @@ fn bills_of_rules_4_keep_their_imbalance_in_corrections_under_rules_5() {
                 node,
                 &format!("verify {} --strict --genesis data/genesis.json", files.join(" ")),
             );
+            // The fixture's farm has a firm sale since epoch 0.
             let bill = run_json(
                 node,
                 &format!(
-                    "bill {member} {period} --since {member}.proof.json --wait --timeout 60 --format json"
+                    "bill {member} {period} --since {member}.proof.json --accept firm-without-start --wait --timeout 60 --format json"
                 ),
             );
             assert_eq!(bill["due"], "0.000000", "{bill}");
