@@ -582,8 +582,8 @@ fn a_firm_ppa_since_1970_is_billed_once_it_has_a_start() {
 }
 
 #[test]
-fn energy_that_a_house_and_its_flat_both_trade_is_billed_only_after_the_advised_order() {
-    // The mill is the house. In the second round all energy flows the other way.
+fn energy_that_a_house_and_its_flat_both_buy_is_billed_only_after_the_advised_order() {
+    // The mill is the house. In the second round all energy flows the other way, and nothing counts twice.
     for sign in [1, -1] {
         let cluster = &Plan::nodes(1).start();
         let link = json!({"assetId": "flat", "balancerule": {"from": "mill", "to": "mill"}, "valid_from": 0});
@@ -620,8 +620,8 @@ fn energy_that_a_house_and_its_flat_both_trade_is_billed_only_after_the_advised_
             (output.code, due.abs().round() as i64)
         };
         let before = ["roof", "turbine"].map(due_of);
-        if before[0].1 + before[1].1 == 22 {
-            assert_eq!((sign, before.map(|(code, _)| code)), (-1, [0, 0]));
+        if sign < 0 {
+            assert_eq!(before, [(0, 16), (0, 6)]);
             continue;
         }
         assert_eq!(before, [(1, 16), (1, 10)]);
@@ -685,10 +685,15 @@ fn a_markets_own_bill_is_refused_for_a_participants_cleared_value() {
         format!("book shop --drawn 1kWh --at {epoch}"),
         format!("book roof --fed-in 1kWh --at {epoch} --seal"),
         format!("bill mill {period} --wait"),
-        format!("import --clear roof {period} --seal"),
     ] {
         assert_says(run(cluster, &line), 0, &[]);
     }
+
+    // This is what `import --clear` books, which needs longer epochs.
+    let labels = ["meter", "estimated#1 meter", "estimated#1 import --clear"];
+    let zeros = labels.map(|label| json!({"meterId": "roof", "epoch": epoch, "drawn": 0, "label": label}));
+    cluster.ok(1, "balancing.setSettlements", &json!(zeros));
+    assert_says(run(cluster, &format!("seal {period}")), 0, &[]);
     assert_eq!(refused(cluster, &period, &["cleared-values"])["meter"], "roof");
 }
 
