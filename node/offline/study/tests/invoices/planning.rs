@@ -4,6 +4,7 @@ use billing::layout::{self, Ids, Observed, Plan, Reader};
 use billing::{ALWAYS, Meter, Quantities, Series, SeriesSet, Share, Stored as _, Terms};
 use ledger::model::contract::Change;
 use ledger::{Action, Epoch};
+use loggen::cluster::Cluster;
 use study::Operation;
 use test_size::quick_or_full;
 
