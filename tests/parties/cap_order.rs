@@ -92,6 +92,12 @@ fn its_two_parties_learn_the_order_of_a_cap_and_a_rival_only_whom_to_ask() {
     parties.all.iter_mut().for_each(Party::spawn);
     parties.all.iter_mut().for_each(Party::wait_ready);
     let coop = &parties.all[0];
+    let shown = coop.run(&["rules", "show"]).stdout;
+    assert!(
+        shown.contains("guess"),
+        "a private cluster is told what rules 5 reveal: {shown}"
+    );
+
     let [all, seller, buyer, neighbour] = ["all", "seller", "buyer", "neighbour"].map(|name| coop.key(name));
     parties.grant(&all, Role::Operator, "*");
     parties.grant(&all, Role::Metering, "*");

@@ -25,7 +25,7 @@ fn a_trade_has_the_newest_rules_and_default_settings_unless_it_says_otherwise() 
     let case = RunSpec::parse("s.toml", EXAMPLE).unwrap();
     assert_eq!(
         (case.rules, case.settings, case.clients),
-        (5, NodeSettings::Default, 0)
+        (6, NodeSettings::Default, 0)
     );
 
     let case = RunSpec::parse("s.toml", &format!("rules = 4\nsettings = 'drawn'\n{EXAMPLE}")).unwrap();

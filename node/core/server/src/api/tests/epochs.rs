@@ -345,8 +345,8 @@ fn an_epoch_is_up_to_date_until_its_values_or_any_terms_change() {
     let due_for_caps = |params| client.done("balancing.dueForCaps", params);
     assert_eq!(due_for_caps(json!({})), json!([]));
 
-    // An earlier epoch is about to take the whole cap.
-    client.settle("a", 6, -5);
+    // An earlier epoch is about to take the whole cap. With the asset's rule, feed-in is positive.
+    client.settle("a", 6, 5);
     assert_eq!(due_for_caps(json!({})), json!([]));
     assert_eq!(due_for_caps(json!({ "first": 7, "last": 7 })), json!([6]));
     client.done("balancing.sealEpoch", json!({ "epoch": 6 }));
