@@ -683,14 +683,15 @@ fn a_markets_own_bill_is_refused_for_a_participants_cleared_value() {
     let period = format!("--from {epoch} --to {epoch}");
     for line in [
         format!("book shop --drawn 1kWh --at {epoch}"),
-        format!("book roof --fed-in 1kWh --at {epoch} --seal"),
+        format!("call balancing.setSettlement meterId=roof epoch={epoch} drawn=-1kWh label=meter"),
+        format!("seal {period}"),
         format!("bill mill {period} --wait"),
     ] {
         assert_says(run(cluster, &line), 0, &[]);
     }
 
     // This is what `import --clear` books, which needs longer epochs.
-    let labels = ["meter", "estimated#1 meter", "estimated#1 import --clear"];
+    let labels = ["meter", "estimated#1 meter", "measured#1 import --clear"];
     let zeros = labels.map(|label| json!({"meterId": "roof", "epoch": epoch, "drawn": 0, "label": label}));
     cluster.ok(1, "balancing.setSettlements", &json!(zeros));
     assert_says(run(cluster, &format!("seal {period}")), 0, &[]);
