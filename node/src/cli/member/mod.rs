@@ -53,7 +53,8 @@ const TRANSFERS: usize = 3;
 /// Without a card, a node joins in four steps: `gridseal keys new --id 4` on its machine;
 /// `gridseal member add` with the key it printed; start it with `gridseal node --id 4` (its directory needs
 /// copies of genesis.json, peers.key and gateway.key, and its cluster file an entry for it with genesis =
-/// false); once it has caught up, `gridseal member promote`.
+/// false); once it has caught up, `gridseal member promote`. If other hosts reach it, it also needs the files
+/// of `gridseal keys certificates` before it starts.
 ///
 /// A node's key is replaced in three: `gridseal keys renew --id 4` on its machine; `gridseal member key` with
 /// the key it printed; restart the node.

@@ -65,7 +65,10 @@ impl Plan {
             return Ok(None);
         }
 
-        Plan::new(files, data, &[], now).map(Some)
+        // The bundle may be left from an earlier founding, whose keys are not in this directory.
+        let lacks_key = |id: &NodeId| !https_files(&node_dir(data, *id)).key.exists();
+        let keyless = Vec::from_iter(cluster.nodes.iter().map(|node| node.id).filter(lacks_key));
+        Plan::new(files, data, &keyless, now).map(Some)
     }
 
     /// The plan for a cluster whose nodes may be running. Those in `renewed` get a new certificate in any
@@ -81,7 +84,10 @@ impl Plan {
             // The releases that made no certificates also had TLS off by default.
             None => !files.has_node_certificates()?,
         };
-        let begins_rollout = may_run_without_tls && files.cluster()?.remote_peer().is_some();
+        // Where plain text is accepted, the mode is the operator's choice, and nothing would end `preferred`.
+        let cluster = files.cluster()?;
+        let needs_tls = cluster.remote_peer().is_some() && !cluster.accepts_plain_text();
+        let begins_rollout = may_run_without_tls && needs_tls;
 
         let mut plan = Plan::new(files, data, renewed, now)?;
         if begins_rollout {
@@ -281,6 +287,39 @@ mod tests {
             admin.edit(|text| text.replace("peers = ", "# peers = "));
             admin.run(1, &[1]);
             assert_eq!(admin.peers(), None, "{host} {table}");
+        }
+    }
+
+    #[test]
+    fn a_file_that_accepts_plain_text_keeps_its_mode() {
+        for (table, expected) in [("", None), ("[tls]\npeers = 'off'\n", Some(PeerTlsMode::Off))] {
+            let admin = Admin::with(&format!(
+                "accept = ['plain-text']\n{}{table}",
+                section(1, "a.example")
+            ));
+            admin.run(0, &[]);
+            assert_eq!(admin.peers(), expected, "{table}");
+        }
+    }
+
+    #[test]
+    fn a_second_founding_beside_an_earlier_bundle_gets_its_own_keys() {
+        let admin = Admin::with(&section(1, "a.example"));
+        let now = Timestamp::ZERO.plus(20_000 * DAY_MS);
+
+        for folder in ["first", "second"] {
+            let data = admin.0.path().join(folder);
+            let files = MemberFiles::read(&admin.file()).expect("valid");
+            let plan = Plan::of_new_cluster(files, &data, now).expect("valid");
+            plan.expect("a plan").write().expect("written");
+
+            let served =
+                HostCertificate::load(&node_dir(&data, 1), "https://a.example:3000").expect("readable");
+            let files = MemberFiles::read(&admin.file()).expect("valid");
+            assert!(
+                served.is_some() && served == files.trusted_certificate(1),
+                "{folder}"
+            );
         }
     }
 
