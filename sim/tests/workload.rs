@@ -83,7 +83,7 @@ fn gate_the_market_trades_in_a_development_cluster_and_between_parties() {
 #[test]
 fn every_service_is_used_under_the_newest_rules() {
     let report = run(include_str!("../planted/cases/services.toml"));
-    assert_eq!((report.counts["rules"], report.counts["a month billed"]), (5, 2));
+    assert_eq!((report.counts["rules"], report.counts["a month billed"]), (6, 2));
     let text = report.to_text(Detail::Full, true);
     for part in ["✓ audit", "✓ billing", "✓ bills", "✓ events", "✓ readings"] {
         assert!(text.contains(part), "`{part}` in {text}");

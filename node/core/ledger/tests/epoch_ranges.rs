@@ -58,10 +58,11 @@ fn a_range_makes_the_block_and_the_events_of_its_single_epochs() {
         );
         assert_eq!(together.events, apart.events, "rules {rules}");
         assert_eq!(counts(together.answers[0].outcome.clone()), (vec![2, 0, 2, 1], 0));
-        assert_eq!(
-            together.block.map(|block| block.root),
-            apart.block.map(|block| block.root)
-        );
+
+        // From rules 6 on, the leaves' salts depend on the envelopes' signatures.
+        let [together, apart] = [together, apart].map(|applied| applied.block.expect("a block"));
+        assert_eq!(together.count, apart.count);
+        assert_eq!(together.root == apart.root, rules < 6);
     }
 }
 
