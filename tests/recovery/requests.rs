@@ -72,3 +72,24 @@ fn a_used_request_is_refused_even_after_another_recovery_from_the_same_backup() 
     fs::write(data.join("recovery.json"), first).expect("written");
     assert_used(&parties.all[0], &RESTORE_SIGNED);
 }
+
+#[test]
+fn a_request_of_release_0_12_is_signed_in_its_own_form_and_carried_out() {
+    let parties = stopped_with_backup();
+    parties.all[0].ok(&RESTORE);
+    let path = parties.all[0].dir.join("data/recovery.json");
+    let read = || -> serde_json::Map<String, serde_json::Value> {
+        serde_json::from_slice(&fs::read(&path).expect("the request")).expect("an object")
+    };
+
+    // That release neither writes nor reads any other field.
+    let old_fields = BTreeSet::from(["cosignatures", "format", "recovery"]);
+    let mut request = read();
+    request.retain(|field, _| old_fields.contains(field.as_str()));
+    fs::write(&path, serde_json::to_vec(&request).expect("JSON")).expect("written");
+
+    parties.all[1].ok(&SIGN);
+    assert_eq!(BTreeSet::from_iter(read().keys().map(String::as_str)), old_fields);
+    parties.all[0].ok(&RESTORE_SIGNED);
+    assert!(parties.all[0].dir.join("data/generation.json").exists());
+}

@@ -28,7 +28,7 @@ pub struct Request {
     /// The other admins' signatures.
     pub cosignatures: Cosignatures,
     /// What the other admins compare their own nodes with. Requests of release 0.12.0 lack it.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     kept: Option<Kept>,
     /// The causes that the admin who asks has accepted. Each of the others decides again.
     #[serde(default, skip_serializing_if = "Accepted::is_empty")]
