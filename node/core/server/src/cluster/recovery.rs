@@ -303,8 +303,9 @@ async fn verify(image: &Image, anchor: &Anchor) -> Result<Option<&'static str>, 
     }
 }
 
-/// The recovery names the members; an unconfirmed request must not change them again.
-fn changes_members(action: &Action) -> bool {
+/// Whether a recovery drops this action after its cut. The recovery names the members, and an unconfirmed
+/// request must not change them again.
+pub fn changes_members(action: &Action) -> bool {
     matches!(
         action,
         Action::RegisterNode { .. } | Action::PromoteNode { .. } | Action::RevokeNode { .. }

@@ -15,7 +15,7 @@ use super::rights::Rights;
 use crate::local_nodes::at;
 use crate::{Failure, disk_source};
 use server::cluster::history::History;
-use server::cluster::recovery::Source;
+use server::cluster::recovery::{Source, changes_members};
 
 /// A recovery's source, including the unconfirmed requests that the new generation applies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ pub struct Kept {
     blocks: BTreeMap<u64, Digest>,
     /// The index after which `actions` is complete.
     pub(super) listed_after: u64,
-    /// The index of each action, by its [`fingerprint`].
+    /// The first index of each action, by its [`fingerprint`].
     actions: BTreeMap<Digest, u64>,
     pub(super) rights: Rights,
 }
@@ -55,7 +55,7 @@ impl Kept {
         let listed_after = history.snapshot_index();
         let mut actions = BTreeMap::new();
         let mut note = |index, envelope: &Envelope| {
-            actions.insert(fingerprint(envelope), index);
+            actions.entry(fingerprint(envelope)).or_insert(index);
         };
         history
             .visit_actions(listed_after, &mut note)
@@ -108,8 +108,15 @@ impl Kept {
             && head == (recovery.block, recovery.head)
     }
 
-    pub(super) fn has_action(&self, fingerprint: &Digest) -> bool {
-        self.actions.contains_key(fingerprint)
+    /// Whether the source makes up for another disk's action, which that disk may know to be confirmed.
+    pub(super) fn has_action(&self, envelope: &Envelope, is_confirmed: bool) -> bool {
+        let Some(index) = self.actions.get(&fingerprint(envelope)) else {
+            return false;
+        };
+
+        // No source would keep a change of members that no disk has confirmed.
+        let is_dropped = *index > self.cut && changes_members(&envelope.action);
+        !(is_dropped && is_confirmed)
     }
 
     /// Whether a log of this generation that ends with this term and index may have entries that the source
@@ -183,5 +190,50 @@ impl Kept {
             return Some(end);
         }
         Some(ours.intersection(&theirs).last().map_or(0, |(index, _)| *index))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ledger::{Action, Epoch, PublicKey, Signature, Timestamp};
+
+    use super::*;
+
+    const CUT: u64 = 10;
+
+    /// Whether a source that has an action at this index makes up for another disk's copy.
+    fn has_action(action: &Action, index: u64, is_confirmed: bool) -> bool {
+        let envelope = Envelope {
+            signer: PublicKey([1; 32]),
+            nonce: Default::default(),
+            not_after: Timestamp::ZERO,
+            action: action.clone(),
+            signature: Signature([0; 64]),
+        };
+        let kept = Kept {
+            lineage: Lineage::default(),
+            cut: CUT,
+            state: Digest::ZERO,
+            last_entry: None,
+            blocks: BTreeMap::new(),
+            listed_after: 0,
+            actions: BTreeMap::from([(fingerprint(&envelope), index)]),
+            rights: Rights::default(),
+        };
+        kept.has_action(&envelope, is_confirmed)
+    }
+
+    #[test]
+    fn the_unconfirmed_tail_makes_up_for_all_but_a_confirmed_change_of_members() {
+        let seal = Action::SealEpoch {
+            epoch: Epoch::new(7).expect("an epoch"),
+            under: None,
+        };
+        assert!(has_action(&seal, CUT + 1, true));
+
+        let removal = Action::RevokeNode { node: 3 };
+        assert!(has_action(&removal, CUT, true));
+        assert!(has_action(&removal, CUT + 1, false));
+        assert!(!has_action(&removal, CUT + 1, true));
     }
 }

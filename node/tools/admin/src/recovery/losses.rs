@@ -132,13 +132,15 @@ impl Comparison<'_> {
             return Ok(LostActions::default());
         };
 
+        let confirmed = history.image().committed().unwrap_or(0);
         let mut lost = LostActions::default();
         let mut revocations = Revocations::default();
-        let mut note = |index, envelope: &Envelope| {
-            let fingerprint = fingerprint(envelope);
-            if is_announcement(ledger, envelope) || kept.has_action(&fingerprint) {
+        let mut note = |index: u64, envelope: &Envelope| {
+            if is_announcement(ledger, envelope) || kept.has_action(envelope, index <= confirmed) {
                 return;
             }
+
+            let fingerprint = fingerprint(envelope);
             lost.count += 1;
             lost.digest = digest("lost-actions", &[lost.digest.0, fingerprint.0].concat());
             if lost.first.len() < MAX_DESCRIBED {
