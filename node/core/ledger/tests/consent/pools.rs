@@ -127,6 +127,20 @@ fn a_contract_is_not_revived_apart_from_its_pool() {
 }
 
 #[test]
+fn a_contract_is_not_revived_beside_a_successor_that_an_order_has_parted_from_it() {
+    let cluster = &mut Cluster::with_rules(6);
+    gateway(cluster, new(shared("ben", None, 0), 1));
+    gateway(cluster, dated("ben", Change::Cancel, 10));
+    gateway(cluster, new(shared("cat", None, 20), POOL_PRIORITY));
+    assert_eq!(gateway(cluster, order(&["ben", "cat"], 5)), "done");
+    assert_eq!(gateway(cluster, dated("ben", Change::Cancel, 21)), "pool_split");
+
+    // This one was never meant to share with it.
+    gateway(cluster, new(shared("dan", None, 15), 7));
+    assert_eq!(gateway(cluster, dated("ben", Change::Cancel, 20)), "from 20");
+}
+
+#[test]
 fn proposals_join_one_pool_and_an_order_that_waited_cannot_split_it() {
     let cluster = &mut parties(6);
     let offer = |terms: &Terms| Action::ProposeContract {

@@ -129,11 +129,19 @@ impl View<'_> {
                     .and_then(|end| end.checked_sub(1))
                     .is_some_and(|last| are_pooled(old, old_other, last));
 
+                let is_successor = old.runs_in(old.terms.first_epoch())
+                    && old_end.is_some_and(|end| old_other.terms.first_epoch() >= *end);
+                let had_same_place = [0]
+                    .iter()
+                    .chain(&epochs)
+                    .any(|&epoch| pool_of(old, epoch) == pool_of(old_other, epoch));
+                let is_of_pool = pooled_at_end || (is_successor && had_same_place);
+
                 epochs.iter().any(|&epoch| {
                     let is_apart =
                         new.runs_in(epoch) && new_other.runs_in(epoch) && !are_pooled(new, new_other, epoch);
                     let is_revived = !old.runs_in(epoch) && epoch >= old.terms.first_epoch();
-                    is_apart && (are_pooled(old, old_other, epoch) || (is_revived && pooled_at_end))
+                    is_apart && (are_pooled(old, old_other, epoch) || (is_revived && is_of_pool))
                 })
             })
     }

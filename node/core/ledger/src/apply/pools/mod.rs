@@ -121,9 +121,16 @@ impl Ledger {
 
         let last = revived.start - 1;
         for other in self.members_of(&before.terms.asset) {
-            if !other.lifetime().contains(&last) || other.pool_in(last) != before.pool_in(last) {
+            // An order may part a contract from its successor, because the two don't overlap yet.
+            let is_of_pool = if other.lifetime().start > last {
+                other.ever_has_place_of(before)
+            } else {
+                other.lifetime().contains(&last) && other.pool_in(last) == before.pool_in(last)
+            };
+            if !is_of_pool {
                 continue;
             }
+
             for own in after.stays(revived.clone()) {
                 if let Some(apart) = other.stays(own.epochs).find(|stay| stay.pool != own.pool) {
                     return Err(split(before, apart.epochs.start));

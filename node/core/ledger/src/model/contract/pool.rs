@@ -94,6 +94,15 @@ impl<'a> Member<'a> {
         self.pool_at(*self.history.priority.at(epoch))
     }
 
+    /// Whether the two have the same pool in any epoch, even outside their lifetimes.
+    pub(crate) fn ever_has_place_of(&self, other: &Member<'a>) -> bool {
+        let mut own = self.history.priority.within((0, EPOCHS));
+        own.any(|(priority, epochs)| {
+            let mut others = other.history.priority.within(epochs);
+            others.any(|(of_other, _)| other.pool_at(*of_other) == self.pool_at(*priority))
+        })
+    }
+
     fn pool_at(&self, priority: i64) -> Pool<'a> {
         Pool {
             owner: &self.terms.asset,
