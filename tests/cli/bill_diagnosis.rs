@@ -641,6 +641,24 @@ fn energy_that_a_house_and_its_flat_both_buy_is_billed_only_after_the_advised_or
 }
 
 #[test]
+fn the_need_of_flats_that_are_too_many_to_check_is_not_counted_twice() {
+    let cluster = &Plan::nodes(1).start();
+    let flat = |number| json!({"assetId": format!("flat{number}"), "balancerule": {"from": "mill"}, "valid_from": 0});
+    cluster.ok(1, "asset.upsertMany", &(100..600).map(flat).collect());
+    add(cluster, "roof", "mill", json!({}));
+    add(cluster, "turbine", "flat100", json!({}));
+    for (meter, kwh) in [("flat100", 1), ("flat599", 4), ("roof", -9), ("turbine", -9)] {
+        book(cluster, meter, [0], kwh);
+    }
+    seal(cluster);
+
+    let (year, notes) = final_bill(cluster, "--from 2020-01-01 --to 2020-12-31");
+    let causes = year["causes"].as_array().expect(&notes);
+    let count = |name: &str| causes.iter().filter(|cause| cause["name"] == name).count();
+    assert_eq!(["counted-twice", "unchecked"].map(count), [0, 1]);
+}
+
+#[test]
 fn a_markets_own_bill_is_refused_for_a_participants_cleared_value() {
     let plan = Plan {
         epoch_ms: 1000,

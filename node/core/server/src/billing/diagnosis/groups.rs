@@ -17,6 +17,8 @@ use crate::base::epoch_set::EpochSet;
 pub(super) struct Suspects<'a> {
     /// Each group with all assets at and below it.
     members: BTreeMap<AssetId, Vec<Meter>>,
+    /// The groups with too many members, of which only the nearest are listed.
+    incomplete: BTreeSet<AssetId>,
     /// The PPAs of all those assets that are active in the period.
     ppas: Vec<ActivePpa<'a>>,
 }
@@ -25,6 +27,7 @@ impl<'a> Suspects<'a> {
     pub(super) fn of(case: &Case<'a>, sides: &Sides<'_>) -> Suspects<'a> {
         let mut suspects = Suspects {
             members: BTreeMap::new(),
+            incomplete: BTreeSet::new(),
             ppas: Vec::new(),
         };
         // Until a bill is final, its deliveries may still follow other values. Rules 1 don't serve by need.
@@ -34,8 +37,15 @@ impl<'a> Suspects<'a> {
 
         for dependency in &sides.dependencies {
             for group in groups_of(case, sides, dependency) {
-                let list = |group: &AssetId| meters_of(case, group).0;
-                suspects.members.entry(group).or_insert_with_key(list);
+                if suspects.members.contains_key(&group) {
+                    continue;
+                }
+
+                let (members, outcome) = meters_of(case, &group);
+                if outcome.is_err() {
+                    suspects.incomplete.insert(group.clone());
+                }
+                suspects.members.insert(group, members);
             }
         }
         if suspects.members.is_empty() {
@@ -111,7 +121,14 @@ impl<'a> Suspects<'a> {
                         continue;
                     };
                     let epochs = twice.intersection(&dependency.epochs).intersection(&ppa.active);
-                    if !epochs.is_empty() {
+                    if epochs.is_empty() {
+                        continue;
+                    }
+
+                    // The members that were left out may have needed that energy.
+                    if self.incomplete.contains(&group) {
+                        found.push(Found::own(None, Finding::Unchecked));
+                    } else {
                         let finding = Finding::CountedTwice(Box::new(self.reranking(ppa, &epochs)));
                         found.push(sides.found_at(case, dependency.stop, finding));
                     }
