@@ -130,7 +130,7 @@ fn a_command_on_the_data_directory_follows_up_or_says_that_it_does_not() {
     assert!(place.path("friday/cluster.toml").exists());
     says(&place, "audit", 2, &["trial/genesis.json"]);
 
-    says(&place, "keys init", 0, &[]);
+    says(&place, "keys init --no-log", 0, &[]);
     let warning = "For that cluster, add --data trial";
     for command in ["audit", "log"] {
         says(

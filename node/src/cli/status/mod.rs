@@ -706,11 +706,12 @@ mod tests {
                 "none",
                 "-",
                 "10 (term 2)",
+                "-",
                 "",
                 "12 seals, 1 clearing, lag 2, matched"
             ]
         );
-        assert_eq!(calm[1].row(&Causes::default()).len(), 14);
+        assert_eq!(calm[1].row(&Causes::default()).len(), 15);
         assert_eq!(
             verdict(&calm, &[]),
             Err(Failure::Unavailable("b:2: refused".to_owned()))
