@@ -28,6 +28,9 @@ use crate::env::host::ip;
 /// The port nodes serve HTTP on.
 pub(crate) const API_PORT: u16 = 3000;
 
+/// The `Host` of every request. A real development cluster refuses names that aren't its own.
+const HOST: &str = "localhost";
+
 /// The status as the node itself knows it, which needs no leader.
 pub(super) const LOCAL_STATUS: &str = "cluster.status?consistency=local";
 
@@ -228,7 +231,7 @@ impl Http {
     ) -> Result<Response, NoResponse> {
         let (kind, content) = encode(action, body);
         let mut request = Request::post(format!("/api/{}", action.replace('.', "/")))
-            .header("host", "node")
+            .header("host", HOST)
             .header("content-type", kind);
         if let Some(key) = key {
             request = request.header("idempotency-key", key.as_bytes());
@@ -280,7 +283,7 @@ impl Http {
     }
 
     async fn get(&mut self, node: u64, path: &str, timeout: Duration) -> Result<Response, NoResponse> {
-        let request = Request::get(path).header("host", "node");
+        let request = Request::get(path).header("host", HOST);
         self.send(node, request.body(Full::default()), timeout).await
     }
 
@@ -329,7 +332,7 @@ impl Http {
     pub(super) async fn events(&self, node: u64, asset: Option<&str>, last_id: &str) -> Option<Incoming> {
         let filter = asset.map_or_else(String::new, |asset| format!("?assetId={}", escaped(asset)));
         let request = Request::get(format!("/api/events{filter}"))
-            .header("host", "node")
+            .header("host", HOST)
             .header("last-event-id", last_id);
         let request = request.body(Full::default());
 
