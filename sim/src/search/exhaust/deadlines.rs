@@ -81,6 +81,15 @@ pub(super) fn judge(case: &RunSpec, outcome: &CaseOutcome, promises: Promises) -
     }
 }
 
+/// Removes the deadlines that the search has excused from a failed run's case. Otherwise its file could never
+/// pass, and `shrink` might preserve such a miss instead of the failure.
+pub(super) fn remove_excused(case: &mut RunSpec, standings: &[Standing]) {
+    let mut standings = standings.iter();
+    case.expect.retain(|expect| {
+        !expect.is_deadline() || matches!(standings.next(), Some(Standing::Met | Standing::Missed))
+    });
+}
+
 /// A deadline, and the number of runs with each standing.
 #[derive(Default, Serialize)]
 pub(super) struct Tally {
@@ -171,6 +180,10 @@ mod tests {
                 Standing::Missed
             ]
         );
+
+        let mut saved = case.clone();
+        remove_excused(&mut saved, &judged.standings);
+        assert_eq!(saved.expect, [Expect::WritesResume(5), Expect::Certified]);
 
         assert_eq!(judge(&case, &outcome, Promises::all_if(false)).failure, None);
         outcome.unmet.push("no bills".to_owned());

@@ -219,6 +219,7 @@ impl Arguments {
 
         let run = Run::new(template, &case, topology, outcome, self.out().join(name));
         if let Some((_, file)) = &run.failure {
+            deadlines::remove_excused(&mut case, &run.deadlines);
             case.expect.extend(run.lacks.clone());
             self.save(&case, file)?;
         }

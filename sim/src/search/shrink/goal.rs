@@ -51,7 +51,8 @@ impl ProgramFailure {
 impl Goal {
     /// Returns the failure of a run, if any. A program's failure comes first, since a dishonest leader
     /// violates guarantees on purpose. Other violations come next, because they end the run early, which
-    /// fails expectations as a side effect.
+    /// fails expectations as a side effect. An expectation that wasn't checked comes last, since it usually
+    /// stays so without any fault.
     pub(super) fn of(case: &RunSpec, run: &CaseOutcome) -> Option<Goal> {
         let violations = &run.outcome.violations;
         let failed = run.programs.iter().filter(|program| program.failure.is_some());
@@ -67,9 +68,10 @@ impl Goal {
         if let Some(violation) = violations.first() {
             return Some(Goal::Violation(violation.checker));
         }
-        let mut judged = case.expect.iter().zip(run.judgements());
-        let (expect, judgement) =
-            judged.find(|(expect, judgement)| expect.broken().is_none() && !judgement.met)?;
+
+        let judged = case.expect.iter().zip(run.judgements());
+        let unmet = judged.filter(|(expect, judgement)| expect.broken().is_none() && !judgement.met);
+        let (expect, judgement) = unmet.min_by_key(|(_, judgement)| !judgement.is_violated())?;
         Some(Goal::Unmet(expect.clone(), judgement))
     }
 
@@ -224,6 +226,26 @@ mod tests {
         ] {
             assert_eq!(goal.failed_at(&case, &other), None);
         }
+    }
+
+    #[test]
+    fn a_missed_deadline_comes_before_one_that_was_not_checked() {
+        let missed = json!({"met": false, "cause": "wrong"});
+        let run = outcome(json!({
+            "violations": [],
+            "expectations": [{"met": true}, {"met": false}, missed, missed],
+        }));
+        let case = RunSpec {
+            expect: vec![
+                Expect::CertificatesWithin(5),
+                Expect::FinalSealsWithin(5),
+                Expect::WritesResume(5),
+            ],
+            ..RunSpec::default()
+        };
+
+        let goal = Goal::of(&case, &run).unwrap();
+        assert_eq!(goal.expectation(), Expect::FinalSealsWithin(5));
     }
 
     #[test]

@@ -195,11 +195,13 @@ impl Runner<'_> {
 
     fn run_cell(&self, calm_seal: &FollowedSeal, at_ms: u64, fault: StepFault) -> io::Result<Cell> {
         let name = self.file_name(at_ms, fault);
-        let case = fault.scenario(&self.calm, at_ms);
+        let mut case = fault.scenario(&self.calm, at_ms);
         let outcome = self.replay(&case, &name, SealChoice::Epoch(calm_seal.epoch))?;
 
         // Three or more voters go on without any one of them.
         let judged = deadlines::judge(&case, &outcome, Promises::all_if(fault != StepFault::Blackout));
+        deadlines::remove_excused(&mut case, &judged.standings);
+
         let mut cell = Cell::new(fault, calm_seal, &outcome, judged.standings);
         let why = judged
             .failure
