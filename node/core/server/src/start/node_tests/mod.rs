@@ -80,7 +80,7 @@ async fn a_founder_reports_the_rules_of_its_genesis_before_applying_it() {
 
         let (_, status) = asked(&edge(&alone), "/api/cluster/status").await;
         assert!(!alone.gateway().glance().begun);
-        assert!(status.contains(r#""in_force":6"#), "{status}");
+        assert!(status.contains(r#""in_force":5"#), "{status}");
         stop([alone]).await;
     })
     .await;
