@@ -96,15 +96,22 @@ def cut(page: Page, url: str) -> None:
     expect(page.locator("#agreement")).to_contain_text(f"are the same on nodes {', '.join(map(str, range(1, count)))} and {count}")
 
 
-def elsewhere(page: Page, url: str) -> None:
-    """Where browsers have no cryptography, the page says what to do instead. Nothing can be broken from there."""
+def without_cryptography(page: Page, url: str) -> None:
+    """Browsers have none on another machine's plain HTTP page, which then says what to do instead."""
+    page.add_init_script("delete Crypto.prototype.subtle")
     page.goto(f"{url}/#/asset/seller1/{LESSON}")
+    page.reload()
     page.get_by_role("button", name="Check this seal").click()
     expect(page.locator("#verdict")).to_contain_text("can’t check signatures")
     expect(page.get_by_role("link", name="Download proof.json")).to_be_visible()
     expect(page.get_by_text("gridseal verify proof.json")).to_be_visible()
+
+
+def elsewhere(page: Page, url: str) -> None:
+    """Under a foreign name, a page can neither read the cluster nor break it."""
     page.goto(f"{url}/#/")
-    expect(page.locator("[data-node='3']")).to_be_visible()
+    read = "fetch('/api/asset/get?assetId=seller1').then(answer => answer.json())"
+    assert page.evaluate(read)["error"]["code"] == "not_owner"
     expect(page.get_by_text("Inject a fault")).to_have_count(0)
     order = "fetch('/api/break', {method: 'POST', headers: {'content-type': 'application/json'}, body: '{\"node\": 3, \"harm\": \"cut\"}'})"
     assert page.evaluate(f"{order}.then(answer => answer.status)") == 403
@@ -196,7 +203,7 @@ def pictures(page: Page, url: str, folder: Path) -> None:
 def main(url: str, genesis: str, folder: str | None = None) -> None:
     troubles: list[str] = []
     flags = ["--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"]
-    # To browsers, plain http under a name is another machine.
+    # A foreign page can point its own name at this machine.
     other = url.replace("127.0.0.1", "gridseal.test")
     flags.append("--host-resolver-rules=MAP gridseal.test 127.0.0.1")
     with sync_playwright() as playwright, tempfile.TemporaryDirectory() as profile:
@@ -221,6 +228,7 @@ def main(url: str, genesis: str, folder: str | None = None) -> None:
             text_stays_text(page, url)
             refresh_during_navigation(page, url)
             keyboard(page, url)
+            without_cryptography(page, url)
             elsewhere(page, other)
         browser.close()
     assert not troubles, troubles
