@@ -86,7 +86,7 @@ def test_a_refused_bill_has_its_causes(node):
     with pytest.raises(gridseal.Refused) as refusal:
         client.call("balancing.bill", **period)
     assert {(cause["name"], cause["meter"]) for cause in refusal.value.causes} == {("missing-values", "mill"), ("missing-values", "weir")}
-    assert client.call("balancing.bill", accept=["missing-values"], **period)["final"]
+    assert client.call("balancing.bill", accept=["missing-values"], **period)["bill"]["final"]
 
 
 def test_a_write_that_waits_for_the_other_side_raises(node):
