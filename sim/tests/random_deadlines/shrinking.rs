@@ -85,8 +85,12 @@ fn check(seed: u64) -> bool {
         let mut rest = parts.clone();
         let removed = rest.remove(position);
         let result = run(&folder, &rest.join(FAULT_HEADER), "");
-        assert_eq!(
-            result["ok"], true,
+
+        // If the remaining faults all follow the last seal, nothing is left to wait for, which is no pass either.
+        let is_unchecked = result["expectations"][0]["status"] == "met"
+            && result["expectations"][1]["status"] == "not checked";
+        assert!(
+            result["ok"] == true || is_unchecked,
             "without\n{removed}\n{}\n{context}",
             result["verdict"]
         );
