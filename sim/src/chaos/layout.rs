@@ -10,7 +10,7 @@ use checkers::history::History;
 use ed25519_dalek::SigningKey;
 use local_cluster::{NodeAddresses, Proxy, cluster_file};
 use server::base::config::Cluster;
-use server::keys::identity::{Identity, node_dir};
+use server::keys::identity::{self, Identity, node_dir};
 
 use super::cleanup::Cleanup;
 use super::command;
@@ -134,7 +134,15 @@ impl Layout {
         if rules != ledger::state::rules_version::NEWEST {
             words.push(format!("--rules={rules}").into());
         }
-        command::run(&words).await.map(drop)
+        command::run(&words).await?;
+
+        // Release 0.12.0 writes no permits, without which the nodes of a later one don't found the cluster.
+        let genesis = identity::load_genesis(&self.data).map_err(io::Error::other)?;
+        for (node, key) in &genesis.nodes {
+            let key_file = identity::node_key_path(&self.data, *node);
+            fs::write(identity::permit_path(&key_file), identity::key_x(key))?;
+        }
+        Ok(())
     }
 
     /// Returns the gateways' signing key. One of the clients uses a copy of it to act as a misbehaving

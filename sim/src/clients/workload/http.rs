@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -215,8 +216,19 @@ impl Http {
         body: &Value,
         timeout: Duration,
     ) -> Result<Response, NoResponse> {
-        self.call_until(node, action, key, body, timeout, std::future::pending())
-            .await
+        let response = self
+            .call_until(node, action, key, body, timeout, pending())
+            .await?;
+
+        // A real node may be of release 0.12.0, which knows no drafts, and refuses no bill for a cause.
+        if body["draft"] == true && response.code() == "unknown_parameter" {
+            let mut plain = body.clone();
+            plain.as_object_mut().map(|parameters| parameters.remove("draft"));
+            return self
+                .call_until(node, action, key, &plain, timeout, pending())
+                .await;
+        }
+        Ok(response)
     }
 
     /// Like [`Http::call`], but stops waiting when `give_up` returns.

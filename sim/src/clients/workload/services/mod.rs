@@ -138,14 +138,7 @@ impl Client {
 
     /// Sends a request once, and returns the response if it is a success.
     async fn ask(&mut self, node: u64, action: &str, body: &Value) -> Option<Response> {
-        let mut answer = self.http.call(node, action, None, body, TIMEOUT).await.ok()?;
-
-        // A real node may be of release 0.12.0, which knows no drafts, and refuses no bill for a cause.
-        if answer.code() == "unknown_parameter" && body["draft"] == true {
-            let mut plain = body.clone();
-            plain.as_object_mut()?.remove("draft");
-            answer = self.http.call(node, action, None, &plain, TIMEOUT).await.ok()?;
-        }
+        let answer = self.http.call(node, action, None, body, TIMEOUT).await.ok()?;
         trace::record(format_args!(
             "{} receives from n{node} for {action}: {answer}",
             self.name
