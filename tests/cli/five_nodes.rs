@@ -143,7 +143,6 @@ fn a_command_on_the_data_directory_follows_up_or_says_that_it_does_not() {
             "--data data",
             "--cluster cluster.toml",
             "--genesis data/genesis.json",
-            "--from friday",
         ] {
             says(
                 &place,
@@ -153,6 +152,8 @@ fn a_command_on_the_data_directory_follows_up_or_says_that_it_does_not() {
             );
         }
     }
+    says(&place, "log --from friday", 2, &["gridseal: data/genesis.json"]);
+    says(&place, "audit --from friday", 2, &["belongs to another cluster"]);
     for line in ["keys show", "keys new --id 2", "keys renew --id 1"] {
         says(&place, line, 0, &[warning]);
         let said = says(&place, &format!("{line} --data ./data"), 0, &[]);
