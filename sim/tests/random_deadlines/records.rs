@@ -132,12 +132,12 @@ impl Records {
         }
     }
 
-    /// The epoch's first block after a log index.
-    pub(super) fn block_after(&self, epoch: u64, index: u64) -> u64 {
-        *self.blocks_of_epochs[&epoch]
-            .range(index..)
-            .next()
-            .expect("a seal")
+    /// The earliest and the latest block that can be the epoch's first after an input in this entry. The
+    /// records don't show whether a seal of the same entry came before or after it.
+    pub(super) fn blocks_after(&self, epoch: u64, index: u64) -> [u64; 2] {
+        let first_from = |index| self.blocks_of_epochs[&epoch].range(index..).next().copied();
+        let earliest = first_from(index).expect("a seal");
+        [earliest, first_from(index + 1).unwrap_or(earliest)]
     }
 }
 

@@ -89,7 +89,7 @@ fn certificates(scenario: &Scenario, records: &Records) -> Expected {
     let mut seals = Vec::from_iter(first_times(&records.sealing_blocks));
     if scenario.load != Load::Clients {
         let epochs = 1..=(scenario.duration_ms - 1) / 1_000;
-        seals.extend(epochs.map(|epoch| (records.block_after(epoch, 0), 1_000 * epoch + 500)));
+        seals.extend(epochs.map(|epoch| (records.blocks_after(epoch, 0)[0], 1_000 * epoch + 500)));
     }
     seals.retain(|(_, from_ms)| *from_ms < scenario.duration_ms);
 
@@ -112,7 +112,7 @@ fn certificates(scenario: &Scenario, records: &Records) -> Expected {
 /// Both meter values and the price change every epoch's figures, so each waits for the next seal's
 /// certificate.
 fn final_seals(scenario: &Scenario, records: &Records) -> Expected {
-    let mut longest_ms = 0;
+    let mut longest_ms = [0, 0];
     for epoch in 1..=(scenario.duration_ms - 1) / 1_000 {
         let due_ms = 1_000 * epoch + 500;
         let mut inputs = vec![(records.last_values[&epoch], due_ms)];
@@ -121,12 +121,13 @@ fn final_seals(scenario: &Scenario, records: &Records) -> Expected {
         }
 
         for (index, from_ms) in inputs {
-            let block = records.block_after(epoch, index);
-            let certified = records.certified.iter().find(|line| line.number >= block);
-            longest_ms = longest_ms.max(certified.expect("a certificate").at_ms - from_ms);
+            for (bound_ms, block) in longest_ms.iter_mut().zip(records.blocks_after(epoch, index)) {
+                let certified = records.certified.iter().find(|line| line.number >= block);
+                *bound_ms = (*bound_ms).max(certified.expect("a certificate").at_ms - from_ms);
+            }
         }
     }
-    Expected::Finished(longest_ms..=longest_ms)
+    Expected::Finished(longest_ms[0]..=longest_ms[1])
 }
 
 /// A node logs a leader only once in a term, even if it loses and finds it again. So the wait ends between
