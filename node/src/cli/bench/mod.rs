@@ -62,8 +62,8 @@ pub(super) struct Bench {
     /// Measure this build of gridseal instead of the running one, to compare releases from 0.12.0 on.
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
-    /// The rules that the clusters follow. Older ones than the newest are only of interest to developers.
-    #[arg(long, hide = true, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
+    /// The rules that the clusters follow. With --program, name rules that the other build knows.
+    #[arg(long, value_name = "N", default_value_t = NEWEST, value_parser = clap::value_parser!(u32).range(1..=i64::from(NEWEST)))]
     rules: u32,
     /// Encrypt as between hosts: with TLS between the nodes, and HTTPS for the clients.
     #[arg(long)]
