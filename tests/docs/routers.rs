@@ -127,12 +127,12 @@ END
 reading() { echo "roof {\"time\":$((noon + $1 * 900)),\"total\":$((100 + $1 * 3))}"; }
 feed_in() { on barn; { reading $1; reading $(($1 + 1)); } | gridseal forward --stdin; }
 draw() { on $2; gridseal book $2/meter --drawn $3 --at $((noon / 900 + $1)); }
-# billed EPOCH PARTY LINE: the party's bill verifies, and has that line.
+# billed EPOCH PARTY LINE [OPTION...]: the party's bill verifies, and has that line.
 billed() {
     on $2
     local end=$((SECONDS + 60))
     # The nodes seal an epoch again after each late value.
-    until gridseal bill $2/meter --at $((noon / 900 + $1)) --wait --force --out bill > bill.log 2>&1 &&
+    until gridseal bill $2/meter --at $((noon / 900 + $1)) --wait --force --out bill "${@:4}" > bill.log 2>&1 &&
         gridseal verify bill.proof.json --genesis data/genesis.json >> bill.log 2>&1 && grep -qE "$3" bill.log; do
         ((SECONDS < end)) || { cat bill.log node.log >&2; return 1; }
         sleep 0.5
@@ -155,12 +155,12 @@ trade 1 0.600000
 inside coop ss --tcp --numeric state established | grep 198.51.100.22
 ";
 
-/// The bills without the villa need the barn's signature.
+/// The bills without the villa need the barn's signature. The barn's own bill lacks the villa's value.
 const KILLED_NODE: &str = r#"
 lose villa
 feed_in 2; draw 2 coop 1kWh
 billed 2 coop 'bought +barn/meter +1\.000 .* 0\.200000'
-billed 2 barn 'sold +coop/meter +1\.000 .* -0\.200000'
+billed 2 barn 'sold +coop/meter +1\.000 .* -0\.200000' --accept missing-values
 on coop
 until ! gridseal status > status.log && grep "Node 2 can't reach node 3" status.log; do sleep 0.5; done
 
