@@ -204,7 +204,7 @@ pub(crate) fn entry_bytes(entry: &Entry) -> usize {
 pub(crate) fn encode_postcard<T: serde::Serialize>(value: &T) -> Bytes {
     // Serializing to memory fails only for sequences of unknown length and for custom errors; ours have
     // neither.
-    postcard::to_stdvec(value).expect("plain data serializes").into()
+    postcard::to_vec(value).expect("plain data serializes").into()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-// EAF's `eaf_node.call(action, params)` for a GridSeal cluster. Needs Node.js 18 and no other package; docs/reference/eaf.md describes it.
+// EAF's `eaf_node.call(action, params)` for a GridSeal cluster. Needs Node.js 26 and no other package; docs/reference/eaf.md describes it.
 
 const LOCAL_NODES = [3000, 3001, 3002].map((port) => `127.0.0.1:${port}`);
 /** Nodes remember an idempotency key for 15 minutes. A later retry could book twice. */

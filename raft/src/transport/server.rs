@@ -153,7 +153,7 @@ impl Server {
 
     /// Answers one request of the control lane. An error closes the connection without a response.
     async fn answer(&self, kind: u8, content: Bytes, from: u64) -> io::Result<[Bytes; 2]> {
-        let malformed = |e: postcard::Error| io::Error::new(io::ErrorKind::InvalidData, e);
+        let malformed = |e| io::Error::new(io::ErrorKind::InvalidData, e);
         let survey = Survey {
             context: &self.context,
             raft: &self.raft,

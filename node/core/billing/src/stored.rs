@@ -13,7 +13,7 @@ use crate::error::Error;
 
 /// Appends a value, without the version.
 pub(crate) fn append(value: &impl Serialize, bytes: &mut Vec<u8>) {
-    postcard::to_io(value, bytes).expect("all lists have a known length, and a vector can grow");
+    postcard::to_extend(value, bytes).expect("all lists have a known length, and a vector can grow");
 }
 
 /// The version of a value that is followed by its [supplement](Stored::supplement).

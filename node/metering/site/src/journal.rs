@@ -62,7 +62,7 @@ pub(crate) fn begin(snapshot: &impl Serialize) -> Vec<u8> {
 pub(crate) fn frame(mut bytes: Vec<u8>, body: &impl Serialize) -> Vec<u8> {
     let start = bytes.len();
     bytes.extend([0; HEADER]);
-    let mut bytes = postcard::to_extend(body, bytes).expect("the state is plain data");
+    postcard::to_extend(body, &mut bytes).expect("the state is plain data");
     let (header, body) = bytes[start..].split_at_mut(HEADER);
     let length = u32::try_from(body.len()).expect("the state is smaller than 4 GiB");
     header.copy_from_slice(

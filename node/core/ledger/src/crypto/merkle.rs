@@ -89,7 +89,7 @@ fn root_of_hashes(mut level: Vec<Digest>) -> Digest {
 pub struct Frontier {
     len: u64,
     /// The subtree roots. Most journals have fewer than seven statements, and so at most two peaks.
-    peaks: SmallVec<[Digest; 2]>,
+    peaks: SmallVec<Digest, 2>,
 }
 
 impl Frontier {

@@ -56,7 +56,7 @@ pub struct Record {
     /// The assets whose rules name this one as an upstream.
     pub(crate) downstream: BTreeSet<Handle>,
     /// The contracts that it owns, by number.
-    pub(crate) contracts: SmallVec<[u32; 4]>,
+    pub(crate) contracts: SmallVec<u32, 4>,
 }
 
 impl AsRef<Asset> for Record {

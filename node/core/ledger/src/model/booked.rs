@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// Watt-hours by epoch, in a sorted list. Where contracts are many, each has one or two entries, and a tree
 /// would take 300 bytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Booked(SmallVec<[(Epoch, i128); 1]>);
+pub(crate) struct Booked(SmallVec<(Epoch, i128), 1>);
 
 impl Booked {
     fn find(&self, epoch: Epoch) -> Result<usize, usize> {

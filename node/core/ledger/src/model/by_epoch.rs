@@ -2,20 +2,20 @@
 
 use crate::base::canonical::{Canonical, DecodeError, Decoder, Encoder};
 use crate::base::units::{EPOCHS, Epoch};
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 /// A value for every epoch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ByEpoch<T> {
     /// The values, each valid from its epoch on. The first starts at epoch 0.
-    values: SmallVec<[(Epoch, T); 1]>,
+    values: SmallVec<(Epoch, T), 1>,
 }
 
 impl<T> ByEpoch<T> {
     /// The same value for all epochs.
     pub fn always(value: T) -> ByEpoch<T> {
         ByEpoch {
-            values: smallvec![(Epoch::default(), value)],
+            values: SmallVec::from([(Epoch::default(), value)]),
         }
     }
 

@@ -88,7 +88,7 @@ pub(crate) struct Prefix {
     /// The Merkle frontier over the sealed statements.
     pub(crate) frontier: Frontier,
     /// All seal versions, starting at 0. Never empty.
-    pub(crate) seals: SmallVec<[SealRecord; 1]>,
+    pub(crate) seals: SmallVec<SealRecord, 1>,
 }
 
 impl<'a> JournalRef<'a> {

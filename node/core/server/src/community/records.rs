@@ -83,12 +83,11 @@ impl Summary {
 
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         let bytes = match &self.extension {
-            None => postcard::to_extend(self, vec![1]),
-            Some(extension) if self.accepted.is_empty() => postcard::to_extend(&(self, extension), vec![2]),
-            Some(extension) => postcard::to_extend(&(self, extension, &self.accepted), vec![3]),
+            None => postcard::to_vec(&(1_u8, self)),
+            Some(extension) if self.accepted.is_empty() => postcard::to_vec(&(2_u8, self, extension)),
+            Some(extension) => postcard::to_vec(&(3_u8, self, extension, &self.accepted)),
         };
-        // Writing to a vector can't fail.
-        bytes.unwrap_or_default()
+        bytes.expect("plain data serializes")
     }
 
     pub(super) fn of(run: &Run) -> Result<Summary, RunError> {

@@ -36,8 +36,8 @@ use smallvec::SmallVec;
 struct SealPlan {
     account: Account,
     /// The asset's valid PPAs with their deliveries, in merit order.
-    contracts: SmallVec<[(u32, Delivered); 4]>,
-    drafts: SmallVec<[Draft; 4]>,
+    contracts: SmallVec<(u32, Delivered), 4>,
+    drafts: SmallVec<Draft, 4>,
 }
 
 /// The upstream that covers an asset's deficit in an epoch, and the one that takes its surplus.
@@ -273,7 +273,7 @@ impl Ledger {
         allocation: &EpochAllocation,
         asset: Handle,
         epoch: Epoch,
-    ) -> SmallVec<[(u32, Delivered); 4]> {
+    ) -> SmallVec<(u32, Delivered), 4> {
         let own = self.assets.get(asset).contracts.iter();
         let mut valid: SmallVec<_> = own
             .filter_map(|number| Some((*number, *allocation.get(*number)?)))
@@ -488,7 +488,7 @@ fn add_residual_targets(targets: &mut Postings, asset: Handle, upstreams: Upstre
 impl SealPlan {
     /// The energy booked by each contract since the last seal, including this closing, by ascending contract
     /// number.
-    fn booked(&self) -> SmallVec<[Traded; 4]> {
+    fn booked(&self) -> SmallVec<Traded, 4> {
         let drafted = self.drafts.iter().filter_map(|draft| match draft.tag {
             Tag::Contract { contract, .. } => Some(Traded {
                 contract,
@@ -496,7 +496,7 @@ impl SealPlan {
             }),
             _ => None,
         });
-        let mut booked: SmallVec<[Traded; 4]> = self.account.traded.iter().copied().chain(drafted).collect();
+        let mut booked: SmallVec<Traded, 4> = self.account.traded.iter().copied().chain(drafted).collect();
 
         // Sum each contract's entries into its first one.
         booked.sort_unstable_by_key(|traded| traded.contract);

@@ -41,7 +41,7 @@ pub(crate) struct Posting {
 /// Postings with their booked or target amounts, in order of first use.
 #[derive(Debug, Default)]
 pub(crate) struct Postings {
-    all: SmallVec<[(Posting, EnergyCo2); 4]>,
+    all: SmallVec<(Posting, EnergyCo2), 4>,
     /// The index of each posting, built once there are many.
     places: BTreeMap<Posting, usize>,
 }
@@ -58,7 +58,7 @@ pub(crate) struct Account {
     /// The part of `flows` past the watermark.
     pub(crate) open: AssetFlows,
     /// The bookings of the asset's contracts past the watermark, one per statement.
-    pub(crate) traded: SmallVec<[Traded; 4]>,
+    pub(crate) traded: SmallVec<Traded, 4>,
 }
 
 /// Energy that was booked under a version of a contract; negative if it was reversed.

@@ -23,7 +23,7 @@ pub(super) struct LedgerPartners<'a> {
     upstreams: [(Handle, Flow); 2],
     /// The movements of all other assets.
     others: BTreeMap<Handle, Flow>,
-    leaves: SmallVec<[Digest; 4]>,
+    leaves: SmallVec<Digest, 4>,
 }
 
 impl<'a> LedgerPartners<'a> {
@@ -41,7 +41,7 @@ impl<'a> LedgerPartners<'a> {
     }
 
     /// The leaf hashes of the seal's statements, in booking order.
-    pub(super) fn into_leaves(self) -> SmallVec<[Digest; 4]> {
+    pub(super) fn into_leaves(self) -> SmallVec<Digest, 4> {
         self.leaves
     }
 

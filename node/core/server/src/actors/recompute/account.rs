@@ -81,7 +81,7 @@ pub(crate) struct Account {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Postings {
     /// The postings, in the order of their first statements.
-    all: SmallVec<[(Posting, EnergyCo2); 4]>,
+    all: SmallVec<(Posting, EnergyCo2), 4>,
     /// The index of each posting, built once there are many.
     places: BTreeMap<Posting, usize>,
 }
@@ -99,7 +99,7 @@ pub(crate) struct Trade {
 }
 
 /// An asset's bookings under its contracts.
-pub(crate) type Traded = SmallVec<[Trade; 1]>;
+pub(crate) type Traded = SmallVec<Trade, 1>;
 
 /// The totals after the watermark.
 #[derive(Clone, Debug, Default)]

@@ -19,7 +19,7 @@ use super::asset_numbers::{AssetNum, AssetNumbers, ROOT_NUM};
 use super::rules_version::{Links, Rules};
 
 /// The ages of an asset's contracts.
-pub(crate) type Ages = SmallVec<[u32; 4]>;
+pub(crate) type Ages = SmallVec<u32, 4>;
 
 /// The terms of all assets.
 #[derive(Clone, Debug, Default)]

@@ -129,7 +129,7 @@ const VERSION: u8 = 1;
 pub(crate) fn encode(message: &impl Serialize) -> Bytes {
     // Serializing these types into a vector can't fail. If it did, the receiver would reject the empty
     // message.
-    postcard::to_extend(message, vec![VERSION])
+    postcard::to_vec(&(VERSION, message))
         .map(Bytes::from)
         .unwrap_or_default()
 }

@@ -32,7 +32,7 @@ async fn the_leader_checks_a_removal_that_a_faulty_peer_forwards_as_a_proposal()
         let (leader, follower, removal) = two_of(&three).await;
         // Encode the request by hand: version 1, `Propose`, one envelope, no attestations.
         let supervisor = (0u8, vec![Bytes::from(removal.to_bytes())], Vec::<Bytes>::new());
-        let request = postcard::to_extend(&supervisor, vec![1]).expect("bytes");
+        let request = postcard::to_vec(&(1_u8, &supervisor)).expect("bytes");
         let to = leader.gateway().status().node;
         let answer = follower
             .gateway()
