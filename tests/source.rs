@@ -14,8 +14,8 @@ fn every_file_of_tests_is_part_of_its_program() {
         "",
         "node/core/allocation",
         "node/core/ledger",
-        "node/offline/meters",
-        "node/offline/study",
+        "node/metering/meters",
+        "node/research/study",
         "sim",
     ] {
         check(&root.join(package).join("tests/main.rs"));

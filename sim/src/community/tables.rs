@@ -41,7 +41,7 @@ pub(crate) fn decimal(amount: i64, unit: u64, places: u32) -> String {
 }
 
 pub(crate) fn money(millionths: i64, currency: &str) -> String {
-    decimal(millionths, 1_000_000, billing::currency::decimals(currency))
+    decimal(millionths, 1_000_000, community::currency::decimals(currency))
 }
 
 pub(super) fn kwh(wh: i64) -> String {

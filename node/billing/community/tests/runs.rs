@@ -1,8 +1,8 @@
 //! Billing runs whose amounts can be checked by hand. The study's tests compare random communities with their
 //! studies.
 
-use billing::layout::{self, Ids, Reader};
-use billing::{
+use community::layout::{self, Ids, Reader};
+use community::{
     ALWAYS, Agreement, Billed, Calendar, Certificate, Error, Head, Invoicing, Item, Member, Meter, Month,
     Proof, Quantities, Rate, Run, RunResult, Schedule, Series, SeriesSet, Sharing, Stored, Tariff, Terms,
     When,
@@ -403,8 +403,8 @@ fn stating_a_direction_changes_no_month_but_replacing_it_does() {
         terms.members[0].meters[0].direction = direction;
         terms
     };
-    let drawn = with(Some(billing::Direction::Drawn));
-    let both = with(Some(billing::Direction::Both));
+    let drawn = with(Some(community::Direction::Drawn));
+    let both = with(Some(community::Direction::Both));
 
     assert_eq!(drawn.first_difference(&with(None), month(12)), None);
     assert_eq!(both.first_difference(&drawn, month(12)), Some(month(11)));
@@ -441,7 +441,7 @@ fn damaged_terms_are_refused_or_billed_without_a_panic() {
         .push(Agreement::new("a".to_owned(), 0, 1, ALWAYS, Schedule::fixed(1)));
     terms.invoice_prefix = "A-".to_owned();
     terms.tariffs[0].vat_seller = Schedule::fixed(70_000);
-    terms.members[1].meters[0].direction = Some(billing::Direction::Both);
+    terms.members[1].meters[0].direction = Some(community::Direction::Both);
     assert_eq!(Terms::from_bytes(&terms.to_bytes()).as_ref(), Ok(&terms));
     let (original, mut rng, mut accepted) = (terms.to_bytes(), Rng(1), 0);
     for _ in 0..3_000 {
@@ -521,7 +521,7 @@ fn a_reversal_returns_exactly_the_net_amount_and_the_vat_that_were_stated() {
             billed.add(&results[number].changes).expect("the next run");
         }
         let sum =
-            |of: fn(&billing::Invoice) -> i64| results.iter().map(|run| of(&run.invoices[1])).sum::<i64>();
+            |of: fn(&community::Invoice) -> i64| results.iter().map(|run| of(&run.invoices[1])).sum::<i64>();
         assert_eq!(
             [
                 sum(|one| one.total),
@@ -549,7 +549,7 @@ fn the_bytes_and_results_of_version_1_never_change() {
     reprice(
         &mut terms,
         START + 2_000,
-        Rate::Rule(billing::PriceRule::SupplyDemand),
+        Rate::Rule(community::PriceRule::SupplyDemand),
     );
     terms.agreements.push(Agreement::new(
         "a".to_owned(),

@@ -1,5 +1,5 @@
 //! Runs a study: `cargo run --release -p gridseal-study --example study --
-//! node/offline/study/example/community.toml [FOLDER]`.
+//! node/research/study/example/community.toml [FOLDER]`.
 
 use std::path::PathBuf;
 

@@ -232,7 +232,7 @@ impl PreparedStudy {
                 for (member, prices) in round.prices.iter_mut().enumerate() {
                     let own = market.prices().of_member(member, epoch);
                     *prices = [own.buy, own.sell, own.within];
-                    round.vat[member] = market.prices().gross(member, epoch).0 - billing::money::WHOLE;
+                    round.vat[member] = market.prices().gross(member, epoch).0 - community::money::WHOLE;
                 }
                 mechanism(&mut round)?;
             }

@@ -161,7 +161,7 @@ fn a_series_has_no_price_where_its_files_have_none() {
     assert_eq!(series["spot"].first, FRIDAY);
     let schedule = operation.terms.sharing.expect("shared").price;
     assert!(
-        matches!(schedule.entries[..], [(_, billing::Rate::Series { .. })]),
+        matches!(schedule.entries[..], [(_, ::community::Rate::Series { .. })]),
         "{schedule:?}"
     );
 }
@@ -239,8 +239,11 @@ fn only_the_chosen_variant_must_be_operable() {
     let text = community("", "", variants) + OPERATION + "variant = 'cheap'";
     let price =
         |variant| read(&text, variant).map(|operation| operation.terms.sharing.expect("shared").price);
-    assert_eq!(price(None), Ok(billing::Schedule::fixed(10_000)));
-    assert_eq!(price(Some("as agreed")), Ok(billing::Schedule::fixed(150_000)));
+    assert_eq!(price(None), Ok(::community::Schedule::fixed(10_000)));
+    assert_eq!(
+        price(Some("as agreed")),
+        Ok(::community::Schedule::fixed(150_000))
+    );
     let error = price(Some("auction")).expect_err("refused");
     assert!(
         error.starts_with("c.toml: line 23: auction: only a study"),

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use billing::layout::Plan;
+use ::community::layout::Plan;
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ledger::Role;

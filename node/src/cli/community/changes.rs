@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use billing::layout::PriceChange;
-use billing::{ALWAYS, Agreement, Delivery, Member, Span, Terms};
+use community::layout::PriceChange;
+use community::{ALWAYS, Agreement, Delivery, Member, Span, Terms};
 use study::Operation;
 
 use super::wording::{PERCENT, amount, dates, joined, overlaps, price_unit, schedule};

@@ -1,6 +1,6 @@
 //! The lines with which a community file states the directions that its final runs need.
 
-use billing::{Direction, Member, Meter};
+use community::{Direction, Member, Meter};
 use protocol::request::community::Completeness;
 use protocol::response::books::run::UnstatedDirection;
 

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use billing::layout::{Observed, Plan};
-use billing::{SeriesSet, Stored as _};
 use clap::Args;
+use community::layout::{Observed, Plan};
+use community::{SeriesSet, Stored as _};
 use ledger::Role;
 use ledger::crypto::jws::base64url_decode;
 use protocol::request::community::Layout;
@@ -79,7 +79,7 @@ impl Comparison {
         let request = ApiRequest::of(&Layout::new(session.ids.community()));
         let layout: CommunityLayout = session.client.call(0, &request).await?.parse(&request.action)?;
         let unexpected = || Failure::Broken(format!("{}: unexpected response", request.action));
-        let refused = |why: billing::Error| Failure::Refused(why.to_string());
+        let refused = |why: community::Error| Failure::Refused(why.to_string());
         let bytes = base64url_decode(&layout.state).ok_or_else(unexpected)?;
         let observed = Observed::from_bytes(&bytes).map_err(refused)?;
         Ok(Comparison {

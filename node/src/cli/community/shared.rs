@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use billing::layout::Ids;
 use clap::Args;
+use community::layout::Ids;
 use ledger::Role;
 use protocol::request::cluster;
 use study::Operation;

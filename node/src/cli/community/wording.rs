@@ -1,6 +1,6 @@
 //! Dates and prices of the terms, in the words of the community file.
 
-use billing::{PriceRule, Rate, Schedule, Span, Terms, When};
+use community::{PriceRule, Rate, Schedule, Span, Terms, When};
 use jiff::civil::Time;
 
 /// How many millionths a unit has, and its name.
@@ -9,7 +9,7 @@ pub(super) const PERCENT: Unit<'static> = (1e4, "%");
 
 /// Cents, if the currency has hundredths.
 pub(super) fn price_unit(terms: &Terms) -> Unit<'_> {
-    match billing::currency::decimals(&terms.currency) {
+    match community::currency::decimals(&terms.currency) {
         2 => (1e4, "ct"),
         _ => (1e6, &terms.currency),
     }
@@ -88,7 +88,7 @@ fn conditions(terms: &Terms, when: &When) -> [String; 4] {
         runs(when.quarters, 96, |first, last| {
             format!("{}-{}", clock(first), clock(last + 1))
         }),
-        dates(terms, &when.span, &billing::ALWAYS),
+        dates(terms, &when.span, &community::ALWAYS),
     ]
 }
 

@@ -144,7 +144,7 @@ impl Import {
         if counts.is_empty() {
             return Err(survey::no_values(&self.files));
         }
-        [review.gaps(|_| vec![billing::ALWAYS]), review.lines()]
+        [review.gaps(|_| vec![::community::ALWAYS]), review.lines()]
             .iter()
             .flatten()
             .for_each(|line| text::note(line));

@@ -137,7 +137,7 @@ fn compare(file: &Path, out: &Path, supplied: &study::Supplied) -> Result<Study,
 /// Renders a table with one row for each variant.
 fn compared(study: &Study, assessment: &Assessment) -> String {
     let currency = text::printable(&study.variants[0].0.community.currency);
-    let decimals = billing::currency::decimals(&currency) as usize;
+    let decimals = community::currency::decimals(&currency) as usize;
     let money = |millionths: i64| format!("{:.decimals$}", millionths as f64 / 1e6);
     let percent =
         |part: Option<f64>| part.map_or_else(|| "–".to_owned(), |part| format!("{:.1}", part * 100.0));

@@ -368,7 +368,7 @@ impl Table<'_> {
 
     fn add_money(&mut self, group: &str, name: &'static str, figure: &str) {
         let group = format!("{group}, {}", self.costs.currency);
-        let places = billing::currency::decimals(&self.costs.currency);
+        let places = community::currency::decimals(&self.costs.currency);
         self.add(&group, name, figure, |estimate| interval(estimate, 1.0, places));
     }
 

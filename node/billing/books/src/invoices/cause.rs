@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use billing::Month;
+use community::Month;
 use proofs::bill::Period;
 use serde::Serialize;
 

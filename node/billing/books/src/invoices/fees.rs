@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use billing::Month;
+use community::Month;
 use proofs::bill::Proof;
 use proofs::bill::ppa_invoice::{Letterhead, Supply, ppa_of};
 

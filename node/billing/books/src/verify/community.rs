@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use billing::Proof;
+use community::Proof;
 use ledger::Genesis;
 use proofs::bill::invoice::{self, Letterhead};
 

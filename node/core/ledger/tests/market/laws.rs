@@ -1,5 +1,5 @@
 //! The laws of a market, checked on the results of random epochs with nested meters, contracts and
-//! corrections. Law 10 needs a study, so its test is in `node/offline/study/tests/cluster_market.rs`.
+//! corrections. Law 10 needs a study, so its test is in `node/research/study/tests/cluster_market.rs`.
 
 use super::*;
 use ledger::market::Cleared;

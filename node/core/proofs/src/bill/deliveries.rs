@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use billing::Month;
+use community::Month;
 use ledger::model::merit_order::Reason;
 use ledger::{AssetId, ContractId};
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use billing::Terms;
+use community::Terms;
 use jiff::civil::Date;
 use ledger::Epoch;
 use protocol::response::books::run::{Epochs, MeterDays};

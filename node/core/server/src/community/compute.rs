@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use billing::layout::{self, Reader};
-use billing::{Billed, Head, Month, MonthRun, Quantities, RunResult, Stored as _};
 use causes::{Accepted, Report};
+use community::layout::{self, Reader};
+use community::{Billed, Head, Month, MonthRun, Quantities, RunResult, Stored as _};
 use ledger::model::record::Run;
 use ledger::{Digest, Epoch};
 use protocol::response::books::run::{Completeness, RunProgress};
@@ -138,7 +138,7 @@ pub(crate) async fn compute(
         query.entry,
     );
     let extension = version::extension(&history.ledger(), query, &community, &terms)?;
-    let mut run = billing::Run::new(head, &billed, query.secret);
+    let mut run = community::Run::new(head, &billed, query.secret);
     let mut directions = None;
     if let Some(extension) = &extension {
         let invoicing = version::invoicing(extension, &community)?;
@@ -216,7 +216,7 @@ pub(crate) async fn compute(
         obstacle.get_or_insert(("wrong_direction", message));
     }
 
-    let result = pass.run.and_then(billing::Run::finish);
+    let result = pass.run.and_then(community::Run::finish);
     let mut causes = Vec::new();
     let mut accepted = query.accepted.clone();
     if is_new {
@@ -282,7 +282,7 @@ struct Scan {
     /// `None` if the run had already failed.
     amounts: Option<MonthRun>,
     /// The error that ended the amounts early.
-    added: Result<(), billing::Error>,
+    added: Result<(), community::Error>,
     findings: Findings,
 }
 
@@ -297,7 +297,7 @@ pub(super) struct Pass<'a, H> {
     pub(super) now: u64,
     unsealed: BTreeSet<Epoch>,
     /// After an error, the pass only checks completeness.
-    pub(super) run: Result<billing::Run, billing::Error>,
+    pub(super) run: Result<community::Run, community::Error>,
     missing_price: Option<String>,
     /// Accepted gaps count too.
     pub(super) months_with_gaps: BTreeSet<Month>,
@@ -448,13 +448,13 @@ impl<H: History> Pass<'_, H> {
     pub(super) fn close_month(
         &mut self,
         amounts: Option<MonthRun>,
-        mut added: Result<(), billing::Error>,
+        mut added: Result<(), community::Error>,
         [last, original]: [Option<&MonthRun>; 2],
     ) {
         let (Ok(run), Some(amounts)) = (&mut self.run, amounts) else {
             return;
         };
-        if let Err(missing @ billing::Error::MissingPrice { .. }) = &added {
+        if let Err(missing @ community::Error::MissingPrice { .. }) = &added {
             self.missing_price = Some(missing.to_string());
             // Missing prices are no error in the current month; its draft simply ends at the last price.
             if amounts.epochs().end > self.now {

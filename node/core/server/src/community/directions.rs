@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use billing::layout::Ids;
-use billing::{Direction, Meter, Terms};
+use community::layout::Ids;
+use community::{Direction, Meter, Terms};
 use ledger::Ledger;
 use ledger::model::estimate::{Estimates, is_mark};
 use ledger::model::statement::MeterSide;

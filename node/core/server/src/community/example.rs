@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
-use billing::layout::{self, Ids};
-use billing::{Agreement, Calendar, Direction, Member, Meter, Schedule, SeriesSet, Tariff, Terms};
+use community::layout::{self, Ids};
+use community::{Agreement, Calendar, Direction, Member, Meter, Schedule, SeriesSet, Tariff, Terms};
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::jws::base64url_decode;
 use ledger::model::record::Record;

@@ -1,8 +1,8 @@
 //! Decodes a community's records: the terms and prices of a month, and what its runs have billed.
 
-use billing::layout::Ids;
-use billing::{Billed, Month, Series, SeriesSet, Stored as _, Terms};
 use causes::Accepted;
+use community::layout::Ids;
+use community::{Billed, Month, Series, SeriesSet, Stored as _, Terms};
 use ledger::model::record::{Document, Run, Signatures};
 use ledger::state::records::{Recorded, Records};
 use ledger::{AssetId, Digest, Epoch, Ledger};
@@ -24,8 +24,8 @@ pub enum RunError {
     Busy,
 }
 
-impl From<billing::Error> for RunError {
-    fn from(error: billing::Error) -> RunError {
+impl From<community::Error> for RunError {
+    fn from(error: community::Error) -> RunError {
         RunError::CannotBill(error.to_string())
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use billing::{Direction, Meter, Span, Terms};
+use community::{Direction, Meter, Span, Terms};
 use jiff::civil::Date;
 use protocol::response::books::run::{Completeness, MeterDays, UnstatedDirection};
 

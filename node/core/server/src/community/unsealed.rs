@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use billing::layout::Ids;
+use community::layout::Ids;
 use ledger::state::archive::Row;
 use ledger::{AssetId, Epoch, Ledger, Scope};
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use billing::{Billed, Invoicing, Stored as _, Terms};
+use community::{Billed, Invoicing, Stored as _, Terms};
 use ledger::Ledger;
 
 use super::records::{Community, Extension, Query, RunError, Summary};
@@ -36,7 +36,7 @@ pub(super) fn extension(
 /// A community keeps the decimals of its first run. With more or with fewer, a reversal would not return what
 /// was billed.
 fn decimals(currency: &str, last: Option<&Summary>) -> u32 {
-    last.map_or_else(|| billing::currency::decimals(currency), Summary::decimals)
+    last.map_or_else(|| community::currency::decimals(currency), Summary::decimals)
 }
 
 /// The terms' prefix. The community's id is added if an older community has the same, or another has used it
@@ -91,7 +91,7 @@ mod tests {
     #[test]
     fn a_community_billed_under_version_1_keeps_two_currency_decimals() {
         let old = Summary {
-            month: billing::Month::default(),
+            month: community::Month::default(),
             secret: ledger::Digest::ZERO,
             is_incomplete: false,
             totals: vec![("m1".to_owned(), 25_130)],

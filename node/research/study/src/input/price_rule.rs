@@ -54,12 +54,12 @@ impl PriceRule {
     }
 
     /// Returns the rule for a single quarter-hour. `bill-sharing-period` adds balancing payments at the end.
-    pub(crate) fn quarterly(self) -> billing::PriceRule {
+    pub(crate) fn quarterly(self) -> community::PriceRule {
         match self {
-            Self::MidMarket => billing::PriceRule::MidMarket,
-            Self::SupplyDemand => billing::PriceRule::SupplyDemand,
-            Self::BillSharing | Self::BillSharingPeriod => billing::PriceRule::BillSharing,
-            Self::Marginal => billing::PriceRule::Marginal,
+            Self::MidMarket => community::PriceRule::MidMarket,
+            Self::SupplyDemand => community::PriceRule::SupplyDemand,
+            Self::BillSharing | Self::BillSharingPeriod => community::PriceRule::BillSharing,
+            Self::Marginal => community::PriceRule::Marginal,
         }
     }
 }

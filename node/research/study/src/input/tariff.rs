@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use jiff::civil::Date;
 
-pub(crate) use billing::money::{Prices, cost};
+pub(crate) use community::money::{Prices, cost};
 
 use crate::CommunityError;
 use crate::input::community::period::Times;

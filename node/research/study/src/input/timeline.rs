@@ -91,6 +91,6 @@ impl LocalDay {
     /// Returns the part of a monthly fee that falls on one of this day's epochs. The parts of a month add up
     /// to the fee.
     pub(crate) fn part_of_month(&self, fee: i64, epoch: u64) -> i64 {
-        billing::money::part_of_month(fee, self.date, &self.epochs, epoch)
+        community::money::part_of_month(fee, self.date, &self.epochs, epoch)
     }
 }

@@ -198,7 +198,7 @@ pub(super) fn iban(text: Option<&str>, key: &str) -> Result<Option<String>, Comm
 }
 
 /// Describes what is valid, but may not be meant.
-pub(super) fn warnings(community: &Community, terms: &billing::Terms) -> Vec<String> {
+pub(super) fn warnings(community: &Community, terms: &community::Terms) -> Vec<String> {
     let mut named = Vec::new();
     let mut absent = Vec::new();
     let mut unmetered = Vec::new();
@@ -247,15 +247,15 @@ pub(super) fn warnings(community: &Community, terms: &billing::Terms) -> Vec<Str
 
 /// Names the agreements and the sharing whose fixed price is far above all of the supplier's, if those are
 /// fixed too.
-pub(super) fn suspect_prices(terms: &billing::Terms) -> Vec<&str> {
+pub(super) fn suspect_prices(terms: &community::Terms) -> Vec<&str> {
     let mut highest = 0_i64;
     for (_, rate) in terms.tariffs.iter().flat_map(|tariff| &tariff.buy.entries) {
-        let billing::Rate::Fixed(price) = rate else {
+        let community::Rate::Fixed(price) = rate else {
             return Vec::new();
         };
         highest = highest.max(*price);
     }
-    let is_suspect = |rate: &billing::Rate| matches!(rate, billing::Rate::Fixed(price) if price / SUSPECT_PRICE_RATIO > highest);
+    let is_suspect = |rate: &community::Rate| matches!(rate, community::Rate::Fixed(price) if price / SUSPECT_PRICE_RATIO > highest);
     let agreed = terms.agreements.iter().map(|one| (one.id.as_str(), &one.price));
     agreed
         .chain(terms.sharing.iter().map(|sharing| ("[sharing]", &sharing.price)))

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use billing::{Series, SeriesSet};
+use community::{Series, SeriesSet};
 use meters::Layout;
 
 use super::Operation;

@@ -1,6 +1,6 @@
 //! Writes a member's `meters` as a line for the community file.
 
-use billing::Meter as Listed;
+use community::Meter as Listed;
 use jiff::civil::{DateTime, Time};
 
 use super::Operation;

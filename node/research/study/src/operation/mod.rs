@@ -30,7 +30,7 @@ pub struct Operation {
     pub variant: Option<String>,
     /// Ids have no prefix. Memberships are clipped to the operation, and meters and agreements to their
     /// members, so a span may be empty.
-    pub terms: billing::Terms,
+    pub terms: community::Terms,
     /// In the order of the terms' members.
     pub members: Vec<Party>,
     /// Who issues the invoices.
@@ -82,7 +82,7 @@ impl Operation {
 
     /// Returns the names that would be ids in the ledger only because a member lacks `id` or `meters`, and
     /// are not `recorded` yet.
-    pub fn names_as_ids(&self, recorded: Option<&billing::Terms>) -> Vec<&str> {
+    pub fn names_as_ids(&self, recorded: Option<&community::Terms>) -> Vec<&str> {
         let members = recorded.iter().flat_map(|terms| &terms.members);
         let known: BTreeSet<&String> = members
             .flat_map(|member| member.meters.iter().map(|meter| &meter.id).chain([&member.id]))
@@ -101,7 +101,7 @@ impl Operation {
 
     /// Returns the members with `meters = []` that have a `recorded` meter of their own name, which is what
     /// that meant in 0.3.0.
-    pub fn dropped_default_meters(&self, recorded: Option<&billing::Terms>) -> Vec<&str> {
+    pub fn dropped_default_meters(&self, recorded: Option<&community::Terms>) -> Vec<&str> {
         let members = self.terms.members.iter().zip(&self.community.member);
         let dropped = members.filter(|(member, written)| {
             let before = recorded.iter().flat_map(|terms| &terms.members);
@@ -116,7 +116,7 @@ impl Operation {
 
     /// Returns the names of the agreements and the sharing whose price in this month is far above the
     /// supplier's.
-    pub fn suspect_prices(&self, month: billing::Month) -> Vec<String> {
+    pub fn suspect_prices(&self, month: community::Month) -> Vec<String> {
         let terms = self.terms.in_month(month);
         check::suspect_prices(&terms)
             .into_iter()

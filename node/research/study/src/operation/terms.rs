@@ -1,6 +1,6 @@
 //! Translates a community to the terms that a cluster bills by.
 
-use billing::{Calendar, Schedule, Span, Terms, When};
+use community::{Calendar, Schedule, Span, Terms, When};
 use jiff::tz::TimeZone;
 use meters::Clock;
 
@@ -20,21 +20,21 @@ pub(super) struct Resolver<'a> {
     operated: Span,
 }
 
-fn rate(rate: &Rate<Price>) -> billing::Rate {
+fn rate(rate: &Rate<Price>) -> community::Rate {
     match &rate.series {
-        Some(name) => billing::Rate::Series {
+        Some(name) => community::Rate::Series {
             name: name.clone(),
             times: rate.times.0,
             plus: rate.plus.0,
         },
-        None => billing::Rate::Fixed(rate.plus.0),
+        None => community::Rate::Fixed(rate.plus.0),
     }
 }
 
-fn sharing_rate(price: &Pricing) -> billing::Rate {
+fn sharing_rate(price: &Pricing) -> community::Rate {
     match price {
         Pricing::Rate(price) => rate(price),
-        Pricing::Rule(rule) => billing::Rate::Rule(rule.quarterly()),
+        Pricing::Rule(rule) => community::Rate::Rule(rule.quarterly()),
     }
 }
 
@@ -68,7 +68,7 @@ impl<'a> Resolver<'a> {
                 .iter()
                 .map(|(times, price)| (times, sharing_rate(price)));
             let price = self.schedule(Some(sharing_rate(&sharing.price.into())), timed);
-            billing::Sharing::new(price, community.sharing_vat())
+            community::Sharing::new(price, community.sharing_vat())
         });
         for (member, written) in terms.members.iter_mut().zip(community.meters()) {
             for (meter, written) in member.meters.iter_mut().zip(written) {
@@ -87,19 +87,19 @@ impl<'a> Resolver<'a> {
         Ok(terms)
     }
 
-    fn members(&self, ids: &[String]) -> Vec<billing::Member> {
+    fn members(&self, ids: &[String]) -> Vec<community::Member> {
         let community = self.community;
         let mut all = Vec::new();
         for ((member, meters), id) in community.member.iter().zip(community.meters()).zip(ids) {
             let span = self.span(member.terms.period);
             let meters = meters.iter().map(|meter| {
-                billing::Meter::new(
+                community::Meter::new(
                     normalized(&meter.id),
                     overlap(&epochs_of(&meter.time, &self.clock), &span),
                 )
             });
             let meters = meters.filter(|_| !community.is_unmetered(all.len())).collect();
-            all.push(billing::Member::new(
+            all.push(community::Member::new(
                 id.clone(),
                 community.tariff_index(member),
                 span,
@@ -114,14 +114,14 @@ impl<'a> Resolver<'a> {
                     let group = u32::try_from(buyer.group).unwrap_or(u32::MAX);
                     member
                         .shares
-                        .push(billing::Share::new(span.clone(), group, buyer.share));
+                        .push(community::Share::new(span.clone(), group, buyer.share));
                 }
             }
         }
         all
     }
 
-    fn agreements(&self, ids: &[String], members: &[billing::Member]) -> Vec<billing::Agreement> {
+    fn agreements(&self, ids: &[String], members: &[community::Member]) -> Vec<community::Agreement> {
         let mut all = Vec::new();
         // A cluster serves the agreements in the order of its terms.
         let mut in_merit_order = Vec::from_iter(self.community.ppa.iter().zip(ids));
@@ -134,12 +134,12 @@ impl<'a> Resolver<'a> {
                 &overlap(&members[seller].span, &members[buyer].span),
             );
             let timed = ppa.prices.iter().map(|(times, price)| (times, rate(price)));
-            let price = self.schedule(Some(billing::Rate::Fixed(ppa.price.0)), timed);
-            let mut agreement = billing::Agreement::new(id.clone(), seller, buyer, span, price);
+            let price = self.schedule(Some(community::Rate::Fixed(ppa.price.0)), timed);
+            let mut agreement = community::Agreement::new(id.clone(), seller, buyer, span, price);
             agreement.delivery = match ppa.delivery {
-                Delivery::Matched | Delivery::Cfd => billing::Delivery::Matched,
-                Delivery::AsAvailable => billing::Delivery::AsAvailable,
-                Delivery::Firm => billing::Delivery::Firm,
+                Delivery::Matched | Delivery::Cfd => community::Delivery::Matched,
+                Delivery::AsAvailable => community::Delivery::AsAvailable,
+                Delivery::Firm => community::Delivery::Firm,
             };
             agreement.at_most = ppa.at_most.map(|energy| energy.0);
             agreement.has_vat = ppa.vat;
@@ -147,13 +147,13 @@ impl<'a> Resolver<'a> {
             agreement.difference = ppa
                 .index
                 .clone()
-                .map(|index| billing::Difference::new(index, ppa.cap()));
+                .map(|index| community::Difference::new(index, ppa.cap()));
             all.push(agreement);
         }
         all
     }
 
-    fn tariff(&self, block: &TariffBlock) -> billing::Tariff {
+    fn tariff(&self, block: &TariffBlock) -> community::Tariff {
         let prices = |index: usize| {
             let timed = block
                 .at
@@ -165,10 +165,10 @@ impl<'a> Resolver<'a> {
             let timed = block
                 .at
                 .iter()
-                .filter_map(|at| Some((&at.times, billing::Rate::Fixed(of(at)?))));
-            self.schedule(usual.map(billing::Rate::Fixed), timed)
+                .filter_map(|at| Some((&at.times, community::Rate::Fixed(of(at)?))));
+            self.schedule(usual.map(community::Rate::Fixed), timed)
         };
-        let mut tariff = billing::Tariff::default();
+        let mut tariff = community::Tariff::default();
         [tariff.buy, tariff.sell, tariff.grid, tariff.grid_community] = [0, 1, 2, 3].map(prices);
         tariff.monthly_fee = fixed(Some(block.monthly_community.0), |at| {
             Some(at.monthly_community?.0)
@@ -184,8 +184,8 @@ impl<'a> Resolver<'a> {
 
     fn schedule<'t>(
         &self,
-        usual: Option<billing::Rate>,
-        timed: impl Iterator<Item = (&'t Times, billing::Rate)>,
+        usual: Option<community::Rate>,
+        timed: impl Iterator<Item = (&'t Times, community::Rate)>,
     ) -> Schedule {
         let mut entries: Vec<_> = usual.into_iter().map(|rate| (When::default(), rate)).collect();
         for (times, rate) in timed {

@@ -152,7 +152,7 @@ fn data(assessment: &Assessment) -> Result<Value, Error> {
     warnings.extend(assessment.warnings());
     Ok(json!({
         "name": community.name, "currency": community.currency, "period": period, "agreed": agreed, "notes": study.values.notes,
-        "decimals": billing::currency::decimals(&community.currency),
+        "decimals": community::currency::decimals(&community.currency),
         "missing": study.values.missing, "explanations": assessment.notes(), "tariffs_differ": assessment.tariffs_differ(),
         "accepted": Vec::from_iter(study.values.accepted.iter().map(|report| &report.name)),
         "variants": variants, "charts": charts, "periods": periods.into_json(), "headline": headline, "warnings": warnings,

@@ -219,7 +219,7 @@ fn add_columns(community: &Community, analysis: &Analysis, assessment: &Assessme
 
 /// `excess` is the sum of the bills less that of the Shapley values, unless rounding explains it.
 fn note(community: &Community, method: Method, assessment: &Assessment, excess: Option<i64>) -> String {
-    let decimals = billing::currency::decimals(&community.currency) as usize;
+    let decimals = community::currency::decimals(&community.currency) as usize;
     let money = |amount: i64| format!("{:.decimals$} {}", amount as f64 / 1e6, community.currency);
     let sampled = if method == Method::Exact { "" } else { "sampled " };
     let mut parts = vec![format!(

@@ -176,7 +176,7 @@ impl Outcome {
             unserved
         });
 
-        let millionths_per_unit = 10_i64.pow(6 - billing::currency::decimals(currency));
+        let millionths_per_unit = 10_i64.pow(6 - community::currency::decimals(currency));
         let saving =
             (baseline.bill() - self.bill() + millionths_per_unit / 2).div_euclid(millionths_per_unit);
         (Reverse(unserved.sum()), saving)

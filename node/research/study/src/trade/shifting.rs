@@ -64,7 +64,7 @@ pub(crate) fn assess(
     if shifted <= 0 {
         return Ok(None);
     }
-    let decimals = billing::currency::decimals(&community.currency) as usize;
+    let decimals = community::currency::decimals(&community.currency) as usize;
     Ok(Some(format!(
         "flexible loads shifted {shifted_kwh:.1} kWh, which saved {:.decimals$} {}",
         saving as f64 / 1e6,

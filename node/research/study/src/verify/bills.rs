@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use allocation::apportion;
-use billing::money::{Position, part_of, split};
+use community::money::{Position, part_of, split};
 use market::auction::{Auction, Order, Side};
 
 use crate::CommunityError;

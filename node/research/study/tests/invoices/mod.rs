@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use billing::layout::{self, Ids, Reader};
-use billing::{Billed, Certificate, Head, Invoice, Month, Run, RunResult, SeriesSet, Stored as _, Terms};
+use community::layout::{self, Ids, Reader};
+use community::{Billed, Certificate, Head, Invoice, Month, Run, RunResult, SeriesSet, Stored as _, Terms};
 use ed25519_dalek::Signer as _;
 use ledger::model::record::{self, Record, Signatures};
 use ledger::{Action, Digest, Outcome, Signature};

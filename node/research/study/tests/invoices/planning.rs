@@ -1,7 +1,7 @@
 //! Plans are small, can be interrupted anywhere, and repair what was changed by hand.
 
-use billing::layout::{self, Ids, Observed, Plan, Reader};
-use billing::{ALWAYS, Meter, Quantities, Series, SeriesSet, Share, Stored as _, Terms};
+use community::layout::{self, Ids, Observed, Plan, Reader};
+use community::{ALWAYS, Meter, Quantities, Series, SeriesSet, Share, Stored as _, Terms};
 use ledger::model::contract::Change;
 use ledger::{Action, Epoch};
 use loggen::cluster::Cluster;
@@ -36,7 +36,7 @@ impl Case {
         ));
     }
 
-    fn try_plan(&self) -> Result<Plan, billing::Error> {
+    fn try_plan(&self) -> Result<Plan, community::Error> {
         let sent = Observed::of(&self.cluster.ledger, &self.ids)?.to_bytes();
         Plan::new(
             &self.ids,
@@ -257,11 +257,11 @@ fn only_a_change_of_a_billed_month_needs_the_admins() {
 #[test]
 fn two_thousand_members_take_few_actions_and_two_seals_each() {
     let mut case = Case::new(0);
-    case.terms = Terms::new("EUR".to_owned(), billing::Calendar::default(), midnight(0));
-    case.terms.tariffs.push(billing::Tariff::default());
+    case.terms = Terms::new("EUR".to_owned(), community::Calendar::default(), midnight(0));
+    case.terms.tariffs.push(community::Tariff::default());
     for id in (0..2000).map(|number| number.to_string()) {
         let mut member =
-            billing::Member::new(id.clone(), 0, midnight(0)..u64::MAX, vec![Meter::new(id, ALWAYS)]);
+            community::Member::new(id.clone(), 0, midnight(0)..u64::MAX, vec![Meter::new(id, ALWAYS)]);
         member.shares.push(Share::new(ALWAYS, 0, None));
         case.terms.members.push(member);
     }

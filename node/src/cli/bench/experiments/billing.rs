@@ -8,8 +8,8 @@ use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
 use std::process::Stdio;
 
-use billing::Invoice;
 use clap::Args;
+use community::Invoice;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::process::Command;

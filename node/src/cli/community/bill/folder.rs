@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-use billing::Invoice;
+use community::Invoice;
 
 use crate::cli::Failure;
 use crate::cli::support::client::random_key;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use billing::Invoice;
+use community::Invoice;
 use protocol::response::books::community::ListedRun;
 use study::{Operation, Party};
 

@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ::causes::{Accepted, Report};
-use billing::{Invoice, Month};
 use clap::Args;
+use community::{Invoice, Month};
 use ledger::Role;
 use protocol::request::cluster;
 use protocol::response::books::run::{BillingRun, FILE_CAUSES, MISSING_VALUES, MeterDays, NODE_CAUSES};

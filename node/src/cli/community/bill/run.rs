@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use billing::{Invoice, Month, Proof};
+use ::community::{Invoice, Month, Proof};
 use causes::Accepted;
 use protocol::Call;
 use protocol::request::community;

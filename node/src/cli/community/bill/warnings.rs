@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use billing::{Entry, Invoice};
+use community::{Entry, Invoice};
 use protocol::response::books::run::BillingRun;
 use study::{Operation, Party};
 

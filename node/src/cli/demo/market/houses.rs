@@ -2,7 +2,7 @@
 //!
 //! Both depend only on the epoch, so a request that is repeated, even after a restart, changes nothing.
 
-use billing::money::CENT;
+use community::money::CENT;
 use ledger::market::Side;
 use protocol::request::balancing::SetSettlement;
 use protocol::request::market::{Open, Order, SetOrders};

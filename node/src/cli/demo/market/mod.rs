@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use billing::money::CENT;
+use community::money::CENT;
 use formatting::decimal;
 use futures::future::join_all;
 use protocol::request::{asset, balancing, market};

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use billing::{Direction, Meter, Terms};
+use community::{Direction, Meter, Terms};
 use import::tidy;
 use meters::{DailyProfile, Value};
 

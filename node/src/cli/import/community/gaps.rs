@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use billing::Terms;
-use billing::layout::Ids;
+use community::Terms;
+use community::layout::Ids;
 use jiff::civil::Date;
 use protocol::request::community::Completeness;
 

@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use billing::layout::Ids;
+use ::community::layout::Ids;
 use clap::Args;
 use formatting::abridged_list;
 use import::{Files, tidy};

@@ -7,12 +7,12 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use billing::layout::{Ids, Observed, Plan};
-use billing::{
+use checkers::history::services::BillingRun;
+use community::layout::{Ids, Observed, Plan};
+use community::{
     Agreement, Calendar, Direction, Member, Meter, Schedule, SeriesSet, Share, Sharing, Stored as _, Tariff,
     Terms,
 };
-use checkers::history::services::BillingRun;
 use ed25519_dalek::SigningKey;
 use ledger::Timestamp;
 use ledger::crypto::jws::base64url_decode;

@@ -1,6 +1,6 @@
 //! An invoice's days as stacked bars: drawn energy upwards, and fed-in energy downwards.
 
-use billing::{Day, Energy};
+use community::{Day, Energy};
 
 use super::kwh;
 use crate::bill::render::frame::{Frame, HEIGHT, LEFT, TOP, WIDTH};

@@ -12,8 +12,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use billing::Stored as _;
 use causes::Accepted;
+use community::Stored as _;
 use formatting::decimal;
 use ledger::crypto::jws::{base64url, base64url_decode};
 use serde::{Deserialize, Serialize};
@@ -22,7 +22,7 @@ use self::content::Stage;
 use super::render::html::{HEAD, INVOICE_STYLE, elements, escape};
 use super::render::layout::Block;
 
-pub use billing::{Invoice, Proof};
+pub use community::{Invoice, Proof};
 pub use table::{csv, lines_csv};
 
 /// The name of the [`csv`] file in a folder of invoices.

@@ -1,6 +1,6 @@
 //! All amounts of a run as tables (RFC 4180), for the bank and the books.
 
-use billing::{Amounts, Entry, Invoice, Item, Line, Month};
+use community::{Amounts, Entry, Invoice, Item, Line, Month};
 use formatting::short_decimal;
 
 use super::{Letterhead, amount, kind, kwh};

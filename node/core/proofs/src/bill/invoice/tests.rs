@@ -1,4 +1,4 @@
-use billing::Day;
+use community::Day;
 use serde_json::json;
 
 use super::*;

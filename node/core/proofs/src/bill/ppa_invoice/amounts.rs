@@ -1,8 +1,8 @@
 //! An invoice's items and totals. Each item is rounded by itself, and VAT is computed from the sum at each
 //! rate, as a reader would do it.
 
-use billing::Month;
-use billing::money::{WHOLE, scale};
+use community::Month;
+use community::money::{WHOLE, scale};
 use formatting::decimal;
 use jiff::civil::Date;
 
@@ -60,7 +60,7 @@ impl<'a> Amounts<'a> {
             return Err(Malformed::TooLarge);
         }
 
-        let decimals = billing::currency::decimals(&invoice.letterhead.currency);
+        let decimals = community::currency::decimals(&invoice.letterhead.currency);
         let items = Vec::from_iter(subjects.into_iter().map(|subject| {
             let exact = match subject {
                 Subject::Energy(_, line) | Subject::Correction(_, line) => {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use billing::money::CENT;
+use community::money::CENT;
 use formatting::short_decimal;
 
 use super::supply::{Part, Sum, Supply};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use billing::Month;
+use community::Month;
 use serde::{Deserialize, Serialize};
 
 use super::Malformed;

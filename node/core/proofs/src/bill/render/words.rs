@@ -1,6 +1,6 @@
 //! Dates and numbers as invoices write them.
 
-use billing::Month;
+use community::Month;
 use jiff::civil::Date;
 
 /// A range of days such as `1 to 30 November 2026`, with months in this `strftime` format.

@@ -12,7 +12,7 @@ use crate::response::Hex;
 /// What the ledger holds of a community, and who may change it.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct CommunityLayout {
-    /// The bytes of `layout::Observed` of the crate `gridseal-billing`, in base64url.
+    /// The bytes of `layout::Observed` of the crate `gridseal-community`, in base64url.
     pub state: String,
     /// The keys that may change the community.
     #[schemars(with = "Vec<String>")]

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use billing::{Account, Invoice, Proof};
 use causes::{Accepted, Report};
+use community::{Account, Invoice, Proof};
 use formatting::{counted, list};
 use jiff::civil::Date;
 use schemars::JsonSchema;

@@ -7,8 +7,8 @@ mod wording;
 
 use std::collections::BTreeSet;
 
-use billing::{Month, Terms};
 use causes::{Accepted, Report};
+use community::{Month, Terms};
 use protocol::response::books::run::{
     Completeness, FILE_CAUSES, MISSING_VALUES, MeterDays, NODE_CAUSES, UnstatedDirection,
 };

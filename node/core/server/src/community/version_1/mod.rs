@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
-use billing::layout::{Ids, Reader};
-use billing::{Month, Quantities, Terms};
+use community::layout::{Ids, Reader};
+use community::{Month, Quantities, Terms};
 use ledger::Ledger;
 use ledger::model::estimate::{Estimates, is_mark};
 use ledger::model::statement::MeterSide;

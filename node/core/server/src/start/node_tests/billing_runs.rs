@@ -82,7 +82,7 @@ async fn recorded_invoices_outlast_corrections_and_restarts() {
 
         act(&one, record(&poll(&one, "run?month=2023-08&final=true").await)).await;
         let august = poll(&one, "invoice?month=2023-08&member=flat").await;
-        let proof: billing::Proof = serde_json::from_value(august["proof"].clone()).expect("a proof");
+        let proof: community::Proof = serde_json::from_value(august["proof"].clone()).expect("a proof");
         assert_eq!(
             (proof.verify(&three.genesis), proof.invoice.total),
             (Ok([1, 2].into()), 100)

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use billing::Direction;
+use community::Direction;
 use jiff::civil::{DateTime, Time};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};

@@ -63,7 +63,7 @@ impl Factor {
 
     /// Multiplies an amount, rounding halves away from zero. Saturates.
     pub(crate) fn of(self, amount: i64) -> i64 {
-        billing::money::scale(amount, self.0)
+        community::money::scale(amount, self.0)
     }
 }
 

@@ -161,13 +161,13 @@ fn currencies(caption: &str) -> Vec<(String, &'static str)> {
         };
         Some((
             (*word).to_owned(),
-            sign.or(billing::currency::code(word).filter(is_code))?,
+            sign.or(community::currency::code(word).filter(is_code))?,
         ))
     });
     // `SpotPriceDKK`
     let capitals = caption.split(|c: char| !c.is_ascii_uppercase());
     let joined = capitals
-        .filter_map(billing::currency::code)
+        .filter_map(community::currency::code)
         .filter(|code| has(CODES, code) || caption.contains(&format!("rice{code}")));
     named
         .chain(joined.map(|code| (code.to_lowercase(), code)))
@@ -211,7 +211,7 @@ pub(super) fn check(
         let words = words(&text);
         let named = currencies(caption);
         let is_own = |code: &str| {
-            billing::currency::is_same(code, own_currency)
+            community::currency::is_same(code, own_currency)
                 || currencies(&format!("({own_currency})"))
                     .iter()
                     .any(|(_, own)| has(own, code))

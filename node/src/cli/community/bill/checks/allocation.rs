@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use billing::{Invoice, Month, Span, Terms};
+use community::{Invoice, Month, Span, Terms};
 use meters::Value;
 
 use super::Cause;

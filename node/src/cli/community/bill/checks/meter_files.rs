@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use billing::{Direction, Invoice, Meter, Month, Span, Terms};
+use community::{Direction, Invoice, Meter, Month, Span, Terms};
 use meters::{DailyProfile, EPOCH_SECONDS, Layout, Value};
 use study::Operation;
 

@@ -6,8 +6,8 @@ mod meter_files;
 mod vat;
 mod wording;
 
-use billing::{Invoice, Month};
 use causes::Report;
+use community::{Invoice, Month};
 use protocol::response::books::community::ListedRun;
 use protocol::response::books::run::{BillingRun, FILE_CAUSES};
 use serde::Serialize;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use billing::{Entry, Invoice, Item};
+use community::{Entry, Invoice, Item};
 use study::Operation;
 
 use super::Cause;

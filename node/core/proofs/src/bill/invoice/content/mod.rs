@@ -4,7 +4,7 @@ mod version_1;
 
 use std::collections::BTreeMap;
 
-use billing::{Entry, Invoice, Item, Line, Month, Vat};
+use community::{Entry, Invoice, Item, Line, Month, Vat};
 use formatting::short_decimal;
 use jiff::civil::Date;
 

@@ -1,7 +1,7 @@
 //! The items of an invoice from a run of version 1, which has two decimals, and one sum for each corrected
 //! month.
 
-use billing::{Correction, Invoice};
+use community::{Correction, Invoice};
 
 use super::{amount_row, item, month_name, percent};
 use crate::bill::invoice::{Letterhead, kwh, money};

@@ -1,7 +1,7 @@
 //! `community.layout`: what a client needs to plan the changes of a community.
 
-use billing::Stored as _;
-use billing::layout::{Ids, Observed};
+use community::Stored as _;
+use community::layout::{Ids, Observed};
 use ledger::crypto::jws::base64url;
 use ledger::{PublicKey, Role};
 use protocol::request;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use billing::layout::Ids;
+use community::layout::Ids;
 use ledger::AssetId;
 use ledger::crypto::jws::base64url;
 use ledger::model::record::Document;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
-use billing::{Account, Certificate, Month};
 use causes::Accepted;
+use community::{Account, Certificate, Month};
 use formatting::{counted, list};
 use ledger::base::canonical::Canonical as _;
 use ledger::crypto::digest::digest;

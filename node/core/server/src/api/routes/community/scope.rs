@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
-use billing::layout::Ids;
-use billing::{Month, Terms};
+use community::layout::Ids;
+use community::{Month, Terms};
 use ledger::{AssetId, Ledger, Refusal, Role};
 use protocol::request::community::{COMMUNITY, MEMBER};
 
