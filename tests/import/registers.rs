@@ -112,7 +112,7 @@ fn a_spread_reading_is_an_estimate_until_the_whole_gap_is_imported() {
     let node = Node::start();
     node.read(0, 0);
     node.read(6, 600);
-    assert_eq!(node.billed_estimates(), [0..=5]);
+    assert_eq!(node.billed_estimates(), Vec::from_iter(std::iter::once(0..=5)));
     let rows = ["0,400", "0,100", "0,100", "0,000", "0,000", "0,000"];
     let [part, whole] = [&rows[..2], &rows].map(|rows| table("Verbrauch (kWh)", rows));
     for (options, file, expected) in [

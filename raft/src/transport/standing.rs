@@ -121,12 +121,7 @@ async fn offer_call_backs(server: &Arc<Server>, peer: u64, direct: Direct) -> Du
     RECONNECT_PAUSE
 }
 
-async fn answer_requests(
-    server: &Arc<Server>,
-    peer: u64,
-    addr: &str,
-    mut frames: Frames,
-) -> io::Result<std::convert::Infallible> {
+async fn answer_requests(server: &Arc<Server>, peer: u64, addr: &str, mut frames: Frames) -> io::Result<!> {
     let context = &*server.context;
     let timing = &context.config.timing;
     let mut dialling = FuturesUnordered::new();

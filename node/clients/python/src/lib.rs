@@ -75,8 +75,8 @@ type Buffer<'py> = Bound<'py, PyByteArray>;
 
 fn buffer<T>(py: Python<'_>, values: Vec<T>, bytes: impl Fn(T) -> [u8; 8]) -> PyResult<Buffer<'_>> {
     PyByteArray::new_with(py, values.len() * 8, |out| {
-        for (out, value) in out.chunks_exact_mut(8).zip(values) {
-            out.copy_from_slice(&bytes(value));
+        for (out, value) in out.as_chunks_mut().0.iter_mut().zip(values) {
+            *out = bytes(value);
         }
         Ok(())
     })

@@ -299,7 +299,7 @@ impl FenwickTree {
     fn add(&mut self, mut place: usize, delta: i128) {
         while delta != 0 && place < self.tree.len() {
             self.tree[place] += delta;
-            place += place & place.wrapping_neg();
+            place += place.isolate_lowest_one();
         }
     }
 

@@ -1,7 +1,6 @@
 //! Receives messages in a persistent MQTT session, and acknowledges each once it is on disk.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::io;
 use std::pin::pin;
 use std::time::Duration;
@@ -144,7 +143,7 @@ async fn session(
     topics: &[&str],
     recorder: &Mutex<Recorder>,
     accepted_at: &mut Option<Instant>,
-) -> Result<Infallible, Lost> {
+) -> Result<!, Lost> {
     let (client, connection) = AsyncClient::builder(options).unbounded().try_build()?;
     // The stream keeps a poll alive while the timer interrupts it.
     let mut events = pin!(stream::unfold(connection, |mut connection| async {

@@ -1,6 +1,5 @@
 //! Which imports stop, on a ledger of one meter and quarter-hour.
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 
 use causes::Cause as _;
@@ -83,7 +82,7 @@ impl Ledger {
 
             let mut report = Report::default();
             report.rounded = file.is_rounded;
-            Ok::<_, Infallible>(report)
+            Ok::<_, !>(report)
         };
         let Ok(mut window) = files.load(&(EPOCH..=EPOCH), read);
         files

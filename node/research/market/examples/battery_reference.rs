@@ -23,8 +23,10 @@ fn main() -> Result<()> {
     );
     let meters = columns(&folder.join("wh.csv"), 1.0)?;
     let homes: Vec<Vec<i64>> = meters
-        .chunks_exact(2)
-        .map(|m| m[0].iter().zip(&m[1]).map(|(used, made)| used - made).collect())
+        .as_chunks()
+        .0
+        .iter()
+        .map(|[used, made]| used.iter().zip(made).map(|(used, made)| used - made).collect())
         .collect();
     let buy = columns(&folder.join("prices.csv"), 1e6)?
         .into_iter()

@@ -27,7 +27,7 @@ pub(super) async fn serve(client: &Client) -> Result<(), Failure> {
         let header: Header = serde_json::from_str(&header)
             .map_err(|error| Failure::Usage(format!("--pipe: invalid header line: {error}")))?;
         let request = ApiRequest {
-            key: Some(header.idempotency_key).filter(|_| !api::reads(&header.action)),
+            key: (!api::reads(&header.action)).then_some(header.idempotency_key),
             ..ApiRequest::bytes(&header.action, JSON, Bytes::from(body))
         };
         print(&call(client, &request).await, true)?;

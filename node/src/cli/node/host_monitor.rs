@@ -1,6 +1,5 @@
 //! Reports the machine's state and members' new addresses to the node, and reloads its certificates.
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +31,7 @@ pub(super) struct HostMonitor {
 }
 
 impl HostMonitor {
-    pub(super) async fn run(mut self, gateway: &Gateway) -> Infallible {
+    pub(super) async fn run(mut self, gateway: &Gateway) -> ! {
         let mut low_on = None;
         loop {
             let directory = self.directory.clone();

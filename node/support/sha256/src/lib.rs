@@ -143,8 +143,8 @@ fn pad_and_compress(blocks: &mut [[u8; 64]], length: usize) -> [u8; 32] {
     let mut state = INITIAL;
     sha2::block_api::compress256(&mut state, blocks);
     let mut digest = [0; 32];
-    for (bytes, word) in digest.chunks_exact_mut(4).zip(state) {
-        bytes.copy_from_slice(&word.to_be_bytes());
+    for (bytes, word) in digest.as_chunks_mut().0.iter_mut().zip(state) {
+        *bytes = word.to_be_bytes();
     }
     digest
 }

@@ -81,7 +81,7 @@ fn monitor_three_nodes(is_faulty: bool, state: [u8; 32], header: [u8; 32]) -> Ve
     let last = *fixture.log.keys().next_back().unwrap();
     let mut monitor = Monitor::new(BTreeSet::new(), is_faulty.then_some(3).into_iter().collect());
     let mut look = |version, disks: &[Files; 3], applied, state: Option<[u8; 32]>| {
-        let correct_state = Some(fixture.ledger.state().0).filter(|_| state.is_some());
+        let correct_state = state.map(|_| fixture.ledger.state().0);
         let all = (1..)
             .zip(disks)
             .map(|(node, disk)| (node, version, disk as &dyn DiskView));

@@ -5,7 +5,6 @@
 //! snapshots are commands to one node, abandoned after a few attempts.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -241,7 +240,7 @@ impl Admin {
 
     /// Once the faults have ended or no longer change, endorses the voters whenever a node's status asks for
     /// it. Until then no checkpoint is certified, so a node that needs a snapshot may be unable to catch up.
-    pub(super) async fn endorse_on_request(&mut self) -> Infallible {
+    pub(super) async fn endorse_on_request(&mut self) -> ! {
         tokio::time::sleep(self.time.until(self.load.busy_until_ms())).await;
         loop {
             tokio::time::sleep(STATUS_INTERVAL).await;

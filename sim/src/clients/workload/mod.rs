@@ -35,7 +35,6 @@ mod trade;
 mod week;
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -373,17 +372,18 @@ impl Workload {
     }
 
     /// If the run changes the voters or their keys, gives the endorsements that the nodes ask for.
-    async fn endorse_changed_voters(&self) -> Infallible {
+    async fn endorse_changed_voters(&self) -> ! {
         let changes_voters = self.load.orders.iter().flatten().any(|(_, order)| {
             matches!(
                 order.effect(),
                 Fault::Promote(_) | Fault::Remove(_) | Fault::RemoveLeader | Fault::RotateKey(_)
             )
         });
-        if !changes_voters || !self.load.mix.may_have_rules_4(self.settings.rules) {
-            return std::future::pending().await;
+        if changes_voters && self.load.mix.may_have_rules_4(self.settings.rules) {
+            self.admin("endorser", Vec::new()).endorse_on_request().await
+        } else {
+            std::future::pending().await
         }
-        self.admin("endorser", Vec::new()).endorse_on_request().await
     }
 
     /// Records the current phase, which a liveness violation names.

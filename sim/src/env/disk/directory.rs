@@ -131,7 +131,7 @@ impl Directory {
     /// Simulates a power cut. With [`Loss::Some`], half of the time a prefix of the changes is kept, as on a
     /// journaling file system; otherwise any subset is, which is all that POSIX guarantees.
     pub(super) fn crash(&mut self, loss: Loss, rng: &mut Rng) {
-        let pending: Vec<_> = self.pending.drain(..).collect();
+        let pending = std::mem::take(&mut self.pending);
         let prefix = rng
             .chance(PerMillion::percent(50))
             .then(|| rng.index(pending.len() + 1));

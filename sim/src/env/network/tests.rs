@@ -20,7 +20,7 @@ fn run<T>(seed: u64, test: impl AsyncFnOnce(SimNet) -> T) -> T {
         let net = SimNet::new(Rng::new(seed));
         let driven = net.clone();
         tokio::spawn(async move {
-            for now in 1.. {
+            for now in 1..=u64::MAX {
                 sleep(Duration::from_millis(1)).await;
                 driven.advance(now);
             }

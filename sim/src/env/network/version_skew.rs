@@ -20,9 +20,9 @@ pub(super) fn raise(bytes: &mut [u8]) {
     let Some(body) = rest.get_mut(..len).filter(|body| body.starts_with(MAGIC)) else {
         return;
     };
-    for version in body[MAGIC.len()..].chunks_exact_mut(2).take(2) {
-        let raised = u16::from_be_bytes([version[0], version[1]]) + 1;
-        version.copy_from_slice(&raised.to_be_bytes());
+    for version in body[MAGIC.len()..].as_chunks_mut().0.iter_mut().take(2) {
+        let raised = u16::from_be_bytes(*version) + 1;
+        *version = raised.to_be_bytes();
     }
     *checksum = crc32c::crc32c(body).to_be_bytes();
 }

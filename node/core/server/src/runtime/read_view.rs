@@ -72,8 +72,11 @@ impl ReadView {
     /// The ledger itself. During a long step this yields, so that other futures of the same task continue.
     pub(crate) async fn read_original(&self) -> RwLockReadGuard<'_, Ledger> {
         loop {
-            if let Some(ledger) = Some(self.read()).filter(|_| !self.has_copy()) {
-                return ledger;
+            {
+                let ledger = self.read();
+                if !self.has_copy() {
+                    return ledger;
+                }
             }
             // The sender lives as long as `self`.
             let _ = self.watch_copy().wait_for(|has_copy| !has_copy).await;

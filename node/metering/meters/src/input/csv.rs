@@ -298,8 +298,5 @@ fn separator(start: &[u8]) -> u8 {
             > lines.len()
             && !is_text(*mark)
     };
-    [b';', b'\t', b'|']
-        .into_iter()
-        .find(is_in_most_lines)
-        .unwrap_or(b',')
+    b";\t|".iter().copied().find(is_in_most_lines).unwrap_or(b',')
 }

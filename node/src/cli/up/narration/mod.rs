@@ -8,7 +8,6 @@ mod change_tracker;
 #[cfg(test)]
 mod tests;
 
-use std::convert::Infallible;
 use std::path::Path;
 use std::time::Duration;
 
@@ -77,7 +76,7 @@ impl Narrator {
         narrator
     }
 
-    pub(super) async fn run(mut self) -> Infallible {
+    pub(super) async fn run(mut self) -> ! {
         let mut previous = None;
         loop {
             // The fault waits until this is dropped, so that what happened before it is printed before it.

@@ -275,7 +275,7 @@ impl Ledger {
         epoch: Epoch,
     ) -> SmallVec<(u32, Delivered), 4> {
         let own = self.assets.get(asset).contracts.iter();
-        let mut valid: SmallVec<_> = own
+        let mut valid: SmallVec<_, 4> = own
             .filter_map(|number| Some((*number, *allocation.get(*number)?)))
             .collect();
         valid.sort_by_key(|(number, _)| {

@@ -1,8 +1,6 @@
 //! Packs a completely sealed epoch into variable-length integers. Most epochs are never touched again before
 //! they are archived.
 
-use std::convert::Infallible;
-
 use allocation::flows::EnergyCo2;
 use ledger::Digest;
 use ledger::base::canonical::{Canonical, Decoder, Encoder};
@@ -86,16 +84,16 @@ struct Append<'a>(&'a mut Vec<u8>);
 
 impl postcard::ser_flavors::Flavor for Append<'_> {
     type Output = ();
-    type PushError = Infallible;
-    type FinalizeError = Infallible;
+    type PushError = !;
+    type FinalizeError = !;
 
     #[inline]
-    fn try_push(&mut self, byte: u8) -> Result<(), Infallible> {
+    fn try_push(&mut self, byte: u8) -> Result<(), !> {
         self.0.push(byte);
         Ok(())
     }
 
-    fn finalize(self) -> Result<(), Infallible> {
+    fn finalize(self) -> Result<(), !> {
         Ok(())
     }
 }

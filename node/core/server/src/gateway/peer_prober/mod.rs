@@ -6,7 +6,6 @@
 mod member_versions;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -160,7 +159,7 @@ impl PeerProber {
 
     /// While a member is unreachable, asks the others what they have seen, before a request needs it. After a
     /// recovery only one node knows, and that one may fail next.
-    async fn follow_seen_versions(&self, replica: &Replica) -> Infallible {
+    async fn follow_seen_versions(&self, replica: &Replica) -> ! {
         // A member that has answered isn't asked again, because the outage may last long.
         let mut informants = BTreeSet::new();
         while self.seen_version() < NEWEST {

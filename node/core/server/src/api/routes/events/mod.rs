@@ -118,7 +118,7 @@ fn listen(
     // Polling the body drives the writer.
     let writer = writer.run(listener).into_stream();
     let end = writer.filter_map(|_| std::future::ready(None));
-    let chunks = stream::select(chunks, end).map(Ok::<Bytes, std::convert::Infallible>);
+    let chunks = stream::select(chunks, end).map(Ok::<Bytes, !>);
 
     let mut response = Response::new(Content::from_stream(chunks));
     let headers = response.headers_mut();

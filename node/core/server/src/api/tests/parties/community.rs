@@ -1,6 +1,6 @@
 //! Billing runs in a jointly founded cluster: what keeps a month from being billed, and who reads the result.
 
-use community::{Direction, Rate, Schedule, When};
+use ::community::{Direction, Rate, Schedule, When};
 use serde_json::json;
 
 use super::*;
@@ -21,7 +21,7 @@ impl Client {
         client
     }
 
-    fn apply_terms(&self, terms: &community::Terms) {
+    fn apply_terms(&self, terms: &::community::Terms) {
         let actions = example::apply(&self.solo.ledger.read(), terms);
         self.all(actions);
     }
@@ -147,7 +147,7 @@ fn a_final_run_names_what_it_lacks() {
 fn an_earlier_start_needs_its_values_and_can_be_taken_back() {
     let (client, mut late) = (Client::community(START + 1..EPOCHS.end), example::terms());
     late.start = START + 4;
-    let change = |terms: &community::Terms| {
+    let change = |terms: &::community::Terms| {
         client.apply_terms(terms);
         client.all((START + 1..EPOCHS.end).map(seal));
     };
